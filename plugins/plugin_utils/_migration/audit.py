@@ -40,88 +40,107 @@ class AuditMove:
 
     @classmethod
     def of(cls, old: Plan, new: Plan, target: Product, report: Report) -> AuditMove:
-        """Collect the devices from the report on the old cluster, from the results of raft_data and from the
-        inventory.
-        """
-        left = {entry["name"] for entry in report.get("left_behind") or ()}
-        moving = {
-            path: known
-            for path, known in (report.get("audit_devices") or {}).items()
-            if f"sys/audit/{path}" not in left
-        }
-        declared = {path for blocks in _blocks(old) for path in blocks if target.declares_audit}
-        wanted = (
-            None
-            if new.service
-            else [_masked(device) for device in _audit.devices_in(new.variables.value("holdfast_audit") or [])]
-        )
+        """Collect the devices from the report on the old cluster, the results of raft_data and the inventory."""
+        left_behind = {entry["name"] for entry in report.get("left_behind") or ()}
+        old_devices = report.get("audit_devices") or {}
+        moving = {path: settings for path, settings in old_devices.items() if f"sys/audit/{path}" not in left_behind}
+        declared: set[str] = set()
+        if target.declares_audit:
+            for blocks in _blocks(old):
+                declared.update(blocks)
+        wanted = None
+        if not new.service:
+            devices = _audit.devices_in(new.variables.value("holdfast_audit") or [])
+            wanted = [_masked(device) for device in devices]
         return cls(target, new.group, moving, declared, _blocks(new), wanted)
 
     def refusals(self) -> list[str]:
         """Return the reasons why the move, or the next build, would fail or lose a device. Each has its remedy."""
-        found = [self._moving_error(path, known) for path, known in self.moving.items()]
-        own = [*(Device.listed(*block) for blocks in self.blocks for block in blocks.items()), *(self.wanted or ())]
-        for device in own if self.target != HOLDFAST else ():
-            if other := device.overlapping(self.moving):
-                found.append(
-                    f"The path of the new cluster's audit device {device.path}/ overlaps with that of the old "
-                    f"cluster's {other}. " + self._change("give it another path", "give it another path")
-                )
-        return list(dict.fromkeys(filter(None, found)))
+        errors = [self._moving_error(path, settings) for path, settings in self.moving.items()]
+        if self.target != HOLDFAST:
+            errors += [self._overlap_error(device) for device in self._new_devices()]
+        return list(dict.fromkeys(filter(None, errors)))
 
     def notes(self) -> list[str]:
         """Return a line for each device of the empty cluster that the snapshot replaces."""
-        paths = [f"{device.path}/" for device in self.wanted or () if not self.target.declares_audit]
-        return [
-            f"note: the audit device {path} logs nothing from the move until you run build"
-            for path in paths
-            if path not in self.moving
-        ]
+        if self.target.declares_audit:
+            return []
+        lines = []
+        for device in self.wanted or ():
+            path = f"{device.path}/"
+            if path not in self.moving:
+                lines.append(f"note: the audit device {path} logs nothing from the move until you run build")
+        return lines
 
     def arriving(self) -> dict[str, t.Any]:
         """Return the devices that each new host must try, as the option audit_devices of raft_data."""
-        return {
-            path: {**known, "entry": "" if self.wanted is None else self._entry(path)}
-            for path, known in self.moving.items()
-        }
+        devices = {}
+        for path, settings in self.moving.items():
+            entry = "" if self.wanted is None else self._entry(path)
+            devices[path] = {**settings, "entry": entry}
+        return devices
 
-    def _moving_error(self, path: str, known: t.Mapping[str, t.Any]) -> str:
-        name, product = f"The old cluster's audit device {path}", self.target.name
-        if (
-            self.target == OPENBAO
-            and known["type"] != "http"
-            and (fault := _audit.openbao_error(Device.listed(path, known)))
-        ):
-            return (
-                f"In OpenBao, {fault}. In the old cluster, enable such a device at another path, and then disable "
-                f"{path}"
-            )
-        wanted = next((device for device in self.wanted or () if f"{device.path}/" == path), None)
+    def _new_devices(self) -> list[Device]:
+        """Return the devices in the new servers' configurations and in their inventory."""
+        devices = []
+        for blocks in self.blocks:
+            devices += [Device.listed(path, settings) for path, settings in blocks.items()]
+        devices.extend(self.wanted or ())
+        return devices
+
+    def _overlap_error(self, device: Device) -> str:
+        old_path = device.overlapping(self.moving)
+        if not old_path:
+            return ""
+        remedy = self._change("give it another path", "give it another path")
+        return (
+            f"The path of the new cluster's audit device {device.path}/ overlaps with that of the old cluster's "
+            f"{old_path}. {remedy}"
+        )
+
+    def _wanted_at(self, path: str) -> Device | None:
+        for device in self.wanted or ():
+            if f"{device.path}/" == path:
+                return device
+        return None
+
+    def _moving_error(self, path: str, settings: t.Mapping[str, t.Any]) -> str:
+        if self.target == OPENBAO and settings["type"] != "http":
+            reason = _audit.openbao_error(Device.listed(path, settings))
+            if reason:
+                return (
+                    f"In OpenBao, {reason}. In the old cluster, enable such a device at another path, and then disable "
+                    f"{path}"
+                )
+
+        name = f"The old cluster's audit device {path}"
+        wanted = self._wanted_at(path)
         # The blocks that the servers have now, and the one that the next build gives them.
         blocks = [Device.listed(path, host[path]) if path in host else None for host in self.blocks]
-        if self.wanted is not None:
-            blocks.append(wanted if wanted and wanted.declare and self.target.declares_audit else None)
+        if wanted and wanted.declare and self.target.declares_audit:
+            blocks.append(wanted)
+        elif self.wanted is not None:
+            blocks.append(None)
         present = [block for block in blocks if block]
-        differs = not all(block.is_same(known) for block in present)
-        use = f"use the entry {self._entry(path)}"
+        differs = not all(block.is_same(settings) for block in present)
+        use_entry = f"use the entry {self._entry(path)}"
         if path in self.declared:
             if len(present) == len(blocks) and not differs:
                 return ""
-            fault = (
-                "the new cluster declares it differently"
-                if differs
-                else f"{product} would remove it without a block of its own"
-            )
-            return f"{name} is declared in its configuration, and {fault}. {self._change(use, 'copy its block')}"
+            if differs:
+                reason = "the new cluster declares it differently"
+            else:
+                reason = f"{self.target.name} would remove it without a block of its own"
+            return f"{name} is declared in its configuration, and {reason}. {self._change(use_entry, 'copy its block')}"
         if present and self.target == OPENBAO:
-            fault = (
+            reason = (
                 "was enabled through the API, and OpenBao cannot become the leader if its configuration declares it too"
             )
-        elif differs or (wanted and not wanted.is_like(known)):
-            fault = "differs from the new cluster's device with that path"
+        elif differs or (wanted and not wanted.is_like(settings)):
+            reason = "differs from the new cluster's device with that path"
         else:
             return ""
-        return f"{name} {fault}. {self._change(use, 'remove its block')}"
+        return f"{name} {reason}. {self._change(use_entry, 'remove its block')}"
 
     def _entry(self, path: str) -> str:
         return _audit.entry(path, self.moving[path], declare=path in self.declared or not self.target.declares_audit)
@@ -137,4 +156,5 @@ def _blocks(plan: Plan) -> list[Table]:
 
 
 def _masked(device: Device) -> Device:
-    return dataclasses.replace(device, options=_audit.masked({device.path: device.request()})[device.path]["options"])
+    table = _audit.masked({device.path: device.request()})
+    return dataclasses.replace(device, options=table[device.path]["options"])

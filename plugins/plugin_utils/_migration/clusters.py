@@ -96,7 +96,7 @@ class Clusters:
 
     def nodes(self, plan: Plan) -> dict[str, NodeStatus]:
         """Return the status of each host's server. No token is sent."""
-        found = raft_info(
+        info = raft_info(
             functools.partial(self._run, plan),
             tolerate=True,
             probe=False,
@@ -105,9 +105,9 @@ class Clusters:
             token_file="",
             token_command=[],
         )
-        if "nodes" not in found:
-            raise RaftError(f"the cluster {plan.name} cannot be queried: {found.get('msg')}")
-        return dict(zip(plan.wanted, found["nodes"]))
+        if "nodes" not in info:
+            raise RaftError(f"the cluster {plan.name} cannot be queried: {info.get('msg')}")
+        return dict(zip(plan.wanted, info["nodes"]))
 
     def unseal(self, plan: Plan, **options: t.Any) -> ModuleResult:
         """Unseal a cluster, by default with the old cluster's keys."""
@@ -116,12 +116,9 @@ class Clusters:
 
     def check(self, target: str) -> ModuleResult:
         """Return what the old cluster's API shows about the move. The trial compares the settings."""
-        found = self.on_old("migration_check", to=target.lower(), leave_behind=self.leave_behind, settings=False)
-        return {
-            name: value
-            for name, value in found.items()
-            if name not in ("changed", "failed", "warnings", "deprecations")
-        }
+        report = self.on_old("migration_check", to=target.lower(), leave_behind=self.leave_behind, settings=False)
+        ansible_fields = ("changed", "failed", "warnings", "deprecations")
+        return {name: value for name, value in report.items() if name not in ansible_fields}
 
     def convert(self, path: str, target: str, also_left: t.Sequence[str] = (), **options: t.Any) -> ModuleResult:
         """Convert a snapshot, or examine it without the option `dest`, and return the report.
@@ -129,7 +126,7 @@ class Clusters:
         The new cluster's seal is used, which also shows that this seal opens the data.
         """
         seal = self.new.variables.value("holdfast_seal")
-        found = self.on_old(
+        conversion = self.on_old(
             "migration_convert",
             path=path,
             to=target.lower(),
@@ -140,4 +137,4 @@ class Clusters:
             seal_key_file=self.new.seal_key or None,
             **options,
         )
-        return dict(found["report"])
+        return dict(conversion["report"])

@@ -38,13 +38,17 @@ class Trial:
     """
 
     def __init__(self, clusters: Clusters, directory: str, report: Report, token: Options) -> None:
-        self._clusters, self._path, self._token = clusters, f"{directory}/inventory", token
-        self._key, self._target = secrets.token_hex(), str(report["to"])
+        self._clusters = clusters
+        self._path = f"{directory}/inventory"
+        self._token = token
+        self._key = secrets.token_hex()
+        self._target = str(report["to"])
         self._old = self._inventory(_all_accepted(report))
 
     def compare(self, open_copy: OpenCopy, snapshot: str, report: Report) -> tuple[list[Finding], str]:
-        """Return the findings for `snapshot`, whose losses `report` announces, and a line that says how they were
-        found.
+        """Return the findings for `snapshot`, and a line that says how they were found.
+
+        `report` announces the snapshot's losses.
         """
         report = _all_accepted(report)
         expected = Expected.of(report)
@@ -62,56 +66,50 @@ class Trial:
         broken = {path: reason for path, reason in result["unreadable"].items() if not path.startswith(AUDIT)}
         # The converter changes these settings to keep a behaviour.
         converted = expected.accepted - set(report["accepted"])
-        found = [
-            one for one in comparison.findings if _counts(one) and one.path not in broken and one.name not in converted
-        ]
-        if suspects := [finding for finding in found if finding.name not in expected.accepted]:
+        differences = []
+        for finding in comparison.findings:
+            if _affects_move(finding) and finding.path not in broken and finding.name not in converted:
+                differences.append(finding)
+        if suspects := [finding for finding in differences if finding.name not in expected.accepted]:
             changed = self._changed_since(suspects, report)
-            found = [finding for finding in found if finding not in changed]
+            differences = [finding for finding in differences if finding not in changed]
         name = tables.NAMES[self._target]
-        found += [
-            Finding("path", path, findings.UNUSABLE, f"In {name}, it {reason}.")
-            for path, reason in sorted(broken.items())
-        ]
+        for path, reason in sorted(broken.items()):
+            differences.append(Finding("path", path, findings.UNUSABLE, f"In {name}, it {reason}."))
         counts = ", ".join(f"{kind}: {count}" for kind, count in comparison.counts.items())
-        return found, f"equal in a copy that {name} has opened in a sandbox ({counts})"
+        return differences, f"equal in a copy that {name} has opened in a sandbox ({counts})"
 
     def _compare_declarations(self, expected: Expected, obstacle: str) -> tuple[list[Finding], str]:
-        said = f"note: no copy was compared, because {obstacle.rstrip('.')}."
+        note = f"note: no copy was compared, because {obstacle.rstrip('.')}."
         risk = "A difference that this misses is found only after the stop, and the run then goes back"
         if "holdfast" in (self._old.product, self._target):  # It declares no fields.
-            return [], f"{said} The report comes from the converter alone, which is weaker. {risk}"
-        types = sorted({"/".join(route.split("/")[: 1 + route.startswith("auth/")]) for route in self._old.declared})
+            return [], f"{note} The report comes from the converter alone, which is weaker. {risk}"
+        types = sorted({_mount_type(route) for route in self._old.declared})
         declared = self._clusters.on_new("migration_target", declare=types, **self._token)["declared"]
         gone = {item.name for item in self._old.items if expected.leaves(item) or expected.drops(item)}
-        found = [
-            finding for finding in findings.undeclared(self._old, declared, self._target) if finding.path not in gone
-        ]
-        return (
-            found,
-            f"{said} The settings were compared with the fields that the new cluster declares, which is weaker. {risk}",
-        )
+        undeclared = findings.undeclared(self._old, declared, self._target)
+        differences = [finding for finding in undeclared if finding.path not in gone]
+        method = "The settings were compared with the fields that the new cluster declares, which is weaker."
+        return differences, f"{note} {method} {risk}"
 
     def _changed_since(self, suspects: t.Sequence[Finding], report: Report) -> set[Finding]:
         """Return those suspects that clients have caused, by changing the old cluster during the trial."""
         mounts = [item.name for item in self._old.items if item.kind == "mount"]
-        skipped = [
-            mount
-            for mount in mounts
-            if not any(finding.path.startswith(mount) for finding in suspects) and mount != "identity/"
-        ]
-        again = self._inventory({**report, "remove_after": [*(report.get("remove_after") or ()), *skipped]})
-        before, after = (
-            {(item.kind, item.name): item.fields for item in inventory.items} for inventory in (self._old, again)
-        )
+        skipped = list(report.get("remove_after") or ())
+        for mount in mounts:
+            has_suspects = any(finding.path.startswith(mount) for finding in suspects)
+            if not has_suspects and mount != "identity/":
+                skipped.append(mount)
+        current = self._inventory({**report, "remove_after": skipped})
+        before = {(item.kind, item.name): item.fields for item in self._old.items}
+        after = {(item.kind, item.name): item.fields for item in current.items}
 
         def has_changed(finding: Finding) -> bool:
-            first, second = (side.get((finding.kind, finding.path)) for side in (before, after))
-            return (
-                first != second
-                if first is None or second is None
-                else first.get(finding.field) != second.get(finding.field)
-            )
+            old_fields = before.get((finding.kind, finding.path))
+            new_fields = after.get((finding.kind, finding.path))
+            if old_fields is None or new_fields is None:
+                return old_fields != new_fields
+            return old_fields.get(finding.field) != new_fields.get(finding.field)
 
         return set(filter(has_changed, suspects))
 
@@ -123,12 +121,19 @@ class Trial:
 
 
 def _all_accepted(report: Report) -> Report:
-    """Return the report as if the operator had accepted all that it leaves behind, so that nothing is reported
-    twice.
-    """
-    return {**report, "left_behind": [{**entry, "accepted": True} for entry in report.get("left_behind") or ()]}
+    """Return the report with all that it leaves behind marked as accepted, so that nothing is reported twice."""
+    accepted = [{**entry, "accepted": True} for entry in report.get("left_behind") or ()]
+    return {**report, "left_behind": accepted}
 
 
-def _counts(finding: Finding) -> bool:
+def _mount_type(route: str) -> str:
+    """Return the type with which a route begins, such as `pki` or `auth/approle`."""
+    length = 2 if route.startswith("auth/") else 1
+    return "/".join(route.split("/")[:length])
+
+
+def _affects_move(finding: Finding) -> bool:
     """Return whether a difference between the old cluster and its copy would also appear in the move."""
-    return finding.kind != "audit device" and not (finding.field == findings.ADDED and finding.kind in SHORT_LIVED)
+    if finding.field == findings.ADDED and finding.kind in SHORT_LIVED:
+        return False
+    return finding.kind != "audit device"
