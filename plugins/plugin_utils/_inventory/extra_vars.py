@@ -32,9 +32,7 @@ def cut_value_errors() -> list[str]:
 
 
 def cut_value_error(option: str) -> str:
-    """Return an error message with the right quoting if this argument of `-e` cuts one of our values, or an empty
-    string.
-    """
+    """Return an error with the right quoting if this argument of `-e` cuts one of our values, or an empty string."""
     if option.startswith(("@", "{", "[")):
         return ""
     for assignment, *stray_words in _assignments(option):
@@ -44,7 +42,8 @@ def cut_value_error(option: str) -> str:
         value = " ".join([parse_kv(assignment)[name], *stray_words]).strip()
         lost_part = f'"{" ".join(stray_words)}"'
         if MAY_BE_SECRET.search(name) or "://" in value:
-            value, lost_part = "THE WHOLE VALUE", "the rest"
+            value = "THE WHOLE VALUE"
+            lost_part = "the rest"
         quoted = shlex.quote(json.dumps({name: value}, ensure_ascii=False))
         return f"-e has cut the value of {name} at a space, and dropped {lost_part}: write -e {quoted} instead"
     return ""

@@ -23,7 +23,8 @@ class GeneratedFiles:
     """
 
     def __init__(self) -> None:
-        self._before, self._opened = _in_default_homes(), set[str]()
+        self._before = _in_default_homes()
+        self._opened = set[str]()
         sys.addaudithook(self._observe)
 
     def paths(self) -> set[str]:
@@ -33,22 +34,19 @@ class GeneratedFiles:
         return set(filter(os.path.isfile, self._opened))
 
     def _observe(self, event: str, arguments: tuple[t.Any, ...]) -> None:
-        if (
-            event != "open"
-            or isinstance(arguments[0], int)
-            or not arguments[2] & os.O_CREAT
-            or os.path.exists(arguments[0])
-        ):
+        if event != "open":
             return
-        if any(
-            frame.f_code.co_filename.endswith(PASSWORD_LOOKUP) for frame, _line in traceback.walk_stack(sys._getframe())
-        ):
-            self._opened.add(os.path.abspath(os.fsdecode(arguments[0])))
+        path = arguments[0]
+        flags = arguments[2]
+        if isinstance(path, int) or not flags & os.O_CREAT or os.path.exists(path):
+            return
+        stack = traceback.walk_stack(sys._getframe())
+        if any(frame.f_code.co_filename.endswith(PASSWORD_LOOKUP) for frame, _line in stack):
+            self._opened.add(os.path.abspath(os.fsdecode(path)))
 
 
 def _in_default_homes() -> set[str]:
-    return {
-        os.path.join(parent, name)
-        for parent, _directories, names in os.walk(os.path.expanduser(DEFAULT_HOMES))
-        for name in names
-    }
+    paths: set[str] = set()
+    for parent, _directories, names in os.walk(os.path.expanduser(DEFAULT_HOMES)):
+        paths.update(os.path.join(parent, name) for name in names)
+    return paths

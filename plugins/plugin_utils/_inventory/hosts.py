@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
+import itertools
 import re
 import typing as t
 from urllib.parse import urlsplit
@@ -63,8 +64,8 @@ class Member:
 
 def check_role_only_variables(host: str, values: Variables) -> None:
     """Raise AnsibleFilterError for role variables that the playbooks would ignore or only partly apply."""
-    if found := role_only_errors(name for name in ROLE_ONLY if values.get(name) not in ("", None)):
-        raise AnsibleFilterError(f"the variables of the host {host}: {'; '.join(found)}. Nothing was changed")
+    if errors := role_only_errors(name for name in ROLE_ONLY if values.get(name) not in ("", None)):
+        raise AnsibleFilterError(f"the variables of the host {host}: {'; '.join(errors)}. Nothing was changed")
 
 
 def preflight_host(member: Member, values: Variables, present: bool) -> dict[str, t.Any]:
@@ -72,18 +73,27 @@ def preflight_host(member: Member, values: Variables, present: bool) -> dict[str
 
     `present` is true if the host is in the play.
     """
-    seen = Registered(values).inspection if present else {}
+    inspection = Registered(values).inspection if present else {}
     if unit := Registered(values).unit.get("status"):
-        seen = {"has_data": True, "running": unit.get("ActiveState") == "active"}
-    return {
-        **{name: getattr(member, name) for name in ("host", "node_id", "url", "non_voter")},
+        inspection = {"has_data": True, "running": unit.get("ActiveState") == "active"}
+    host = {
+        "host": member.host,
+        "node_id": member.node_id,
+        "url": member.url,
+        "non_voter": member.non_voter,
         "present": present,
-        "state": bool(seen.get("has_data")),
-        **{name: bool(seen.get(name)) for name in ("running", "restart")},
-        **{name: str(seen.get(name) or "") for name in ("ca", "certificate")},
-        **{name: seen[name] for name in ("seal", "audit_blocks") if seen.get(name)},
-        **{name: absolute(values.get(f"holdfast_{name}")) for name in ("tls_cert", "tls_key")},
+        "state": bool(inspection.get("has_data")),
+        "running": bool(inspection.get("running")),
+        "restart": bool(inspection.get("restart")),
+        "ca": str(inspection.get("ca") or ""),
+        "certificate": str(inspection.get("certificate") or ""),
+        "tls_cert": absolute(values.get("holdfast_tls_cert")),
+        "tls_key": absolute(values.get("holdfast_tls_key")),
     }
+    for name in ("seal", "audit_blocks"):
+        if inspection.get(name):
+            host[name] = inspection.get(name)
+    return host
 
 
 def conflicts(servers: t.Sequence[tuple[Member, Variables]]) -> list[str]:
@@ -95,18 +105,18 @@ def conflicts(servers: t.Sequence[tuple[Member, Variables]]) -> list[str]:
     for member, values in servers:
         for kind, place, value, label in _unique_settings(member, values):
             claims.setdefault((kind, place), []).append((member.host, value, label))
-    found = []
-    for (kind, _place), given in claims.items():
-        for number, (host, value, label) in enumerate(given):
-            for other, other_value, other_label in given[number + 1 :]:
-                if value == other_value or (kind == "listener" and overlap(value, other_value)):
-                    found.append(
-                        f"{host} ({label}) and {other} ({other_label})"
-                        if host != other
-                        else f"{host} ({label}, {other_label})"
-                    )
-    found += _shared(servers)
-    return list(dict.fromkeys(found))
+    errors = []
+    for (kind, _place), rivals in claims.items():
+        for (host, value, label), (other_host, other_value, other_label) in itertools.combinations(rivals, 2):
+            collides = value == other_value or (kind == "listener" and overlap(value, other_value))
+            if not collides:
+                continue
+            if host == other_host:
+                errors.append(f"{host} ({label}, {other_label})")
+            else:
+                errors.append(f"{host} ({label}) and {other_host} ({other_label})")
+    errors += _shared(servers)
+    return list(dict.fromkeys(errors))
 
 
 def _check(host: str, values: Variables) -> None:
@@ -114,26 +124,25 @@ def _check(host: str, values: Variables) -> None:
 
     The cluster_hosts lookup has already checked the extra variables, but it cannot see host variables.
     """
-    ours = {}
+    settings = {}
     for name in values:
         if str(name).startswith("holdfast_") and name != "holdfast_plan":  # The plan is large and needs no check.
             with contextlib.suppress(AnsibleError):  # The template cannot be evaluated yet.
-                if not isinstance(value := values.get(name), Undefined):
-                    ours[name] = value
-    if found := variable_errors(ours):
-        raise AnsibleFilterError(f"the variables of the host {host}: {'; '.join(found)}")
+                value = values.get(name)
+                if not isinstance(value, Undefined):
+                    settings[name] = value
+    if errors := variable_errors(settings):
+        raise AnsibleFilterError(f"the variables of the host {host}: {'; '.join(errors)}")
 
 
 def _shared(servers: t.Sequence[tuple[Member, Variables]]) -> t.Iterator[str]:
-    """Yield a message for each pair of hosts that share an installation directory on one machine but need different
-    holdfast_extras.
-    """
+    """Yield a message for each pair of hosts that share an installation but need different holdfast_extras."""
     first: dict[tuple[str, str], tuple[str, list[str]]] = {}
     for member, values in servers:
         prefix = str(values.get("holdfast_node_prefix") or "/opt/holdfast")
         extras = sorted(names(values.get("holdfast_node_extras") or values.get("holdfast_extras")))
-        other, theirs = first.setdefault((_machine(member.host, values), prefix), (member.host, extras))
-        if theirs != extras:
+        other, other_extras = first.setdefault((_machine(member.host, values), prefix), (member.host, extras))
+        if other_extras != extras:
             yield f"{other} and {member.host} (holdfast_node_prefix {prefix}, with different holdfast_extras)"
 
 
@@ -158,7 +167,9 @@ def _unique_settings(member: Member, values: Variables) -> t.Iterator[tuple[str,
         ("holdfast_node_config_dir", "/etc/holdfast"),
         ("holdfast_node_data_dir", "/var/lib/holdfast"),
     ):
-        path = f"{str(values.get(label) or default).rstrip('/')}/{values.get('holdfast_node_instance') or 'default'}"
+        parent = str(values.get(label) or default).rstrip("/")
+        instance = values.get("holdfast_node_instance") or "default"
+        path = f"{parent}/{instance}"
         yield "directory", machine, (path, 0), f"{label}/holdfast_node_instance {path}"
 
 
@@ -180,9 +191,15 @@ def _plain(host: str, values: Variables, name: str) -> str:
 def _certificate_names(values: Variables, address: str) -> list[str]:
     """Return the subject alternative names for a server's certificate."""
     host = urlsplit(url(values.get("holdfast_pki_api_addr") or address)).hostname or ""
-    hosts = filter(None, (host, "localhost", "127.0.0.1", str(values.get("holdfast_tls_server_name") or "")))
-    own = [f"{'IP' if ':' in name or name.replace('.', '').isdecimal() else 'DNS'}:{name}" for name in hosts]
-    return list(dict.fromkeys([*own, *names(values.get("holdfast_pki_subject_alt_names"))]))
+    server_name = str(values.get("holdfast_tls_server_name") or "")
+    alt_names = []
+    for name in (host, "localhost", "127.0.0.1", server_name):
+        if ":" in name or name.replace(".", "").isdecimal():
+            alt_names.append(f"IP:{name}")
+        elif name:
+            alt_names.append(f"DNS:{name}")
+    alt_names += names(values.get("holdfast_pki_subject_alt_names"))
+    return list(dict.fromkeys(alt_names))
 
 
 def _machine(host: str, values: Variables) -> str:
@@ -194,7 +211,7 @@ def _machine(host: str, values: Variables) -> str:
     if connection == "local":
         return "local"
     address = endpoint(str(values.get("ansible_host") or host), 0)[0]
-    return (
-        f"{'ssh' if connection in ('smart', 'paramiko', 'paramiko_ssh') else connection} {address} "
-        f"{values.get('ansible_port') or 22}"
-    )
+    port = values.get("ansible_port") or 22
+    if connection in ("smart", "paramiko", "paramiko_ssh"):
+        connection = "ssh"
+    return f"{connection} {address} {port}"

@@ -64,7 +64,9 @@ def _follow(
     leads_to_ours = []
     for entry in entries:
         for keyword in set(IMPORT_KEYWORDS) & set(entry):
-            import_variables = {**variables, **entry["vars"]} if isinstance(entry.get("vars"), dict) else variables
+            import_variables = variables
+            if isinstance(entry.get("vars"), dict):
+                import_variables = {**variables, **entry["vars"]}
             available = {**import_variables, **load_extra_vars(loader), "playbook_dir": own_directory}
             imported = _render(str(entry[keyword]), available)
             leads_to_ours.append(_follow(loader, imported, path.parent, import_variables, invocation))

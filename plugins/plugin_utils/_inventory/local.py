@@ -31,20 +31,23 @@ def local_defaults(host: str, values: Variables) -> dict[str, t.Any]:
 
     Without it, there are none.
     """
-    if not _is_set(given := values.get(VARIABLE)):
+    local_dir = values.get(VARIABLE)
+    if not _is_set(local_dir):
         return {}
-    if not isinstance(given, str) or os.path.realpath(directory := absolute(given)) == "/":
+    if not isinstance(local_dir, str) or os.path.realpath(absolute(local_dir)) == "/":
         raise AnsibleFilterError(
-            f"{VARIABLE} must be a directory for the test cluster, such as /tmp/cluster, not {given}"
+            f"{VARIABLE} must be a directory for the test cluster, such as /tmp/cluster, not {local_dir}"
         )
-    api, cluster, listen = (
-        values.get(f"holdfast_node_{name}") for name in ("api_addr", "cluster_addr", "listen_address")
-    )
+    directory = absolute(local_dir)
+    api = values.get("holdfast_node_api_addr")
+    cluster = values.get("holdfast_node_cluster_addr")
+    listen = values.get("holdfast_node_listen_address")
     if _is_set(api):
         address, port = endpoint(url(api))
     elif _is_set(listen):
         address, port = endpoint(str(listen))
-        address = "127.0.0.1" if address in WILDCARDS else address
+        if address in WILDCARDS:
+            address = "127.0.0.1"
     else:
         address, port = loopback_endpoint(directory, host)
     cluster_endpoint = endpoint(url(cluster, port + 1)) if _is_set(cluster) else (address, port + 1)
@@ -76,7 +79,8 @@ def loopback_endpoint(directory: str, host: str) -> tuple[str, int]:
 
 def without_role_defaults(task_variables: Variables) -> dict[str, t.Any]:
     """Return a task's untemplated variables without those that only the defaults of the role holdfast_node define."""
-    inventory, defaults = task_variables["hostvars"][task_variables["inventory_hostname"]], role_defaults()
+    inventory = task_variables["hostvars"][task_variables["inventory_hostname"]]
+    defaults = role_defaults()
     implied = {name for name in defaults if name not in inventory and task_variables.get(name) == defaults[name]}
     return {name: task_variables[name] for name in task_variables if name not in implied}
 
@@ -85,7 +89,8 @@ class WithLocalDefaults(t.Mapping[str, t.Any]):
     """A host's variables, completed with its local defaults. Nothing is templated before the first variable is read."""
 
     def __init__(self, host: str, values: Variables) -> None:
-        self._host, self._values = host, values
+        self._host = host
+        self._values = values
 
     @functools.cached_property
     def _defaults(self) -> dict[str, t.Any]:
@@ -93,7 +98,9 @@ class WithLocalDefaults(t.Mapping[str, t.Any]):
 
     def __getitem__(self, name: str) -> t.Any:
         implied = name == "holdfast_home" or name.startswith("holdfast_node_")
-        return self._defaults[name] if implied and name in self._defaults else self._values[name]
+        if implied and name in self._defaults:
+            return self._defaults[name]
+        return self._values[name]
 
     def __iter__(self) -> t.Iterator[str]:
         return iter(dict.fromkeys([*self._values, *self._defaults]))
@@ -112,9 +119,9 @@ class HostsWithLocalDefaults(t.Mapping[str, Variables]):
     def __getitem__(self, host: str) -> Variables:
         if host not in self._completed:
             values = self._hostvars[host]
-            self._completed[host] = (
-                WithLocalDefaults(host, values) if not isinstance(values, Undefined) and VARIABLE in values else values
-            )
+            if not isinstance(values, Undefined) and VARIABLE in values:
+                values = WithLocalDefaults(host, values)
+            self._completed[host] = values
         return self._completed[host]
 
     def __iter__(self) -> t.Iterator[str]:

@@ -30,32 +30,36 @@ Environment = t.Mapping[str, str]
 class Keys:
     """The files or commands that supply the unseal keys and the token. This holds no secret.
 
-    `apart` is true if the token is given separately, in a holdfast_token* variable or the environment. Otherwise the
-    root token that is stored with the unseal keys is used.
+    `has_separate_token` is true if the token is given separately, in a holdfast_token* variable or the environment.
+    Otherwise the root token that is stored with the unseal keys is used.
     """
 
     shares_file: str
     shares_command: list[str]
     token_file: str
     token_command: list[str]
-    apart: bool
+    has_separate_token: bool
 
     @classmethod
-    def of(cls, given: RunVariables, directory: str, environment: Environment) -> Keys:
-        command = given.argv("holdfast_shares_command")
-        file = "" if command else _existing(given.path("holdfast_shares_file", f"{directory}/init.json"))
-        token_file, token_command = _existing(given.path("holdfast_token_file")), given.argv("holdfast_token_command")
-        if token_file or token_command or given.text("holdfast_token") or _client_variable(environment, "TOKEN"):
-            return cls(file, command, token_file, token_command, apart=True)
-        return cls(file, command, file, command, apart=False)
+    def of(cls, variables: RunVariables, directory: str, environment: Environment) -> Keys:
+        command = variables.argv("holdfast_shares_command")
+        file = ""
+        if not command:
+            file = _existing(variables.path("holdfast_shares_file", f"{directory}/init.json"))
+        token_file = _existing(variables.path("holdfast_token_file"))
+        token_command = variables.argv("holdfast_token_command")
+        if token_file or token_command or variables.text("holdfast_token") or _client_variable(environment, "TOKEN"):
+            return cls(file, command, token_file, token_command, has_separate_token=True)
+        return cls(file, command, file, command, has_separate_token=False)
 
-    def together(self) -> Keys:
-        """Return a copy of these key locations that uses the root token stored with the unseal keys, instead of a
-        separate token.
+    def with_root_token(self) -> Keys:
+        """Return a copy that uses the root token stored with the unseal keys, instead of a separate token.
 
         A cluster that this run initialized has no other token.
         """
-        return Keys(self.shares_file, self.shares_command, self.shares_file, self.shares_command, apart=False)
+        return Keys(
+            self.shares_file, self.shares_command, self.shares_file, self.shares_command, has_separate_token=False
+        )
 
     @property
     def owners(self) -> list[str]:
@@ -76,38 +80,41 @@ class Certificates:
     """The locations of the API's certificates.
 
     `ca` is the CA certificate that the hosts get. `trusted` is the one with which the controller verifies servers; if
-    it is empty, the system's CAs are used. `kept` is true if this collection issues the certificates, and `own_ca` if
-    it also manages their CA.
+    it is empty, the system's CAs are used. `issued_by_us` is true if this collection issues the certificates, and
+    `own_ca` if it also manages their CA.
     """
 
     directory: str
     ca: str
     trusted: str
-    kept: bool
+    issued_by_us: bool
     own_ca: bool
 
     @classmethod
-    def of(cls, given: RunVariables, home: str, ours: bool, environment: Environment) -> Certificates:
+    def of(cls, variables: RunVariables, home: str, is_managed: bool, environment: Environment) -> Certificates:
         """Derive the paths of the CA and certificates on the controller from the run's variables.
 
-        `ours` is false for unmanaged servers, whose owner issues their certificates. With external certificates, the
-        system's CAs are used if holdfast_ca_cert is empty, or if it is unset and no CA file exists. If the controller
-        lacks the cluster's CA file, BAO_CACERT or VAULT_CACERT is used.
+        `is_managed` is false for unmanaged servers, whose owner issues their certificates. With external certificates,
+        the system's CAs are used if holdfast_ca_cert is empty, or if it is unset and no CA file exists. If the
+        controller lacks the cluster's CA file, BAO_CACERT or VAULT_CACERT is used.
         """
-        directory = _existing(given.path("holdfast_pki_dir", f"{home}/pki"))
-        kept, injected, own = (
-            given.flag("holdfast_pki", ours),
-            _client_variable(environment, "CACERT"),
-            f"{directory}/ca.pem",
-        )
-        default = own if kept or injected or os.path.isfile(own) else ""
-        ca = (
-            given.path("holdfast_ca_cert", default)
-            if kept or not given.has("holdfast_ca_cert")
-            else given.path("holdfast_ca_cert")
-        )
-        trusted = injected if injected and ca and not os.path.isfile(ca) else ca
-        return cls(directory, ca, trusted, kept, own_ca=kept and ca == own)
+        directory = _existing(variables.path("holdfast_pki_dir", f"{home}/pki"))
+        issued_by_us = variables.flag("holdfast_pki", is_managed)
+        environment_ca = _client_variable(environment, "CACERT")
+        default_ca = f"{directory}/ca.pem"
+
+        if not issued_by_us and variables.has("holdfast_ca_cert"):
+            ca = variables.path("holdfast_ca_cert")
+        elif issued_by_us or environment_ca or os.path.isfile(default_ca):
+            ca = variables.path("holdfast_ca_cert", default_ca)
+        else:
+            ca = ""
+
+        trusted = ca
+        if environment_ca and ca and not os.path.isfile(ca):
+            trusted = environment_ca
+        own_ca = issued_by_us and ca == default_ca
+        return cls(directory, ca, trusted, issued_by_us, own_ca)
 
     @property
     def known(self) -> bool:
@@ -134,21 +141,25 @@ class ControllerPaths:
     old_keys: str
 
     @classmethod
-    def of(cls, given: RunVariables, name: str, ours: bool, environment: Environment) -> ControllerPaths:
+    def of(cls, variables: RunVariables, name: str, is_managed: bool, environment: Environment) -> ControllerPaths:
         """Derive the paths of the cluster `name` from the run's variables."""
-        home = home_of(given, name)
-        secrets = _existing(given.path("holdfast_secrets_dir", f"{home}/secrets"))
-        keys, state = Keys.of(given, secrets, environment), given.path("holdfast_state_dir")
-        snapshots = given.path("holdfast_snapshot_dir", f"{home}/snapshots")
+        home = home_of(variables, name)
+        secrets = _existing(variables.path("holdfast_secrets_dir", f"{home}/secrets"))
+        keys = Keys.of(variables, secrets, environment)
+        state = variables.path("holdfast_state_dir")
+        snapshots = variables.path("holdfast_snapshot_dir", f"{home}/snapshots")
+        certificates = Certificates.of(variables, home, is_managed, environment)
+        old_keys = variables.path("holdfast_old_keys_dir")
+        if not old_keys:
+            old_keys = _old_keys([home, os.path.dirname(keys.shares_file), snapshots], state)
         return cls(
             home=home,
             secrets=secrets,
             keys=keys,
-            certificates=Certificates.of(given, home, ours, environment),
+            certificates=certificates,
             snapshots=snapshots,
             state=state,
-            old_keys=given.path("holdfast_old_keys_dir")
-            or _old_keys([home, os.path.dirname(keys.shares_file), snapshots], state),
+            old_keys=old_keys,
         )
 
     @property
@@ -182,23 +193,26 @@ class ControllerPaths:
         return f"{self.secrets}/{PREVIOUS_KEY_FILE}"
 
     def unsaved(self, occasion: str, paths: t.Collection[str]) -> list[dict[str, str]]:
-        """Return the copies to make (`src` and `dest`) so that each key file in `paths` has a backup in the directory
-        of old keys.
+        """Return the copies to make (`src` and `dest`) so that each key file in `paths` has a backup in `old_keys`.
 
         `occasion` becomes part of the copy's name, as in `before-<occasion>-<time>.keys.json`.
         """
-        stem = f"{self.old_keys}/before-{occasion}-{time.strftime('%Y%m%dT%H%M%SZ', time.gmtime())}"
-        saved = glob.glob(f"{glob.escape(self.old_keys)}/*")
+        timestamp = time.strftime("%Y%m%dT%H%M%SZ", time.gmtime())
+        stem = f"{self.old_keys}/before-{occasion}-{timestamp}"
+        backups = glob.glob(f"{glob.escape(self.old_keys)}/*")
         endings = {
             self.keys.shares_file: "keys.json",
             self.seal_key: "seal.key",
             self.previous_seal_key: PREVIOUS_KEY_FILE,
         }
-        return [
-            {"src": path, "dest": f"{stem}.{endings[path]}"}
-            for path in paths
-            if os.path.isfile(path) and not any(same_content(path, other) for other in saved)
-        ]
+        copies = []
+        for path in paths:
+            if not os.path.isfile(path):
+                continue
+            has_backup = any(same_content(path, backup) for backup in backups)
+            if not has_backup:
+                copies.append({"src": path, "dest": f"{stem}.{endings[path]}"})
+        return copies
 
     @property
     def environment(self) -> str:
@@ -206,9 +220,9 @@ class ControllerPaths:
         return f"{self.home}/env"
 
 
-def home_of(given: RunVariables, name: str) -> str:
+def home_of(variables: RunVariables, name: str) -> str:
     """Return the directory of the cluster `name` on the controller."""
-    return _existing(given.path("holdfast_home", f"{DEFAULT_HOMES}/{name}"))
+    return _existing(variables.path("holdfast_home", f"{DEFAULT_HOMES}/{name}"))
 
 
 def playbook_dir_variants(path: str) -> list[str]:
@@ -231,10 +245,14 @@ def _may_use_playbook_dir(path: str) -> bool:
 
 
 def _existing(path: str) -> str:
-    """Return the variant of `path` that exists, so that all playbooks find the keys that one stored below
-    playbook_dir.
+    """Return the variant of `path` that exists, or else `path`.
+
+    This lets all playbooks find the keys that one of them stored below playbook_dir.
     """
-    return next(filter(os.path.exists, playbook_dir_variants(path)), path)
+    for variant in playbook_dir_variants(path):
+        if os.path.exists(variant):
+            return variant
+    return path
 
 
 def _old_keys(parents: t.Sequence[str], state: str) -> str:
@@ -242,8 +260,14 @@ def _old_keys(parents: t.Sequence[str], state: str) -> str:
 
     It must outlast both the removal of the cluster and the container of an AWX job.
     """
-    parent = next((parent for parent in parents if parent and not _ephemeral.loss_error(parent)), parents[0])
-    return f"{state}-old-keys" if state and f"{parent}/".startswith(f"{state}/") else f"{parent}/old-keys"
+    parent = parents[0]
+    for candidate in parents:
+        if candidate and not _ephemeral.loss_error(candidate):
+            parent = candidate
+            break
+    if state and f"{parent}/".startswith(f"{state}/"):
+        return f"{state}-old-keys"
+    return f"{parent}/old-keys"
 
 
 def _client_variable(environment: Environment, name: str) -> str:

@@ -67,10 +67,14 @@ def _parts(value: t.Any) -> list[tuple[str, t.Any]]:
     """Return the parts of a list or a dictionary, each with a label. An entry of a list is also named by its path."""
     if isinstance(value, dict):
         return [(f"field {key}", part) for key, part in value.items()]
+    if not isinstance(value, list):
+        return []
     parts = []
-    for number, entry in enumerate(value if isinstance(value, list) else (), 1):
-        path = entry.get("path") if isinstance(entry, dict) else None
-        parts.append((f"entry {number} ({path})" if isinstance(path, str) else f"entry {number}", entry))
+    for number, entry in enumerate(value, 1):
+        label = f"entry {number}"
+        if isinstance(entry, dict) and isinstance(entry.get("path"), str):
+            label += f" ({entry['path']})"
+        parts.append((label, entry))
     return parts
 
 
@@ -116,8 +120,8 @@ def _reason(error: AnsibleError) -> str:
     # The value is `omit`. The class is new in ansible-core 2.19.
     if type(error).__name__ == "AnsibleValueOmittedError":
         return ""
-    found = UNDEFINED.search(str(error))
-    if not (found and isinstance(error, AnsibleUndefinedVariable)):
+    undefined = UNDEFINED.search(str(error))
+    if not (undefined and isinstance(error, AnsibleUndefinedVariable)):
         if file := MISSING_FILE.search(str(error)):
             return _missing_file_reason(file[1] or file[2])
         if lookup := LOOKUP.search(str(error)):
@@ -126,12 +130,14 @@ def _reason(error: AnsibleError) -> str:
                 "Vault password"
             )
         return "cannot be templated: check its syntax, its filters and lookups, and the Ansible Vault password"
-    missing = found[1] or found[2]
+    missing = undefined[1] or undefined[2]
     if missing == "identity":
         return (
             "it needs identity, which is undefined: mark the text with !unsafe if its template is meant for the server"
         )
-    return "" if missing in LATER else f"it needs {missing}, which is undefined: define that, or correct its name"
+    if missing in LATER:
+        return ""
+    return f"it needs {missing}, which is undefined: define that, or correct its name"
 
 
 @functools.lru_cache(maxsize=None)

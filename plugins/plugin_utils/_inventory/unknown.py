@@ -54,27 +54,30 @@ def suggestion(name: str) -> str:
     # Without the prefixes, which would make all names look alike.
     by_word = {_word(other): other for other in sorted(names)}
     similar = [by_word[other] for other in difflib.get_close_matches(word, by_word, n=1, cutoff=MIN_SIMILARITY)]
-    found = next(iter(exact or similar), "")
-    return ROLE_ONLY[found] if ROLE_ONLY.get(found, "") in names else found
+    candidates = exact or similar
+    if not candidates:
+        return ""
+    replacement = ROLE_ONLY.get(candidates[0], "")
+    return replacement if replacement in names else candidates[0]
 
 
 def ignored_variable_warnings(names: t.Iterable[str]) -> list[str]:
     """Return a warning for each variable of a host that starts with holdfast_ and that the collection ignores."""
-    given = {str(name) for name in names if str(name).startswith(PREFIX) and not str(name).startswith(OTHER_PREFIXES)}
-    facts = INVENTORY_FACTS if given >= INVENTORY_FACTS else set()
-    found = []
-    for name in sorted(given - known() - facts):
+    defined = {name for name in map(str, names) if name.startswith(PREFIX) and not name.startswith(OTHER_PREFIXES)}
+    facts = INVENTORY_FACTS if defined >= INVENTORY_FACTS else set()
+    warnings = []
+    for name in sorted(defined - known() - facts):
         meant = suggestion(name)
-        advice = (
-            f"did you mean {meant}?" if meant else "see docs/variables.md. If it is your own, give it another prefix"
-        )
-        found.append(f"{name} is not a variable of holdfast.raft and is ignored; {advice}")
-    if "holdfast_data_dir" in given and "holdfast_service" not in given:
-        found.append("holdfast_data_dir is ignored without holdfast_service; did you mean holdfast_node_data_dir?")
-    return found
+        if meant:
+            advice = f"did you mean {meant}?"
+        else:
+            advice = "see docs/variables.md. If it is your own, give it another prefix"
+        warnings.append(f"{name} is not a variable of holdfast.raft and is ignored; {advice}")
+    if "holdfast_data_dir" in defined and "holdfast_service" not in defined:
+        warnings.append("holdfast_data_dir is ignored without holdfast_service; did you mean holdfast_node_data_dir?")
+    return warnings
 
 
 def _word(name: str) -> str:
     """Return a variable's name without holdfast_ and node_."""
-    word = name[len(PREFIX) :]
-    return word[len("node_") :] if word.startswith("node_") else word
+    return name[len(PREFIX) :].removeprefix("node_")

@@ -14,17 +14,21 @@ DEFAULT_GROUP = "holdfast"
 PRODUCT_GROUPS = ("openbao", "vault")
 
 
-def group_of(groups: t.Mapping[str, t.Sequence[str]], given: str = "") -> str:
+def group_of(groups: t.Mapping[str, t.Sequence[str]], explicit_group: str = "") -> str:
     """Return the inventory group of the cluster.
 
-    That is `given` (holdfast_group) if it is set, and otherwise holdfast. If holdfast has no hosts and exactly one of
-    the groups openbao and vault has, that group is used.
+    That is `explicit_group` (holdfast_group) if it is set, and otherwise holdfast. If holdfast has no hosts and exactly
+    one of the groups openbao and vault has, that group is used.
     """
-    others = [name for name in PRODUCT_GROUPS if groups.get(name)]
-    return given or (others[0] if len(others) == 1 and not groups.get(DEFAULT_GROUP) else DEFAULT_GROUP)
+    if explicit_group:
+        return explicit_group
+    product_groups = [name for name in PRODUCT_GROUPS if groups.get(name)]
+    if len(product_groups) == 1 and not groups.get(DEFAULT_GROUP):
+        return product_groups[0]
+    return DEFAULT_GROUP
 
 
-def unmanaged_error(group: str, given: str, service: str, installs: bool) -> str:
+def unmanaged_error(group: str, explicit_group: str, service: str, installs: bool) -> str:
     """Return the reason why a playbook must not restart, install or remove the servers of `group`, or an empty string.
 
     `installs` is true for playbooks that work only on servers that this collection manages.
@@ -35,7 +39,7 @@ def unmanaged_error(group: str, given: str, service: str, installs: bool) -> str
             "playbook installs and removes servers of holdfast; nothing was changed. These playbooks work with "
             f"unmanaged servers: {UNMANAGED_PLAYBOOKS}"
         )
-    if not service and not given and group in PRODUCT_GROUPS:
+    if not service and not explicit_group and group in PRODUCT_GROUPS:
         return (
             f"the playbook has to know who has installed the servers of the group {group}; nothing was changed. If "
             f"they exist already, set holdfast_service to their systemd unit, such as {group}. For new ones set "
@@ -45,17 +49,15 @@ def unmanaged_error(group: str, given: str, service: str, installs: bool) -> str
     return ""
 
 
-def unit_error(seen: t.Mapping[str, t.Any], unit: str, reboot: bool) -> str:
+def unit_error(unit_result: t.Mapping[str, t.Any], unit: str, reboot: bool) -> str:
     """Return the reason why a systemd unit cannot be restarted, or an empty string.
 
-    `seen` is the result of systemd_service.
+    `unit_result` is the result of systemd_service.
     """
-    status = seen.get("status") or {}
+    status = unit_result.get("status") or {}
     if not status:
-        return (
-            f"the service {unit} cannot be inspected "
-            f"({str(seen.get('msg') or 'systemd reports no status for it').rstrip('.')})"
-        )
+        reason = str(unit_result.get("msg") or "systemd reports no status for it").rstrip(".")
+        return f"the service {unit} cannot be inspected ({reason})"
     state = status.get("LoadState", "not-found")
     if state != "loaded":
         return f"there is no service {unit} that systemd could start ({state}); set holdfast_service to its name"

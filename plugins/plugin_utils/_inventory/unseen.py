@@ -73,9 +73,8 @@ class UnseenVariables:
     def message(self, inventory_dir: str) -> str:
         """Return the names of the unseen variables with their files and the remedy, or an empty string."""
         findings = [f"{', '.join(sorted(names))} in {file}" for file, names in sorted(self._names_by_file.items())]
-        findings += [
-            f"any settings in {file}, which cannot be read or decrypted" for file in sorted(self._unreadable_files)
-        ]
+        for file in sorted(self._unreadable_files):
+            findings.append(f"any settings in {file}, which cannot be read or decrypted")
         if not findings:
             return ""
         return (

@@ -21,12 +21,16 @@ Variables = t.Mapping[str, t.Any]
 
 def flag(value: t.Any, default: bool) -> bool:
     """Return a boolean. An empty value, as from `-e name=$UNSET` or a survey, gives the default."""
-    return default if value is None or str(value).strip() == "" else boolean(value)
+    if value is None or str(value).strip() == "":
+        return default
+    return bool(boolean(value))
 
 
 def argv(value: t.Any) -> list[str]:
     """Return a command as a list of arguments. A string is split as a shell would split it."""
-    return shlex.split(value) if isinstance(value, str) else [str(part) for part in value or []]
+    if isinstance(value, str):
+        return shlex.split(value)
+    return [str(part) for part in value or []]
 
 
 def names(value: t.Any) -> list[str]:
@@ -41,13 +45,13 @@ def absolute(path: str | None) -> str:
     Modules on the controller run in the playbook's directory instead. Raise AnsibleFilterError if `~` cannot be
     expanded, as for a user without a name in a container.
     """
-    found = os.path.expanduser(path) if path else ""
-    if found.startswith("~"):
+    expanded = os.path.expanduser(path) if path else ""
+    if expanded.startswith("~"):
         raise AnsibleFilterError(
             f"{UNKNOWN_HOME.format(path)}: set holdfast_home to the directory for the cluster's keys and certificates "
             "on the controller"
         )
-    return os.path.abspath(found) if found else ""
+    return os.path.abspath(expanded) if expanded else ""
 
 
 class RunVariables:
@@ -81,8 +85,8 @@ class RunVariables:
 
     def text(self, name: str, default: str = "") -> str:
         """Return the value as a string. YAML may have read a name as a number."""
-        found = self.value(name)
-        return default if found is None else str(found)
+        value = self.value(name)
+        return default if value is None else str(value)
 
     def number(self, name: str, default: int) -> int:
         return int(float(self.text(name, str(default))))  # Accept 120.0 too.

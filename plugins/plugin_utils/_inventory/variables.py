@@ -476,48 +476,59 @@ def role_variables() -> tuple[str, ...]:
     return tuple(sorted(known() - set(SETTINGS) - {"holdfast_api", "holdfast_plan"}))
 
 
-def variable_errors(given: t.Mapping[str, t.Any]) -> list[str]:
-    """Return an error message for each invalid variable in `given`.
+def variable_errors(variables: t.Mapping[str, t.Any]) -> list[str]:
+    """Return an error message for each invalid variable in `variables`.
 
     Templates and empty values are skipped. An unknown name may be the user's own variable, so it is an error only if it
     is one typing error away from a known one. unknown.py warns about the others.
     """
-    ours, found = known(), []
-    values = {name: value for name, value in given.items() if str(name).startswith(PREFIX) and value not in ("", None)}
-    for name in sorted(set(values) - ours):
-        like = sorted(other for other in ours if _is_typo(name, other) and not other.startswith(ADDED_AFTER_0_2))
-        if like:
-            found.append(f"there is no variable {name}; did you mean {like[0]}?")
+    known_names = known()
+    values = {}
+    for name, value in variables.items():
+        if str(name).startswith(PREFIX) and value not in ("", None):
+            values[name] = value
+
+    errors = []
+    for name in sorted(set(values) - known_names):
+        similar = [other for other in known_names if _is_typo(name, other) and not other.startswith(ADDED_AFTER_0_2)]
+        if similar:
+            errors.append(f"there is no variable {name}; did you mean {min(similar)}?")
+
     settings = {**SETTINGS, **dict.fromkeys(ROLE_FLAGS, Setting("bool", ""))}
-    plain = {
-        name: value
-        for name, value in values.items()
-        if name in settings and name not in CHECKED_LATER and _is_plain(value)
-    }
-    for name, value in plain.items():
-        setting = settings[name]
-        spec = {name: {"type": setting.kind, **({"choices": list(setting.choices)} if setting.choices else {})}}
-        judged = ArgumentSpecValidator(spec).validate({name: value})
-        found += [str(text) for text in judged.error_messages]
-        if not judged.error_messages and setting.kind == "int" and judged.validated_parameters[name] < setting.least:
-            found.append(f"{name} must be at least {setting.least}, not {value}")
-    return found
+    for name, value in values.items():
+        if name in settings and name not in CHECKED_LATER and _is_plain(value):
+            errors += _value_errors(name, value, settings[name])
+    return errors
 
 
-def role_only_errors(given: t.Iterable[str]) -> list[str]:
-    """Return an error message for each name in `given` that works only with the roles, and not with the playbooks."""
-    return [f"{name} is for the role alone, use {ROLE_ONLY[name]}" for name in sorted(given) if name in ROLE_ONLY]
+def _value_errors(name: str, value: t.Any, setting: Setting) -> list[str]:
+    """Check a value against the type, the choices and the minimum of its setting."""
+    spec: dict[str, t.Any] = {"type": setting.kind}
+    if setting.choices:
+        spec["choices"] = list(setting.choices)
+    validation = ArgumentSpecValidator({name: spec}).validate({name: value})
+    if validation.error_messages:
+        return [str(text) for text in validation.error_messages]
+    if setting.kind == "int" and validation.validated_parameters[name] < setting.least:
+        return [f"{name} must be at least {setting.least}, not {value}"]
+    return []
+
+
+def role_only_errors(names: t.Iterable[str]) -> list[str]:
+    """Return an error message for each name in `names` that works only with the roles, and not with the playbooks."""
+    return [f"{name} is for the role alone, use {ROLE_ONLY[name]}" for name in sorted(names) if name in ROLE_ONLY]
 
 
 def _is_typo(name: str, other: str) -> bool:
-    """Return whether two different names differ by one added, missing or wrong character, or by two swapped
-    neighbours.
-    """
-    same = next(
-        (index for index, pair in enumerate(zip(name, other)) if pair[0] != pair[1]), min(len(name), len(other))
-    )
-    one, two = name[same:], other[same:]
-    return one[1:] == two or one == two[1:] or one[1:] == two[1:] or (one[:2] == two[:2][::-1] and one[2:] == two[2:])
+    """Return whether two different names are one typing error apart."""
+    while name and other and name[0] == other[0]:
+        name = name[1:]
+        other = other[1:]
+    has_added_character = name[1:] == other
+    has_missing_character = name == other[1:]
+    has_wrong_character = name[1:] == other[1:]
+    has_swapped_neighbours = name[:2] == other[:2][::-1] and name[2:] == other[2:]
+    return has_added_character or has_missing_character or has_wrong_character or has_swapped_neighbours
 
 
 def _is_plain(value: t.Any) -> bool:

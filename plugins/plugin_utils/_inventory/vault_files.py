@@ -139,7 +139,8 @@ def with_decrypted_files(loader: t.Any, options: t.Mapping[str, t.Any]) -> dict[
     """
     files = {}
     for name in OPTIONS:
-        path = os.path.join(loader.get_basedir(), os.path.expanduser(os.path.expandvars(str(options.get(name) or ""))))
+        expanded = os.path.expanduser(os.path.expandvars(str(options.get(name) or "")))
+        path = os.path.join(loader.get_basedir(), expanded)
         if _secret_files.is_encrypted(path):
             with contextlib.suppress(OSError, KeyStoreError):
                 files[os.path.realpath(path)] = base64.b64encode(read(loader, path)).decode()

@@ -46,7 +46,7 @@ def gather(plan: Plan, info: ClusterInfo, earlier: PlanResult) -> Evidence:
         snapshot_target = plan.schedule.to
     controller = Controller(
         cluster_name=plan.name,
-        issues_certificates=plan.paths.certificates.kept,
+        issues_certificates=plan.paths.certificates.issued_by_us,
         key_holders=plan.leave_sealed,
         has_keys=os.path.isfile(plan.paths.keys.shares_file),
         in_database=plan.in_database,

@@ -237,8 +237,8 @@ class Plan:
 
         It holds no secret. If `kept` is true, use the root token that is stored with the unseal keys.
         """
-        keys = self.paths.keys.together() if kept else self.paths.keys
-        options = {name: value for name, value in dataclasses.asdict(keys).items() if name != "apart"}
+        keys = self.paths.keys.with_root_token() if kept else self.paths.keys
+        options = {name: value for name, value in dataclasses.asdict(keys).items() if name != "has_separate_token"}
         if name := self.variables.text("holdfast_tls_server_name"):
             options["tls_server_name"] = name
         return {

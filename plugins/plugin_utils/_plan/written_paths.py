@@ -13,7 +13,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Pl
 
 def of_new_cluster(plan: Plan) -> list[str]:
     paths = [plan.variables.path("holdfast_local_dir"), plan.paths.keys.shares_file, plan.seal_key]
-    if plan.paths.certificates.kept:
+    if plan.paths.certificates.issued_by_us:
         paths.append(plan.paths.certificates.directory)
     if plan.pgp_keys:
         paths.append(plan.paths.shares)

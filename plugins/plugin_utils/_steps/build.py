@@ -34,7 +34,7 @@ PKI = ("ca_common_name", "ca_valid_days", "valid_days", "renew_before_days")
 
 def build(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResult:
     """Plan build, grow, upgrade or rotate_certificates. Raise RaftError if the run could not be finished."""
-    pki = pki_options(plan) if plan.paths.certificates.kept else {}
+    pki = pki_options(plan) if plan.paths.certificates.issued_by_us else {}
     hosts = _preflight_hosts(plan)
     for entry in hosts:
         entry["new_defaults"] = bool(plan.registered(entry["host"]).inspection.get("new_defaults"))
@@ -230,7 +230,7 @@ def check_recovery(plan: Plan, run_module: RunModule, hosts: list[Options], keyl
 
     `keyless` is true if the run needs no unseal keys.
     """
-    pki = pki_options(plan) if not plan.service and plan.paths.certificates.kept else {}
+    pki = pki_options(plan) if not plan.service and plan.paths.certificates.issued_by_us else {}
     options = {
         **_options(plan),
         "leave_sealed": keyless,

@@ -99,7 +99,7 @@ def list_controller_files(plan: Plan, run_module: RunModule, earlier: PlanResult
         files.append(paths.state)
     removed_hosts = [host for host in plan.play_hosts if plan.registered(host).inspection.get("kept") == ""]
     certified = []
-    if paths.certificates.kept:
+    if paths.certificates.issued_by_us:
         certified = [vars(member) for member in plan.servers(removed_hosts).values()]
     return {
         "saved": _keys_of_snapshots(plan),

@@ -41,7 +41,7 @@ def restore(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResul
     info = raft_info(run_module, probe=False, tolerate=True)
     uses_root_token = False
     # Never bypass a policy that denies access.
-    if keys.apart and info.get("leader") and not info.get("token_known", True):
+    if keys.has_separate_token and info.get("leader") and not info.get("token_known", True):
         root_token = _token_options(plan.api(kept=True))
         root_info = raft_info(run_module, probe=False, tolerate=True, token="", **root_token)
         if root_info.get("members"):
@@ -67,7 +67,7 @@ def restore(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResul
         "source": source,
         "kept_token": uses_root_token,
         "has_token": has_token,
-        "own_token": has_token and keys.apart and not uses_root_token,
+        "own_token": has_token and keys.has_separate_token and not uses_root_token,
         "replaced_token": uses_root_token and bool(earlier.get("own_token")),
         "lost_token": bool(earlier.get("has_token")) and bool(leader) and not has_token,
         "restored_file": snapshot_given(plan) or variables.path("holdfast_result_snapshot"),

@@ -40,7 +40,7 @@ def test_the_token_source_is_selected(
     given: dict[str, t.Any], env: dict[str, str], file: str, command: list[str], apart: bool
 ) -> None:
     keys = plan(**given, env=env).paths.keys
-    assert (keys.token_file, keys.token_command, keys.apart) == (file, command, apart)
+    assert (keys.token_file, keys.token_command, keys.has_separate_token) == (file, command, apart)
 
 
 def test_a_newly_initialised_cluster_uses_its_own_token() -> None:
