@@ -2,9 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Verification of a release file against holdfast_release_checksum, which has the syntax of get_url's `checksum`
-option.
-"""
+"""Verification of a release file against holdfast_release_checksum, which is written like get_url's `checksum`."""
 
 from __future__ import annotations
 
@@ -30,9 +28,9 @@ def verify(path: str, checksum: str) -> None:
     algorithm = algorithm.lower()
     if algorithm not in hashlib.algorithms_available or algorithm.startswith("shake"):
         raise _error(f"the checksum names no known algorithm; {FORMS}")
-    expected = re.sub(
-        r"\W+", "", _listed(value, os.path.basename(path)) if value.startswith(SCHEMES) else value
-    ).lower()
+    if value.startswith(SCHEMES):
+        value = _listed(value, os.path.basename(path))
+    expected = re.sub(r"\W+", "", value).lower()
     digest = hashlib.new(algorithm)
     if not re.fullmatch(f"[0-9a-f]{{{2 * digest.digest_size}}}", expected):
         raise _error(f"a checksum of {algorithm} must have {2 * digest.digest_size} hexadecimal digits; {FORMS}")
@@ -62,8 +60,10 @@ def _listed(url: str, name: str) -> str:
             f"the checksum file cannot be downloaded ({reason}). Correct the URL, or give the checksum itself"
         ) from None
     words = listing.decode("utf-8-sig", "replace").split()
-    if found := words[0] if len(words) == 1 else in_list(listing, name):
-        return found
+    if len(words) == 1:
+        return words[0]
+    if checksum := in_list(listing, name):
+        return checksum
     raise _error(
         f"the checksum file at the given URL has no checksum for {name}. Keep the file's published name, or give the "
         "checksum itself"
@@ -73,10 +73,10 @@ def _listed(url: str, name: str) -> str:
 def in_list(listing: bytes, name: str) -> str:
     """Return the checksum of the file `name` in a list of checksums, or an empty string."""
     for line in map(str.strip, listing.decode("utf-8-sig", "replace").splitlines()):
-        found = re.fullmatch(r"(?P<sum>\w+)\s+\*?(?P<name>.+)", line)
-        found = re.fullmatch(r"[\w-]+ \((?P<name>.+)\) = (?P<sum>\w+)", line) or found  # BSD format
-        if found and os.path.normpath(found["name"]) == name:
-            return found["sum"]
+        match = re.fullmatch(r"(?P<sum>\w+)\s+\*?(?P<name>.+)", line)
+        match = re.fullmatch(r"[\w-]+ \((?P<name>.+)\) = (?P<sum>\w+)", line) or match  # BSD format
+        if match and os.path.normpath(match["name"]) == name:
+            return match["sum"]
     return ""
 
 

@@ -26,16 +26,15 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._role import checksu
 from ansible_collections.holdfast.raft.plugins.plugin_utils._role.publishers import PUBLISHERS, Version
 
 MIB = 1 << 20
-LARGEST_LIST, LARGEST_ARCHIVE = 4 * MIB, 4096 * MIB
+LARGEST_LIST = 4 * MIB
+LARGEST_ARCHIVE = 4096 * MIB
 TIMEOUT_S = 30
 PROGRESS_INTERVAL_S = 5
 UNCHANGED = ". Nothing was changed"
 
 
 class Source(t.NamedTuple):
-    """The values of holdfast_release, and of holdfast_release_checksum, holdfast_release_mirror and
-    holdfast_release_key.
-    """
+    """The values of holdfast_release and of its variables for the checksum, the mirror and the key."""
 
     release: str
     checksum: str = ""
@@ -70,30 +69,30 @@ def fetch(source: Source, processor: str, cache: str) -> str:
         # A list of checksums from the same place proves nothing, so for a version only a literal checksum replaces the
         # signature.
         needs_signature = not source.checksum or bool(version and "://" in source.checksum)
-        signed = (version or Version.of_file(name)) if needs_signature else None
-        if needs_signature and not signed:
+        signed_version = None
+        if needs_signature:
+            signed_version = version or Version.of_file(name)
+        if needs_signature and not signed_version:
             raise RaftError(
-                f"{_shown(url)} does not have the name of a published file. Set holdfast_release_checksum to verify it"
+                f"{_redacted(url)} does not have the name of a published file. Set holdfast_release_checksum to verify "
+                "it"
             )
-        own_key = (
-            pathlib.Path(source.key).expanduser().read_bytes()
-            if signed and source.key and "://" not in source.key
-            else None
-        )
-        place = pathlib.Path(
-            cache, "releases", hashlib.sha256(repr((_shown(url), source.checksum, own_key)).encode()).hexdigest()[:16]
-        )
+        own_key = None
+        if signed_version and source.key and "://" not in source.key:
+            own_key = pathlib.Path(source.key).expanduser().read_bytes()
+        identity = repr((_redacted(url), source.checksum, own_key))
+        directory = pathlib.Path(cache, "releases", hashlib.sha256(identity.encode()).hexdigest()[:16])
         os.makedirs(cache, mode=0o700, exist_ok=True)
-        (place / "partial").mkdir(parents=True, exist_ok=True)
-        with open(place / "verified", "a+", encoding="utf-8") as record:
+        (directory / "partial").mkdir(parents=True, exist_ok=True)
+        with open(directory / "verified", "a+", encoding="utf-8") as record:
             fcntl.flock(record, fcntl.LOCK_EX)  # The workers of all hosts come here at once.
             record.seek(0)
-            if not (place / name).is_file() or record.read() != _digest(place / name):
-                expected = _signed_checksum(url, name, signed, source.key, own_key) if signed else ""
-                _download(url, place / name, expected, source.checksum)
+            if not (directory / name).is_file() or record.read() != _digest(directory / name):
+                expected = _signed_checksum(url, name, signed_version, source.key, own_key) if signed_version else ""
+                _download(url, directory / name, expected, source.checksum)
                 record.truncate(0)
-                record.write(_digest(place / name))
-        return str(place / name)
+                record.write(_digest(directory / name))
+        return str(directory / name)
 
 
 @contextlib.contextmanager
@@ -101,7 +100,9 @@ def _refusing() -> t.Iterator[None]:
     try:
         yield
     except RaftError as exc:
-        raise Refused(str(exc) if str(exc).endswith(UNCHANGED) else f"holdfast_release: {exc}{UNCHANGED}") from None
+        if str(exc).endswith(UNCHANGED):
+            raise Refused(str(exc)) from None
+        raise Refused(f"holdfast_release: {exc}{UNCHANGED}") from None
     except OSError as exc:
         raise Refused(
             f"holdfast_release: {exc.filename or 'the cache'} cannot be used: {exc.strerror}{UNCHANGED}"
@@ -140,42 +141,45 @@ def _signed_checksum(url: str, name: str, version: Version, key_url: str, own_ke
 
     Only the operator's own key file needs no pin.
     """
-    publisher, directory = PUBLISHERS[version.product], url.rpartition("/")[0]
+    publisher = PUBLISHERS[version.product]
+    directory = url.rpartition("/")[0]
     advice = "Check the version and holdfast_release_mirror"
-    listing, signed = (_content(f"{directory}/{file}", advice) for file in (version.checksums, version.signature))
-    key = (
-        _content(key_url or publisher.key, "Name a copy of the key in holdfast_release_key")
-        if own_key is None
-        else own_key
-    )
-    where = _shown(f"{directory}/{version.checksums}")
+    listing = _content(f"{directory}/{version.checksums}", advice)
+    listing_signature = _content(f"{directory}/{version.signature}", advice)
+    if own_key is None:
+        key = _content(key_url or publisher.key, "Name a copy of the key in holdfast_release_key")
+        fingerprint = publisher.fingerprint
+    else:
+        key = own_key
+        fingerprint = ""
+    listing_url = _redacted(f"{directory}/{version.checksums}")
     try:
-        expired = signature.verify(listing, signed, key, publisher.fingerprint if own_key is None else "")
+        expired = signature.verify(listing, listing_signature, key, fingerprint)
     except RaftError as exc:
         raise RaftError(
-            f"{where} is not trusted, because {exc}. Check holdfast_release_mirror and holdfast_release_key"
+            f"{listing_url} is not trusted, because {exc}. Check holdfast_release_mirror and holdfast_release_key"
         ) from None
     if expired:
         Display().warning(
-            f"the key that signed {where} has expired. The signature is valid; check that the publisher has extended "
-            "the key"
+            f"the key that signed {listing_url} has expired. The signature is valid; check that the publisher has "
+            "extended the key"
         )
-    if found := checksum.in_list(listing, name):
-        return found.lower()
-    raise RaftError(f"{where} has no checksum for {name}. {advice}, and that it is published for this processor")
+    if listed_checksum := checksum.in_list(listing, name):
+        return listed_checksum.lower()
+    raise RaftError(f"{listing_url} has no checksum for {name}. {advice}, and that it is published for this processor")
 
 
 def _download(url: str, path: pathlib.Path, expected: str, own_checksum: str) -> None:
     partial = path.parent / "partial" / path.name
-    _say(f"Downloading {_shown(url)}")
+    _show_progress(f"Downloading {_redacted(url)}")
     try:
         with partial.open("wb") as stream:
-            found = _transfer(url, stream, LARGEST_ARCHIVE, "Check the URL, and run again")
+            actual = _transfer(url, stream, LARGEST_ARCHIVE, "Check the URL, and run again")
             stream.flush()
             os.fsync(stream.fileno())
-        if expected not in ("", found):
+        if expected not in ("", actual):
             raise RaftError(
-                f"{_shown(url)} has the checksum {found}, and the signed list says {expected}. Run again, or use "
+                f"{_redacted(url)} has the checksum {actual}, and the signed list says {expected}. Run again, or use "
                 "another mirror"
             )
         if own_checksum:
@@ -183,7 +187,7 @@ def _download(url: str, path: pathlib.Path, expected: str, own_checksum: str) ->
         partial.replace(path)
     finally:
         partial.unlink(missing_ok=True)
-    _say(f"Verified {path.name} ({path.stat().st_size // MIB} MiB)")
+    _show_progress(f"Verified {path.name} ({path.stat().st_size // MIB} MiB)")
 
 
 def _content(url: str, advice: str) -> bytes:
@@ -197,13 +201,13 @@ def _transfer(url: str, stream: t.BinaryIO, limit: int, advice: str) -> str:
 
     Raise RaftError if it is incomplete or longer than `limit`.
     """
-    parts, digest, reported = urlsplit(url), hashlib.sha256(), time.monotonic()
+    parts = urlsplit(url)
+    digest = hashlib.sha256()
+    reported_at = time.monotonic()
     address = parts._replace(netloc=parts.netloc.rpartition("@")[2]).geturl()
-    login = (
-        {"url_username": unquote(parts.username), "url_password": unquote(parts.password or "")}
-        if parts.username
-        else {}
-    )
+    login = {}
+    if parts.username:
+        login = {"url_username": unquote(parts.username), "url_password": unquote(parts.password or "")}
     options = {"force_basic_auth": bool(login), "unredirected_headers": ["authorization"], "decompress": False, **login}
     try:
         with urls.open_url(address, timeout=TIMEOUT_S, **options) as response:
@@ -211,29 +215,27 @@ def _transfer(url: str, stream: t.BinaryIO, limit: int, advice: str) -> str:
             while stream.tell() <= limit and (piece := response.read(1 << 16)):
                 stream.write(piece)
                 digest.update(piece)
-                if time.monotonic() > reported + PROGRESS_INTERVAL_S:
-                    _say(
-                        f"{os.path.basename(parts.path)}: {stream.tell() // MIB}{f' of {size // MIB}' if size else ''} "
-                        "MiB"
-                    )
-                    reported = time.monotonic()
+                if time.monotonic() > reported_at + PROGRESS_INTERVAL_S:
+                    total = f" of {size // MIB}" if size else ""
+                    _show_progress(f"{os.path.basename(parts.path)}: {stream.tell() // MIB}{total} MiB")
+                    reported_at = time.monotonic()
     except http.client.InvalidURL:
         raise ValueError from None  # Its message may quote a part of the password.
     except (OSError, http.client.HTTPException, urls.ConnectionError) as exc:
         reason = getattr(exc, "reason", None) or getattr(exc, "strerror", None) or type(exc).__name__
-        raise RaftError(f"{_shown(url)} cannot be downloaded ({reason}). {advice}") from None
+        raise RaftError(f"{_redacted(url)} cannot be downloaded ({reason}). {advice}") from None
     if stream.tell() > limit:
-        raise RaftError(f"{_shown(url)} is larger than {limit // MIB} MiB. {advice}")
+        raise RaftError(f"{_redacted(url)} is larger than {limit // MIB} MiB. {advice}")
     if stream.tell() < size:
-        raise RaftError(f"the transfer of {_shown(url)} ended after {stream.tell()} of {size} bytes. Run again")
+        raise RaftError(f"the transfer of {_redacted(url)} ended after {stream.tell()} of {size} bytes. Run again")
     return digest.hexdigest()
 
 
-def _shown(url: str) -> str:
+def _redacted(url: str) -> str:
     """Return a URL without its password and its query, which may hold a token."""
     scheme, _separator, rest = url.partition("://")
     return f"{scheme}://{rest.rpartition('@')[2].partition('?')[0]}"
 
 
-def _say(text: str) -> None:
+def _show_progress(text: str) -> None:
     Display().display(text, stderr=True)  # Standard output is buffered, and some callbacks print JSON there.

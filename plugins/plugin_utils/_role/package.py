@@ -2,9 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The package that is installed on hosts: an OpenBao or Vault release file, or a holdfast archive built on the
-controller.
-"""
+"""The package for the hosts: an OpenBao or Vault release file, or a holdfast archive built on the controller."""
 
 from __future__ import annotations
 
@@ -78,15 +76,15 @@ class Packages:
             status = os.stat(self._archive)
             key = hashlib.sha256(f"{self._archive} {status.st_size} {status.st_mtime_ns}".encode()).hexdigest()[:16]
             self._cache.mkdir(mode=0o700, parents=True, exist_ok=True)
-            with open(self._cache / f"release-{key}.json", "a+", encoding="utf-8") as kept:
-                fcntl.flock(kept, fcntl.LOCK_EX)
-                kept.seek(0)
+            with open(self._cache / f"release-{key}.json", "a+", encoding="utf-8") as cache_file:
+                fcntl.flock(cache_file, fcntl.LOCK_EX)
+                cache_file.seek(0)
                 with contextlib.suppress(ValueError, TypeError):  # The cache file is new or truncated.
-                    return Release(*json.load(kept))
-                found = read(self._archive)
-                kept.truncate(0)
-                json.dump(found, kept)
-                return found
+                    return Release(*json.load(cache_file))
+                release = read(self._archive)
+                cache_file.truncate(0)
+                json.dump(release, cache_file)
+                return release
         except OSError as exc:
             raise RaftError(f"{exc.filename} cannot be used: {exc.strerror}") from None
 
@@ -102,12 +100,12 @@ class Packages:
         return _package(lambda: _builder().build(targets, self._cache, _builder().SOURCE, check, self._extras))
 
 
-def _package(made: t.Callable[[], dict[str, t.Any]]) -> Package:
+def _package(describe: t.Callable[[], dict[str, t.Any]]) -> Package:
     try:
-        about = made()
+        description = describe()
     except (_builder().Failed, OSError) as exc:
         raise RaftError(f"the holdfast archive cannot be built or read: {exc}") from exc
-    return Package(about["path"], about["version"], about["extras"])
+    return Package(description["path"], description["version"], description["extras"])
 
 
 @functools.lru_cache(maxsize=None)

@@ -18,8 +18,10 @@ PROCESSORS = {"x86_64": "amd64", "aarch64": "arm64", "ppc64le": "ppc64le", "s390
 
 
 class Publisher(t.NamedTuple):
-    """The URL above the directories of a product's versions, the URL of its public key, and the fingerprint of the
-    primary key.
+    """The publisher of a product.
+
+    `base` is the URL above the directories of the versions, `key` is the URL of the public key, and `fingerprint` is
+    that of the primary key.
     """
 
     base: str
@@ -53,8 +55,8 @@ class Version(t.NamedTuple):
 
         Raise RaftError for an incomplete one.
         """
-        if found := re.fullmatch(rf"(openbao|bao|vault)\s+v?({NUMBER})", text.strip().lower()):
-            return cls(VAULT if found[1] == "vault" else OPENBAO, found[2])
+        if match := re.fullmatch(rf"(openbao|bao|vault)\s+v?({NUMBER})", text.strip().lower()):
+            return cls(VAULT if match[1] == "vault" else OPENBAO, match[2])
         if re.fullmatch(r"[a-z]*[\s=@:-]*(v?\d[\d.]*(\+\w+)?|latest)|openbao|vault", text.strip().lower()):
             raise RaftError(
                 f"write the product and its whole version, such as `openbao 2.6.2` or `vault 2.0.1`, and not `{text}`"
@@ -64,8 +66,8 @@ class Version(t.NamedTuple):
     @classmethod
     def of_file(cls, name: str) -> Version | None:
         """Return the version in the name of a published file, if it is one."""
-        found = re.match(rf"(openbao|bao|vault)_({NUMBER})_", name)
-        return cls.parse(f"{found[1]} {found[2]}") if found else None
+        match = re.match(rf"(openbao|bao|vault)_({NUMBER})_", name)
+        return cls.parse(f"{match[1]} {match[2]}") if match else None
 
     @property
     def directory(self) -> str:

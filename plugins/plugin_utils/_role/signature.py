@@ -15,7 +15,7 @@ import tempfile
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 
 BLOCK = re.compile(r"-----BEGIN PGP PUBLIC KEY BLOCK-----(.*?)-----END PGP PUBLIC KEY BLOCK-----", re.DOTALL)
-FAULTS = {
+STATUS_ERRORS = {
     "BADSIG": "it was changed after it was signed",
     "REVKEYSIG": "the key that signed it has been revoked",
     "EXPSIG": "its signature has expired",
@@ -43,17 +43,17 @@ def verify(content: bytes, signature: bytes, key: bytes, fingerprint: str) -> bo
             f"{home}/content",
         ]
         try:
-            done = subprocess.run(
+            process = subprocess.run(
                 command, stdin=subprocess.DEVNULL, capture_output=True, text=True, errors="replace", check=False
             )
         except FileNotFoundError:
             raise RaftError("the controller has no gpgv. Install the package gpgv (on RHEL: gnupg2)") from None
     # The exit status does not tell an expired or revoked key, so only the status lines count.
     reason = "its signature cannot be read"
-    for report in re.split(r"(?m)^\[GNUPG:\] NEWSIG.*", done.stdout):
+    for report in re.split(r"(?m)^\[GNUPG:\] NEWSIG.*", process.stdout):
         status = dict(re.findall(r"(?m)^\[GNUPG:\] (\w+) ?(.*)", report))
-        if faults := [text for word, text in FAULTS.items() if word in status]:
-            reason = faults[0]
+        if errors := [text for word, text in STATUS_ERRORS.items() if word in status]:
+            reason = errors[0]
         elif "VALIDSIG" in status:
             signer = status["VALIDSIG"].split()[-1]
             if fingerprint in ("", signer):
@@ -66,10 +66,10 @@ def _keyring(key: bytes) -> bytes:
     """Return all keys in a key file in binary form, because gpgv cannot read ASCII armor."""
     text = key.decode("utf-16" if key[:2] in (b"\xff\xfe", b"\xfe\xff") else "utf-8", "replace")
     try:
-        blocks = [
-            base64.b64decode("".join(re.findall(r"(?m)^\s*([A-Za-z0-9+/]+=*)\s*$", block)))
-            for block in BLOCK.findall(text)
-        ]
+        blocks = []
+        for block in BLOCK.findall(text):
+            base64_lines = re.findall(r"(?m)^\s*([A-Za-z0-9+/]+=*)\s*$", block)
+            blocks.append(base64.b64decode("".join(base64_lines)))
     except ValueError:
         blocks = []
     if not blocks and key[:1] not in (b"\x98", b"\x99", b"\xc6"):  # The tags of a public key packet.

@@ -73,12 +73,11 @@ def hcl_errors(text: str | None, settings: t.Collection[str]) -> list[str]:
         names = dict.fromkeys(item.name for item in hcl.parse(text))
     except RaftError as exc:
         return [str(exc)]
-    found = [f"{name} cannot be set here; use {NOT_IN_HCL[name]}" for name in names if name in NOT_IN_HCL]
-    return found + [
-        f"{name} is also in holdfast_node_settings; remove one"
-        for name in names
-        if name in settings and name not in LABELS
-    ]
+    errors = [f"{name} cannot be set here; use {NOT_IN_HCL[name]}" for name in names if name in NOT_IN_HCL]
+    for name in names:
+        if name in settings and name not in LABELS:
+            errors.append(f"{name} is also in holdfast_node_settings; remove one")
+    return errors
 
 
 def release_error(release: Release, storage: str, non_voter: bool) -> str:
@@ -93,12 +92,9 @@ def release_error(release: Release, storage: str, non_voter: bool) -> str:
 def seal_plugin_error(release: Release, seal: t.Iterable[str], settings: t.Iterable[str]) -> str:
     """Return an error if this OpenBao release would not start with the seal, or an empty string."""
     lacking = [seal_type for seal_type in seal if seal_type in PLUGIN_SEALS]
-    if (
-        not lacking
-        or "plugin" in settings
-        or release.server != OPENBAO.name
-        or version_numbers(release.version) < (2, 7)
-    ):
+    if not lacking or "plugin" in settings:
+        return ""
+    if release.server != OPENBAO.name or version_numbers(release.version) < (2, 7):
         return ""
     return (
         f"holdfast_seal: OpenBao {release.version} has the seal {lacking[0]} only as a plugin, so no server would "
@@ -141,8 +137,7 @@ def _audit_error(devices: t.Sequence[Device], version: str) -> str:
 def needed_extras(
     expressions: t.Sequence[str], storage: str = "raft", packed: t.Sequence[str] = (), seals: t.Iterable[str] = ()
 ) -> list[str]:
-    """Return a message for each optional dependency (extra) that the server's configuration needs and that is not in
-    `packed`.
+    """Return a message for each optional dependency (extra) that the configuration needs and `packed` lacks.
 
     Raise RaftError if one of the auto_join `expressions` is invalid.
     """
@@ -160,7 +155,10 @@ def retry_join_errors(stanzas: t.Any) -> list[str]:
     """Return an error for each invalid retry_join setting, and for each secret in one. No error quotes a secret."""
     if not isinstance(stanzas, list) or not all(isinstance(stanza, dict) for stanza in stanzas):
         return ["it must be a list of dictionaries"]
-    return [f"stanza {number}: {fault}" for number, stanza in enumerate(stanzas, 1) for fault in _stanza_errors(stanza)]
+    errors = []
+    for number, stanza in enumerate(stanzas, 1):
+        errors += [f"stanza {number}: {error}" for error in _stanza_errors(stanza)]
+    return errors
 
 
 def _stanza_errors(stanza: dict[str, t.Any]) -> t.Iterator[str]:
@@ -171,10 +169,9 @@ def _stanza_errors(stanza: dict[str, t.Any]) -> t.Iterator[str]:
     if wrong:
         yield f"{', '.join(wrong)} must be text"
         return
-    stanza = {
-        **stanza,
-        **{key: str(stanza[key]) for key in STRING_KEYS if stanza.get(key)},
-    }  # A value from Ansible Vault is not a string yet.
+    # A value from Ansible Vault is not a string yet.
+    strings = {key: str(stanza[key]) for key in STRING_KEYS if stanza.get(key)}
+    stanza = {**stanza, **strings}
     if not stanza.get("leader_api_addr") and not stanza.get("auto_join"):
         yield "leader_api_addr or auto_join is missing"
     try:
@@ -201,8 +198,9 @@ def _stanza_errors(stanza: dict[str, t.Any]) -> t.Iterator[str]:
             yield f"{name} and {name}_file exclude each other"
         if stanza.get(name) and "-----BEGIN" not in stanza[name]:
             yield f"{name} is not PEM"
-    given = [bool(stanza.get(name) or stanza.get(f"{name}_file")) for name in PEM[1:]]
-    if given[0] != given[1]:
+    has_certificate = bool(stanza.get("leader_client_cert") or stanza.get("leader_client_cert_file"))
+    has_key = bool(stanza.get("leader_client_key") or stanza.get("leader_client_key_file"))
+    if has_certificate != has_key:
         yield "leader_client_cert and leader_client_key must be given together"
 
 
@@ -210,15 +208,15 @@ def environment_errors(variables: t.Any) -> list[str]:
     """Return an error for each environment variable that cannot be passed to the server. No error quotes a value."""
     if not isinstance(variables, dict):
         return ["it must be a dictionary of names and values"]
-    found = []
+    errors = []
     for name, value in variables.items():
         if not re.fullmatch(r"[A-Za-z_][A-Za-z0-9_]*", str(name)):
-            found.append(f"{name} is not a valid variable name")
+            errors.append(f"{name} is not a valid variable name")
         elif name in RESERVED_VARIABLES:
-            found.append(f"{name} is set by the role itself")
+            errors.append(f"{name} is set by the role itself")
         elif isinstance(value, (dict, list)) or value is None or re.search(r"[\n\r\0]", str(value)):
-            found.append(f"the value of {name} must be one line of text")
-    return found
+            errors.append(f"the value of {name} must be one line of text")
+    return errors
 
 
 def storage_errors(
@@ -230,20 +228,20 @@ def storage_errors(
     """
     if storage == "raft":
         return []
-    found = []
+    errors = []
     if url:
         try:
             environment_of(str(url))
         except RaftError as exc:
-            found.append(f"holdfast_postgresql_url: {exc}")
+            errors.append(f"holdfast_postgresql_url: {exc}")
     elif not any(variables.get(name) for name in DATABASE_VARIABLES):
-        found.append(
+        errors.append(
             "holdfast_postgresql_url is missing: it says where the database is, such as "
             "postgres://user:password@host:5432/name"
         )
     if any(searches):
-        found.append(
+        errors.append(
             "holdfast_retry_join and holdfast_auto_join are for the storage raft: here a server finds its cluster "
             "through the database; leave them out"
         )
-    return found
+    return errors
