@@ -51,9 +51,8 @@ class ActionModule(NormalAction):  # type: ignore[misc]
             result: Values = super().run(tmp, values)
         if result.get("needs_converter") and is_local:
             try:
-                self._task.args["converter"] = _converter.install(
-                    RunVariables(Templated(values, self._templar.template))
-                )
+                variables = RunVariables(Templated(values, self._templar.template))
+                self._task.args["converter"] = _converter.install(variables)
                 with serve_cipher(self):
                     result = super().run(tmp, values)
             except RaftError as exc:

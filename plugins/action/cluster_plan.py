@@ -56,10 +56,9 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         result: Values = super().run(tmp, task_vars)
         values = task_vars or {}
         _result, options = self.validate_argument_spec(argument_spec=self.spec)
-        given = WithLocalDefaults(
-            values["inventory_hostname"], Templated(without_role_defaults(values), self._templar.template)
-        )
-        earlier = t.cast(PlanResult, given.get("holdfast_plan") or {})
+        templated = Templated(without_role_defaults(values), self._templar.template)
+        variables = WithLocalDefaults(values["inventory_hostname"], templated)
+        earlier = t.cast(PlanResult, variables.get("holdfast_plan") or {})
         if not options.get("playbook") and not earlier:
             return {
                 **result,
@@ -72,7 +71,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             return {**result, "failed": True, "msg": str(exc)}
         plan = Plan(
             playbook=playbook,
-            variables=RunVariables(given),
+            variables=RunVariables(variables),
             groups=values["groups"],
             hostvars=HostsWithLocalDefaults(values["hostvars"]),
             play_hosts=values["ansible_play_hosts"],
@@ -90,11 +89,9 @@ class ActionModule(ActionBase):  # type: ignore[misc]
                 take_lock(plan)
                 if warning := installed.warning(plan, self._generated.paths()):
                     self._display.warning(warning, formatted=True)  # Older versions would wrap the command in it.
-            return {
-                **result,
-                "changed": False,
-                **self._run_step(plan, options["step"], earlier, use_controller(self, values)),
-            }
+            controller_values = use_controller(self, values)
+            step_result = self._run_step(plan, options["step"], earlier, controller_values)
+            return {**result, "changed": False, **step_result}
         except (AnsibleError, RaftError) as exc:
             return {**result, "failed": True, "msg": with_needed_policies(str(exc), plan.playbook)}
         except OSError as exc:
@@ -109,13 +106,9 @@ class ActionModule(ActionBase):  # type: ignore[misc]
     def _run_step(self, plan: Plan, name: str, earlier: PlanResult, values: Values) -> Values:
         def run(module: str, tolerate: bool = False, **options: t.Any) -> Values:
             api = plan.api() if returns_plan(name) else earlier["api"]
-            return run_module(
-                self,
-                values,
-                module,
-                tolerate,
-                **with_api_defaults(module, options, {**api, "token": plan.variables.text("holdfast_token")}),
-            )
+            token = plan.variables.text("holdfast_token")
+            arguments = with_api_defaults(module, options, {**api, "token": token})
+            return run_module(self, values, module, tolerate, **arguments)
 
         unseen_settings = ""
         if name == "plan" and plan.playbook.creates_cluster:

@@ -2,9 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Action plugin of holdfast_node: validates the options, reads certificates and keys, and copies the archive to the
-host.
-"""
+"""Action plugin of holdfast_node: validates the options, reads certificates and keys, and uploads the archive."""
 
 from __future__ import annotations
 
@@ -50,12 +48,13 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         return task.run(options, self._task.args)
 
     def processor(self) -> str:
-        done = self._low_level_execute_command("uname -m", sudoable=False)
-        if done["rc"] or not done["stdout"].split():
+        process = self._low_level_execute_command("uname -m", sudoable=False)
+        if process["rc"] or not process["stdout"].split():
             raise RaftError(
-                f"this host does not tell its processor with `uname -m`: {done['stderr'].strip()}. Nothing was changed"
+                f"this host does not tell its processor with `uname -m`: {process['stderr'].strip()}. Nothing was "
+                "changed"
             )
-        return str(done["stdout"].split()[-1])
+        return str(process["stdout"].split()[-1])
 
     def execute(self, arguments: Values) -> Values:
         return dict(self._execute_module(MODULE, arguments, task_vars=self._task_vars))
@@ -70,9 +69,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         install_package(self, self._task_vars, package)
 
     def upload(self, archive: str) -> str:
-        """Copy the installation file `archive` to the managed host unless it is the controller itself, and return its
-        path there.
-        """
+        """Copy the installation file to the host unless that is the controller itself, and return its path there."""
         if self._connection.transport == "local" and not self._play_context.become:
             return archive
         shell = self._connection._shell

@@ -2,9 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Action plugin of raft_drill: gathers the keys and files on the controller, and sends them with the drill's program to
-the host.
-"""
+"""Action plugin of raft_drill: sends the controller's keys and files to the host, with the drill's program."""
 
 from __future__ import annotations
 
@@ -24,12 +22,13 @@ class ActionModule(ActionBase):  # type: ignore[misc]
 
     def run(self, tmp: str | None = None, task_vars: Values | None = None) -> Values:
         result: Values = super().run(tmp, task_vars)
-        values, sources = task_vars or {}, [["path", "schedule"]]
+        values = task_vars or {}
+        sources = [["path", "schedule"]]
         _result, options = self.validate_argument_spec(
             argument_spec=SPEC, required_one_of=sources, mutually_exclusive=sources
         )
-        place = {name: options[name] for name in ("location", "python", "package")}
-        connect = functools.partial(SandboxHost, self, values, **place)
+        host_options = {name: options[name] for name in ("location", "python", "package")}
+        connect = functools.partial(SandboxHost, self, values, **host_options)
         variables = RunVariables(Templated(values, self._templar.template))
         name = values["inventory_hostname"]
         return {**result, **run_drill(options, name, connect, variables, self._loader, self._task.check_mode)}

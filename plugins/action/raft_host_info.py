@@ -2,9 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Action plugin of raft_host_info: reports a host that cannot be inspected in the result, instead of failing the
-task.
-"""
+"""Action plugin of raft_host_info: reports a host that cannot be inspected, instead of failing the task."""
 
 from __future__ import annotations
 
@@ -25,7 +23,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         if is_controller(self, task_vars or {}):
             use_local_tmp(self)
         try:
-            found = explain_old_python(self._execute_module("holdfast.raft.raft_host_info", task_vars=task_vars))
+            inspection = explain_old_python(self._execute_module("holdfast.raft.raft_host_info", task_vars=task_vars))
         except AnsibleError as exc:
-            found = {"failed": True, "msg": str(exc)}
-        return {**result, **without_failure(found)}
+            inspection = {"failed": True, "msg": str(exc)}
+        return {**result, **without_failure(inspection)}

@@ -2,8 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Action plugin of secret_recovery: reads items from a snapshot on the task's host, and writes them from the
-controller.
+"""Action plugin of secret_recovery: reads items from a snapshot on the host, and writes them from the controller.
 
 The values stay in this process. A module would get them through a file.
 """
@@ -42,7 +41,8 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         result: Values = super().run(tmp, task_vars)
         self._values = task_vars or {}
         self._variables = RunVariables(Templated(self._values, self._templar.template))
-        self._activity, self._has_installed = "", False
+        self._activity = ""
+        self._has_installed = False
         task = RecoveryTask(self._variables, self._task.check_mode, self._search, self._display, self._report)
         resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
         client = None
@@ -60,10 +60,12 @@ class ActionModule(ActionBase):  # type: ignore[misc]
     def _search(self, items: list[str], before: int) -> dict[str, Snapshot]:
         variables = self._variables
         options, keys = search_inputs(variables, self._loader)
-        host = SandboxHost(self, self._values, location=self.validate_argument_spec(argument_spec=SPEC)[1]["location"])
-        self._has_installed = host.require(
-            "bwrap", *(["rclone"] if options["schedule"] else []), check_mode=self._task.check_mode
-        )
+        _result, arguments = self.validate_argument_spec(argument_spec=SPEC)
+        host = SandboxHost(self, self._values, location=arguments["location"])
+        programs = ["bwrap"]
+        if options["schedule"]:
+            programs.append("rclone")
+        self._has_installed = host.require(*programs, check_mode=self._task.check_mode)
         opener = Opener(host, options, keys, before)
 
         def open_snapshot(name: str, sought: t.Sequence[str]) -> Snapshot:
@@ -71,14 +73,13 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             self._display.display(self._activity)
             return opener.open(name, sought)
 
-        return search(
-            open_snapshot, items, variables.number("holdfast_items_max_snapshots", MAX_SNAPSHOTS), self._display.warning
-        )
+        limit = variables.number("holdfast_items_max_snapshots", MAX_SNAPSHOTS)
+        return search(open_snapshot, items, limit, self._display.warning)
 
     def _client_options(self) -> t.Any:
         """Return the options for the API as a module has them, with their defaults from the environment."""
-        given = with_api_defaults("secret_recovery", {}, self._variables.value("holdfast_api"))
-        checked = ArgumentSpecValidator({**_module.connection(), **_module.authentication()}).validate(given)
+        arguments = with_api_defaults("secret_recovery", {}, self._variables.value("holdfast_api"))
+        checked = ArgumentSpecValidator({**_module.connection(), **_module.authentication()}).validate(arguments)
         if checked.error_messages:
             raise RaftError(checked.error_messages[0])
         vault_files.use_passwords(self._loader)
@@ -89,7 +90,8 @@ class ActionModule(ActionBase):  # type: ignore[misc]
 
     @contextlib.contextmanager
     def _showing_progress(self) -> t.Iterator[None]:
-        ended, began = threading.Event(), time.monotonic()
+        ended = threading.Event()
+        began = time.monotonic()
 
         def show() -> None:
             while not ended.wait(PROGRESS_S):

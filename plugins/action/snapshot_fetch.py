@@ -40,10 +40,10 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         return fetch_snapshot(download, install, self._connection.fetch_file, self._task.check_mode)
 
     def _download(self, options: Values, task_vars: Values) -> Values:
-        given = {
+        controller_inputs = {
             "environment": Schedule.parse(options["schedule"]).environment,
             "directory": self._connection._shell.tmpdir or self._make_tmp_path(),
             "now": time.time(),  # A new host whose clock is behind would ignore the newest snapshots.
         }
-        arguments = {**options, "schedule": {"to": options["schedule"]["to"]}, "_given": json.dumps(given)}
+        arguments = {**options, "schedule": {"to": options["schedule"]["to"]}, "_given": json.dumps(controller_inputs)}
         return explain_old_python(self._execute_module("holdfast.raft.snapshot_fetch", arguments, task_vars=task_vars))

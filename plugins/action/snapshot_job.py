@@ -52,13 +52,10 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             new_token=functools.partial(self._new_token, task_vars=task_vars),
         )
 
-    def _call(self, options: Values, given: Values, task_vars: Values) -> Values:
+    def _call(self, options: Values, controller_inputs: Values, task_vars: Values) -> Values:
         arguments = {name: value for name, value in options.items() if value is not None}
-        return explain_old_python(
-            self._execute_module(
-                "holdfast.raft.snapshot_job", {**arguments, "_given": json.dumps(given)}, task_vars=task_vars
-            )
-        )
+        arguments["_given"] = json.dumps(controller_inputs)
+        return explain_old_python(self._execute_module("holdfast.raft.snapshot_job", arguments, task_vars=task_vars))
 
     def _new_token(self, api: Values, task_vars: Values) -> str:
         """Create the job's token from the controller, so that the operator's token never reaches the host."""
@@ -66,11 +63,9 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         options = {"host": task_vars["inventory_hostname"], "policy": POLICY.read_text(encoding="utf-8")}
         try:
             values = use_controller(self, task_vars)
-            return str(
-                run_module(self, values, "snapshot_token", **with_api_defaults("snapshot_token", options, api))[
-                    "client_token"
-                ]
-            )
+            arguments = with_api_defaults("snapshot_token", options, api)
+            result = run_module(self, values, "snapshot_token", **arguments)
+            return str(result["client_token"])
         finally:
             self._remove_tmp_path(self._connection._shell.tmpdir)
             self._connection = host_connection

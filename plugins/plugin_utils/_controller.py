@@ -42,7 +42,8 @@ class Templated(t.Mapping[str, t.Any]):
     """
 
     def __init__(self, values: t.Mapping[str, t.Any], template: t.Callable[[t.Any], t.Any]) -> None:
-        self._values, self._template = values, template
+        self._values = values
+        self._template = template
 
     def __getitem__(self, name: str) -> t.Any:
         try:
@@ -57,7 +58,7 @@ class Templated(t.Mapping[str, t.Any]):
         return len(self._values)
 
 
-def with_api_defaults(module: str, given: t.Mapping[str, t.Any], api: t.Mapping[str, t.Any]) -> Values:
+def with_api_defaults(module: str, arguments: t.Mapping[str, t.Any], api: t.Mapping[str, t.Any]) -> Values:
     """Return a task's arguments, completed with the defaults in `api`.
 
     If the task names any source of the token, no token source is taken from `api`. The same holds for the unseal keys.
@@ -66,10 +67,13 @@ def with_api_defaults(module: str, given: t.Mapping[str, t.Any], api: t.Mapping[
     wanted = set(API_OPTIONS.get(module, CONNECTION_OPTIONS))
     if api.get("tls_server_name"):  # Otherwise the environment applies.
         wanted.add("tls_server_name")
-    for places in (TOKEN, (*SHARES, "shares")):
-        if set(places) & set(given):
-            wanted -= set(places)
-    return {**{name: value for name, value in api.items() if name in wanted and (value or name != "token")}, **given}
+    for sources in (TOKEN, (*SHARES, "shares")):
+        if set(sources) & set(arguments):
+            wanted -= set(sources)
+    if not api.get("token"):
+        wanted.discard("token")
+    defaults = {name: value for name, value in api.items() if name in wanted}
+    return {**defaults, **arguments}
 
 
 def use_controller(action: ActionBase, values: Values) -> Values:
@@ -79,25 +83,22 @@ def use_controller(action: ActionBase, values: Values) -> Values:
     )
     fork_modules(action)
     use_passwords(action._loader)
-    given = RunVariables(Templated(values, action._templar.template))
-    if paths := given.names("holdfast_persistent_paths"):
+    variables = RunVariables(Templated(values, action._templar.template))
+    if paths := variables.names("holdfast_persistent_paths"):
         os.environ[PERSISTENT] = os.pathsep.join(map(absolute, paths))  # This process ends with the task.
     return {**values, "ansible_python_interpreter": sys.executable}
 
 
 def is_controller(action: ActionBase, values: Values) -> bool:
     """Return whether the task's host is the controller itself, with the same Python and the same user."""
-    if (
-        action._connection.transport.rpartition(".")[2] != "local"
-        or action._connection.become
-        or action._task.delegate_to
-    ):
+    is_local = action._connection.transport.rpartition(".")[2] == "local"
+    if not is_local or action._connection.become or action._task.delegate_to:
         return False
     python = str(Templated(values, action._templar.template).get("ansible_python_interpreter") or "")
     # The directory decides the virtual environment, in which python and python3 are the same.
-    return os.path.dirname(python) == os.path.dirname(sys.executable) and os.path.realpath(python) == os.path.realpath(
-        sys.executable
-    )
+    if os.path.dirname(python) != os.path.dirname(sys.executable):
+        return False
+    return os.path.realpath(python) == os.path.realpath(sys.executable)
 
 
 def run_module(action: ActionBase, values: Values, module: str, tolerate: bool = False, **options: t.Any) -> Values:
@@ -107,7 +108,7 @@ def run_module(action: ActionBase, values: Values, module: str, tolerate: bool =
     """
     arguments = {name: value for name, value in options.items() if value is not None}
     with serve_cipher(action):
-        found = action._execute_module(f"holdfast.raft.{module}", arguments, task_vars=values)
-    if found.get("failed") and not tolerate:
-        raise RaftError(str(found.get("msg") or f"the module {module} failed without a message"))
-    return {name: value for name, value in found.items() if name != "invocation"}
+        result = action._execute_module(f"holdfast.raft.{module}", arguments, task_vars=values)
+    if result.get("failed") and not tolerate:
+        raise RaftError(str(result.get("msg") or f"the module {module} failed without a message"))
+    return {name: value for name, value in result.items() if name != "invocation"}

@@ -28,21 +28,23 @@ def install(variables: RunVariables) -> str:
         raise RaftError(
             f"converting a snapshot needs Python {'.'.join(map(str, MIN_PYTHON))} or later on the controller"
         )
-    archive = (
-        variables.path("holdfast_node_archive") if variables.text("holdfast_node_archive", "auto") != "auto" else ""
-    )
+    archive = "auto"
+    if variables.text("holdfast_node_archive", "auto") != "auto":
+        path = variables.path("holdfast_node_archive")
+        if path and not is_release(path):
+            archive = path
     cache = variables.path("holdfast_node_archive_cache", "~/.cache/holdfast")
     python = json.loads(_python("-c", PROBE_SCRIPT))
-    package = Packages(archive if archive and not is_release(archive) else "auto", [], cache).built(python["target"])
+    package = Packages(archive, [], cache).built(python["target"])
     _python(INSTALLER, f"{cache}/converter", package.version, "--archive", package.path)
     return f"{cache}/converter/{package.version}-{python['soabi']}/bin/holdfast"
 
 
 def _python(*arguments: str) -> str:
     """Run the controller's Python and return its output."""
-    done = subprocess.run(
+    process = subprocess.run(
         [sys.executable, "-I", *arguments], stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False
     )
-    if done.returncode:
-        raise RaftError(f"the converter cannot be installed on the controller: {' '.join(done.stderr.split())}")
-    return done.stdout
+    if process.returncode:
+        raise RaftError(f"the converter cannot be installed on the controller: {' '.join(process.stderr.split())}")
+    return process.stdout

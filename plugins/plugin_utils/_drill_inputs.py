@@ -2,9 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The inputs of a drill that come from the controller: a saved snapshot, the keys, and the version to rehearse an
-upgrade with.
-"""
+"""A drill's inputs from the controller: a saved snapshot, the keys, and the version to rehearse an upgrade with."""
 
 from __future__ import annotations
 
@@ -72,19 +70,22 @@ def _seal_keys(loader: t.Any, options: Values) -> dict[str, str]:
 
     The default ID is the one that the playbook build uses.
     """
-    seal, found = options["static_seal"], {}
+    seal = options["static_seal"]
+    keys_by_id = {}
     for name, path in zip(("current_key", "previous_key"), [*options["seal_key_files"], "", ""]):
         key = str(seal.get(name) or "")
         if (not key or key.startswith("env://")) and os.path.isfile(path):
             content = vault_files.read(loader, path)
             key = seal_key_in(content).hex()
-            with contextlib.suppress(UnicodeDecodeError):
-                key = key and content.decode("utf-8-sig").strip()
+            if key:
+                with contextlib.suppress(UnicodeDecodeError):
+                    key = content.decode("utf-8-sig").strip()
             if not key:
                 raise KeyStoreError(f"{path} has no seal key: expected 32 bytes, in hexadecimal or in base64")
         if key and not key.startswith("env://"):
-            found[str(seal.get(f"{name}_id") or hashlib.sha256(key.encode()).hexdigest()[:8])] = key
-    return found
+            key_id = seal.get(f"{name}_id") or hashlib.sha256(key.encode()).hexdigest()[:8]
+            keys_by_id[str(key_id)] = key
+    return keys_by_id
 
 
 def new_version(options: Values, server: Values, variables: RunVariables) -> tuple[str, list[str]]:
@@ -99,21 +100,26 @@ def new_version(options: Values, server: Values, variables: RunVariables) -> tup
         version = download.version_in(path)
         if version and (version.product.name, version.number) == (server["product"], server["version"]):
             return "", []  # The routine drill needs no download.
-        places = variables.text("holdfast_release_mirror"), variables.text("holdfast_release_key")
-        path = download.fetch(
-            download.Source(path, options["package_checksum"], *places), server["processor"], options["archive_cache"]
+        source = download.Source(
+            release=path,
+            checksum=options["package_checksum"],
+            mirror=variables.text("holdfast_release_mirror"),
+            key=variables.text("holdfast_release_key"),
         )
+        path = download.fetch(source, server["processor"], options["archive_cache"])
     packages = Packages(path, options["extras"], options["archive_cache"])
-    wanted, installation = packages.described(), server["installation"]
+    wanted = packages.described()
+    installation = server["installation"]
     product = wanted.release.server if wanted.release else HOLDFAST.name
     if product != server["product"]:
         return "", [
             f"no upgrade was rehearsed, because the inventory names {product} and the host runs {server['product']}"
         ]
-    if wanted.version in (
-        server["version"],
-        installation.partition("-")[2] if wanted.release else installation.partition("-cpython")[0],
-    ):
+    if wanted.release:
+        installed_version = installation.partition("-")[2]
+    else:
+        installed_version = installation.partition("-cpython")[0]
+    if wanted.version in (server["version"], installed_version):
         return "", []
     if wanted.release and wanted.release.processor != server["processor"]:
         raise Refused(

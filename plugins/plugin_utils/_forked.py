@@ -39,7 +39,9 @@ PACKAGES = {
     "holdfast.raft": "ansible_collections.holdfast.raft.plugins.modules",
 }
 SWITCH = "HOLDFAST_FORK"
-JSON, CLEAN, UNSAFE = "ansible.module_utils.common.json", "ansible.vars.clean", "ansible.utils.unsafe_proxy"
+JSON = "ansible.module_utils.common.json"
+CLEAN = "ansible.vars.clean"
+UNSAFE = "ansible.utils.unsafe_proxy"
 INTERNAL = "ansible.module_utils._internal"
 # The private and optional names that a fork needs. They are looked up late, so that a missing one only turns the fork
 # off.
@@ -89,15 +91,14 @@ def fork_modules(action: ActionBase) -> None:
     This holds only for the action's current connection. If the action returns to its host's connection, modules run on
     that host again.
     """
-    connection, usual = action._connection, action._execute_module
+    connection = action._connection
+    execute_in_new_process = action._execute_module
     use_local_tmp(action)
 
     def execute(*arguments: t.Any, **options: t.Any) -> t.Any:
-        return (
-            _execute_module(action, *arguments, **options)
-            if action._connection is connection
-            else usual(*arguments, **options)
-        )
+        if action._connection is connection:
+            return _execute_module(action, *arguments, **options)
+        return execute_in_new_process(*arguments, **options)
 
     if can_fork() and not action._task.async_val:
         action._execute_module = execute
@@ -185,9 +186,8 @@ def _run(name: str, request: bytes) -> None:
 def _encode(request: Values) -> bytes:
     ansible_json = sys.modules[JSON]
     if TYPED_RESULTS:
-        return json.dumps(
-            request, cls=ansible_json.get_module_encoder(PROFILE, ansible_json.Direction.CONTROLLER_TO_MODULE)
-        ).encode()
+        encoder = ansible_json.get_module_encoder(PROFILE, ansible_json.Direction.CONTROLLER_TO_MODULE)
+        return json.dumps(request, cls=encoder).encode()
     return json.dumps(request, cls=ansible_json.AnsibleJSONEncoder, vault_to_text=True).encode()
 
 

@@ -18,9 +18,7 @@ ADVICE = (
 
 
 def explain_old_python(result: t.Mapping[str, t.Any]) -> dict[str, t.Any]:
-    """Return the result of `_execute_module` on a host, with one sentence in place of the traceback of a Python that is
-    too old.
-    """
+    """Return a module's result, with one sentence in place of the traceback of a Python that is too old."""
     texts = (str(result.get(name) or "") for name in ("module_stderr", "module_stdout", "msg"))
     # A module that has run returns its invocation, and its message may quote another program.
     if result.get("failed") and "invocation" not in result and any(map(SYMPTOM.search, texts)):

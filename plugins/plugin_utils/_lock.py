@@ -66,9 +66,7 @@ def _name(cluster: str) -> str:
 
 
 def holder(cluster: str) -> str:
-    """Return an ID for this run as the holder of the cluster's lock, made of its machine or container and the name of
-    the lock.
-    """
+    """Return an ID for this run as the lock's holder, made of its machine or container and the lock's name."""
     with contextlib.suppress(OSError):
         return f"{socket.gethostname()}-{os.stat('/proc/self/ns/net').st_ino}-{_name(cluster)[:16]}"
     return f"{socket.gethostname()}-{_name(cluster)[:16]}"
@@ -94,7 +92,9 @@ def _lock_file(home: str) -> str:
     Only jobs create the file. Other runs use it if it exists.
     """
     path = os.path.join(os.path.realpath(home), LOCK_FILE)
-    if path in _held or not os.path.isabs(home) or not (in_execution_environment() or os.path.exists(path)):
+    if path in _held or not os.path.isabs(home):
+        return ""
+    if not in_execution_environment() and not os.path.exists(path):
         return ""
     try:
         os.makedirs(home, mode=0o700, exist_ok=True)
@@ -118,6 +118,13 @@ def _lock_file(home: str) -> str:
     return ""
 
 
+def _try_locks(cluster: str) -> str:
+    """Try to take both locks. Return the name of the run that holds one of them instead, or ""."""
+    if not _bind(cluster):
+        return "Another playbook"
+    return _lock_file(cluster)
+
+
 def hold(cluster: str) -> None:
     """Wait for the lock that lets one playbook at a time change `cluster`, and hold it until the run ends.
 
@@ -125,11 +132,12 @@ def hold(cluster: str) -> None:
     """
     if context.CLIARGS.get("check"):
         return
-    deadline, announced = time.monotonic() + LOCK_TIMEOUT_S, ""
-    while other := _lock_file(cluster) if _bind(cluster) else "Another playbook":
-        if other != announced:
-            Display().display(f"{other} is changing the cluster of {cluster}: waiting for it to finish.")
-            announced = other
+    deadline = time.monotonic() + LOCK_TIMEOUT_S
+    announced = ""
+    while other_run := _try_locks(cluster):
+        if other_run != announced:
+            Display().display(f"{other_run} is changing the cluster of {cluster}: waiting for it to finish.")
+            announced = other_run
         if time.monotonic() > deadline:
             raise AnsibleLookupError(
                 f"another playbook is still changing the cluster of {cluster}; nothing was changed"

@@ -69,12 +69,11 @@ def _run(action: ActionBase, script: str, name: str) -> tuple[int, str]:
 
     Return its status and the end of its error output.
     """
-    command = (
-        f"{action._compute_environment_string()} {shlex.join(['/bin/sh', '-c', script, 'sh', name])} </dev/null 2>&1"
-    )
-    done = action._low_level_execute_command(command.strip())
-    lines = (done["stdout"].strip() or done["stderr"].strip()).splitlines()
-    return done["rc"], " ".join(lines[-2:]).rstrip(".")
+    environment = action._compute_environment_string()
+    command = shlex.join(["/bin/sh", "-c", script, "sh", name])
+    process = action._low_level_execute_command(f"{environment} {command} </dev/null 2>&1".strip())
+    lines = (process["stdout"].strip() or process["stderr"].strip()).splitlines()
+    return process["rc"], " ".join(lines[-2:]).rstrip(".")
 
 
 def _install_with_module(action: ActionBase, task_vars: t.Mapping[str, t.Any], name: str) -> tuple[int, str]:

@@ -39,12 +39,16 @@ class SandboxHost:
     """
 
     def __init__(self, action: ActionBase, task_vars: Values, **arguments: object) -> None:
-        self._action, self._task_vars = action, task_vars
-        found = explain_old_python(action._execute_module("holdfast.raft.raft_drill", arguments, task_vars=task_vars))
+        self._action = action
+        self._task_vars = task_vars
+        inspection = explain_old_python(
+            action._execute_module("holdfast.raft.raft_drill", arguments, task_vars=task_vars)
+        )
         action._remove_tmp_path(action._connection._shell.tmpdir)
-        if found.get("failed"):
-            raise Refused(" ".join(str(found.get("module_stderr") or found.get("msg")).split())[-400:])
-        self.server = dict(found)
+        if inspection.get("failed"):
+            error = str(inspection.get("module_stderr") or inspection.get("msg"))
+            raise Refused(" ".join(error.split())[-400:])
+        self.server = dict(inspection)
 
     def lacks(self, *programs: str) -> list[str]:
         """Return the packages with those of `programs` that are not installed."""
@@ -69,18 +73,19 @@ class SandboxHost:
     def run(self, snapshot_file: str, package_file: str = "", **fields: t.Any) -> Values:
         """Send the files and an Order with `fields`, and return the fields of the Report, and the `result`."""
         with contextlib.ExitStack() as stack:
-            snapshot, package = (_mapped(path, stack) for path in (snapshot_file, package_file))
-            found = {name: self.server[name] for name in ("product", "program", "places", "python", "unit", "files")}
-            order = Order(**found, **fields, sizes={"snapshot": len(snapshot), "package": len(package)})
+            snapshot = _mapped(snapshot_file, stack)
+            package = _mapped(package_file, stack)
+            server = {name: self.server[name] for name in ("product", "program", "places", "python", "unit", "files")}
+            order = Order(**server, **fields, sizes={"snapshot": len(snapshot), "package": len(package)})
             program = pack("_drill.host", order.inside)
-            sent = b"".join([program, order.line(), snapshot, package])
+            payload = b"".join([program, order.line(), snapshot, package])
         threading.Thread(target=_end_with_the_playbook, args=[os.getppid()], daemon=True).start()
         command = shlex.join([self.server["interpreter"], "-I", "-S", "-c", host.START, str(len(program))])
-        done = self._action._low_level_execute_command(f"exec {command}", in_data=sent)
+        process = self._action._low_level_execute_command(f"exec {command}", in_data=payload)
         with contextlib.suppress(ValueError, IndexError):
-            if done["rc"] == 0:
-                return dict(json.loads(done["stdout"].strip().splitlines()[-1]))
-        raise limits.early_end("the drill's program", done["rc"], done["stderr"])
+            if process["rc"] == 0:
+                return dict(json.loads(process["stdout"].strip().splitlines()[-1]))
+        raise limits.early_end("the drill's program", process["rc"], process["stderr"])
 
 
 def _mapped(path: str, stack: contextlib.ExitStack) -> mmap.mmap | bytes:

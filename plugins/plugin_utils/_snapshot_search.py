@@ -42,7 +42,9 @@ class Snapshot(t.NamedTuple):
     is_damaged: bool = False
 
     def __str__(self) -> str:
-        return self.file + (time.strftime(" of %Y-%m-%d %H:%M:%S UTC", time.gmtime(self.made)) if self.made else "")
+        if not self.made:
+            return self.file
+        return self.file + time.strftime(" of %Y-%m-%d %H:%M:%S UTC", time.gmtime(self.made))
 
 
 # Takes a snapshot's name, or "" for the first one, and the items to read.
@@ -58,7 +60,9 @@ def search(
     """
     chosen: dict[str, Snapshot] = {}
     hints = dict.fromkeys(items, "")  # For the items that are still sought.
-    names, tried, obstacle = [""], [], ""
+    names = [""]
+    tried = []
+    obstacle = ""
     for name in names:
         snapshot = open_snapshot(name, list(hints))
         if not name:
@@ -72,10 +76,10 @@ def search(
             obstacle = f"{snapshot.file} cannot be opened: {snapshot.error}" if snapshot.file else snapshot.error
             break
         tried.append(snapshot)
-        for item, found in snapshot.items.items():
-            if "absent" in found:
-                hints[item] = hints[item] or found["absent"]
-            elif found.get("secrets") or found.get("policies"):
+        for item, content in snapshot.items.items():
+            if "absent" in content:
+                hints[item] = hints[item] or content["absent"]
+            elif content.get("secrets") or content.get("policies"):
                 chosen[item] = snapshot
                 del hints[item]
             else:
@@ -84,16 +88,22 @@ def search(
             return chosen
     if not tried:
         raise RaftError(obstacle or "all stored snapshots are damaged")
-    if lacking := [f"{item} ({hint})" if hint else item for item, hint in hints.items() if item not in chosen]:
-        place = (
-            f"{tried[0]} does not have"
-            if len(tried) == 1
-            else f"none of {len(tried)} snapshots, back to {tried[-1]}, has"
-        )
-        raise RaftError(". ".join(filter(None, [f"{place} {', '.join(lacking)}", obstacle])))
+    lacking = {item: hint for item, hint in hints.items() if item not in chosen}
+    if lacking:
+        raise RaftError(_lacking_error(lacking, tried, obstacle))
     if obstacle:
         warn(f"no snapshot that was read has secrets in {', '.join(hints)}. {obstacle}")
     return chosen
+
+
+def _lacking_error(hints: t.Mapping[str, str], tried: t.Sequence[Snapshot], obstacle: str) -> str:
+    """Name the items that no snapshot has, each with its hint, and what ended the search."""
+    labels = [f"{item} ({hint})" if hint else item for item, hint in hints.items()]
+    if len(tried) == 1:
+        message = f"{tried[0]} does not have {', '.join(labels)}"
+    else:
+        message = f"none of {len(tried)} snapshots, back to {tried[-1]}, has {', '.join(labels)}"
+    return f"{message}. {obstacle}" if obstacle else message
 
 
 @dataclasses.dataclass
@@ -110,25 +120,29 @@ class Opener:
 
     def open(self, name: str, items: t.Sequence[str]) -> Snapshot:
         options = {**self.options, "snapshot": name or self.options["snapshot"]}
-        path, selection = ("", None) if options["schedule"] else inputs.local_snapshot(options, self.before)
+        path = ""
+        selection = None
+        if not options["schedule"]:
+            path, selection = inputs.local_snapshot(options, self.before)
         try:
-            with as_saved(path) if path else contextlib.nullcontext("") as file:
-                found = self._run(file, os.path.basename(path) or options["snapshot"], items)
+            saved_file = as_saved(path) if path else contextlib.nullcontext("")
+            with saved_file as file:
+                report = self._run(file, os.path.basename(path) or options["snapshot"], items)
         except ArchiveError as exc:
-            found = {"verdict": FAILED, "file": os.path.basename(path), "reason": str(exc), "damaged": True}
-        snapshot = Snapshot(
-            found["file"], found.get("made", 0), selection.older if selection else found.get("older", ())
-        )
-        if found["verdict"] == PASSED:
-            return snapshot._replace(items=found["result"])
-        advice = f". {ALTERNATIVE}" if found["verdict"] == ARCHIVE_ONLY else ""
-        return snapshot._replace(error=found["reason"] + advice, is_damaged=found.get("damaged", False))
+            report = {"verdict": FAILED, "file": os.path.basename(path), "reason": str(exc), "damaged": True}
+        older = selection.older if selection else report.get("older", ())
+        snapshot = Snapshot(report["file"], report.get("made", 0), older)
+        if report["verdict"] == PASSED:
+            return snapshot._replace(items=report["result"])
+        advice = f". {ALTERNATIVE}" if report["verdict"] == ARCHIVE_ONLY else ""
+        return snapshot._replace(error=report["reason"] + advice, is_damaged=report.get("damaged", False))
 
     def _run(self, file: str, name: str, items: t.Sequence[str]) -> Values:
-        options, failures = self.options, []
+        options = self.options
+        failures = []
         for keys in list(self.keys):
             key = transfer.new_key()
-            found = self.host.run(
+            report = self.host.run(
                 file,
                 cluster=options["cluster_name"],
                 snapshot=name,
@@ -141,10 +155,10 @@ class Opener:
                 task={"items": items, "key": key},
                 **keys,
             )
-            if found["verdict"] == PASSED:
+            if report["verdict"] == PASSED:
                 self.keys.sort(key=keys.__ne__)  # The next snapshot probably has the same keys.
-                return {**found, "result": transfer.decrypt(key, found["result"])}
-            failures.append(found)
-            if found["verdict"] != FAILED or found.get("damaged") or found["version"]:  # Other keys cannot help.
-                return found
+                return {**report, "result": transfer.decrypt(key, report["result"])}
+            failures.append(report)
+            if report["verdict"] != FAILED or report.get("damaged") or report["version"]:  # Other keys cannot help.
+                return report
         return failures[0]

@@ -34,7 +34,9 @@ def run_drill(
     report = Report(host=host_name)
     try:
         host = connect()
-        packages = host.lacks("bwrap", *(["rclone"] if options["schedule"] else []))
+        packages = host.lacks("bwrap")
+        if options["schedule"]:
+            packages += host.lacks("rclone")
         result["changed"] = bool(packages)
         if check_mode:
             return {**result, "skipped": True, "msg": "no snapshot is restored in check mode"}
@@ -42,7 +44,8 @@ def run_drill(
             host.install(package)
         _drill(options, host, report, variables, loader)
     except (RaftError, OSError) as exc:
-        report.verdict, report.reason = REFUSED if isinstance(exc, Refused) else FAILED, str(exc)
+        report.verdict = REFUSED if isinstance(exc, Refused) else FAILED
+        report.reason = str(exc)
     return {
         **result,
         "failed": not report.is_good,
@@ -55,10 +58,14 @@ def run_drill(
 def _drill(options: Values, host: SandboxHost, report: Report, variables: RunVariables, loader: t.Any) -> None:
     """Run the drill's program on the host, and complete `report` with its result."""
     schedule = Schedule.parse(options["schedule"]) if options["schedule"] else None
-    path, selection = ("", None) if schedule else inputs.local_snapshot(options)
+    path = ""
+    selection = None
+    if not schedule:
+        path, selection = inputs.local_snapshot(options)
     package, warnings = inputs.new_version(options, host.server, variables)
-    with as_saved(path) if path else contextlib.nullcontext("") as snapshot:
-        found = host.run(
+    saved_file = as_saved(path) if path else contextlib.nullcontext("")
+    with saved_file as snapshot:
+        host_report = host.run(
             snapshot,
             package,
             cluster=options["cluster_name"],
@@ -70,7 +77,9 @@ def _drill(options: Values, host: SandboxHost, report: Report, variables: RunVar
             seal={kind: block for kind, block in options["seal"].items() if kind != "static"},
             **inputs.keys(loader, options),
         )
-    vars(report).update(found, host=report.host, source=found["source"] or os.path.dirname(path))
-    report.warnings += [*warnings, *(selection.warnings if selection else ())]
+    vars(report).update(host_report, host=report.host, source=host_report["source"] or os.path.dirname(path))
+    report.warnings += warnings
+    if selection:
+        report.warnings += selection.warnings
     if selection and report.is_good:
         selection.check_not_rebuilt(report.counts.get("secrets"))

@@ -40,8 +40,8 @@ def run_step(
         return cleared
 
     migration = Migration(Clusters(plan, run), earlier, opener)
-    found = getattr(migration, name)()
-    return {**cleared, **found, **migration.plays(), "changed": migration.changed}
+    step_result = getattr(migration, name)()
+    return {**cleared, **step_result, **migration.plays(), "changed": migration.changed}
 
 
 def open_copy(host: SandboxHost, name: str, loader: t.Any, clusters: Clusters, snapshot: str, task: Values) -> Values:
@@ -54,7 +54,7 @@ def open_copy(host: SandboxHost, name: str, loader: t.Any, clusters: Clusters, s
         "static_seal": (new.variables.value("holdfast_seal") or {}).get("static") or {},
         "seal_key_files": [new.paths.seal_key, new.paths.previous_seal_key],
     }
-    found = host.run(
+    report = host.run(
         snapshot,
         cluster=new.name,
         snapshot=os.path.basename(snapshot),
@@ -63,6 +63,8 @@ def open_copy(host: SandboxHost, name: str, loader: t.Any, clusters: Clusters, s
         task=task,
         **_drill_inputs.keys(loader, sources),
     )
-    if found["verdict"] != PASSED:
-        raise (RaftError if found["verdict"] == FAILED else Refused)(f"on {name}, {found['reason']}")
-    return dict(found["result"])
+    if report["verdict"] == FAILED:
+        raise RaftError(f"on {name}, {report['reason']}")
+    if report["verdict"] != PASSED:
+        raise Refused(f"on {name}, {report['reason']}")
+    return dict(report["result"])

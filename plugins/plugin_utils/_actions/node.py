@@ -100,72 +100,74 @@ class NodeTask:
         arguments = {name: value for name, value in task_arguments.items() if name not in CONTROLLER_OPTIONS}
         if options["state"] in ("absent", "previous"):
             return self._call(arguments)
-        dry = self.check_mode or options["state"] == "planned"
-        auto_join, pgp_keys, reboot, checksum = (
-            self.templar.template(self.task_vars.get(f"holdfast_{name}"))
-            for name in ("auto_join", "pgp_keys", "reboot", "release_checksum")
-        )
+        dry_run = self.check_mode or options["state"] == "planned"
+        auto_join = self._variable("holdfast_auto_join")
+        needs_pgp = bool(self._variable("holdfast_pgp_keys"))
+        reboot = self._variable("holdfast_reboot")
+        checksum = self._variable("holdfast_release_checksum")
         if checksum and options["archive"] == "auto":
             raise RaftError(
                 "holdfast_release_checksum is set, but no holdfast_release names a file to verify. Nothing was changed"
             )
-        variables, seen, processor = (
-            RunVariables(Templated(self.task_vars, self.templar.template)),
-            options["seen"] or {},
-            "",
-        )
+        inspection = options["seen"] or {}
+        processor = ""
         if download.is_download(options["archive"]):
-            places = variables.text("holdfast_release_mirror"), variables.text("holdfast_release_key")
-            source, processor = (
-                download.Source(options["archive"], str(checksum or ""), *places),
-                seen.get("processor") or self.host.processor(),
-            )
+            source = self._download_source(options["archive"], str(checksum or ""))
+            processor = inspection.get("processor") or self.host.processor()
             options["archive"] = download.fetch(source, processor, options["archive_cache"])
         elif checksum:
             verify(options["archive"], str(checksum))
-        needed = {options["storage"]: options["storage"] != "raft", "pgp": bool(pgp_keys)}
-        extras = [*options["extras"], *(extra for extra, wanted in needed.items() if wanted)]
-        packages = Packages(options["archive"], extras, options["archive_cache"])
+
+        packages = Packages(options["archive"], _extras(options, needs_pgp), options["archive_cache"])
         package = packages.described()
-        validate(options, package, auto_join, pgp=needed["pgp"])
-        contents = {name: read_pem(self.loader, options, name, dry) for name in TLS}
-        if not dry:
+        validate(options, package, auto_join, pgp=needs_pgp)
+        contents = {name: read_pem(self.loader, options, name, dry_run) for name in TLS}
+        if not dry_run:
             check_certificate(options, contents)
-        given: Values = {
+        controller_inputs: Values = {
             "version": package.version,
             "extras": package.extras,
             "path": "",
             "release": list(package.release or ()),
         }
         # With holdfast_reboot, rolling_restart only inspects the host and installs nothing.
-        given["looks"] = options["state"] == "planned" and boolean(reboot or False, strict=False)
-        given.update(
-            {
-                short: bool(options[f"{name}_src"] or contents[name])
-                for short, name in (("ca", "tls_ca"), ("tls", "tls_cert"))
-            }
-        )
+        controller_inputs["looks"] = options["state"] == "planned" and boolean(reboot or False, strict=False)
+        controller_inputs["ca"] = bool(options["tls_ca_src"] or contents["tls_ca"])
+        controller_inputs["tls"] = bool(options["tls_cert_src"] or contents["tls_cert"])
         arguments.update(
             service_environment=options["service_environment"],
-            seal=seal_with_keys(self.loader, options, dry),
+            seal=seal_with_keys(self.loader, options, dry_run),
             audit=options["audit"],
         )
-        arguments.update({f"{name}_content": contents[name] for name in TLS}, _given=given)
+        arguments.update({f"{name}_content": contents[name] for name in TLS}, _given=controller_inputs)
+
         digest = _digest(arguments)
-        settled = seen.get("running") and not seen.get("planned") and not seen.get("restart")
-        if seen.get("digest") == digest and settled and options["state"] == "present":
-            return {**seen, "changed": False, "done": []}
+        settled = inspection.get("running") and not inspection.get("planned") and not inspection.get("restart")
+        if inspection.get("digest") == digest and settled and options["state"] == "present":
+            return {**inspection, "changed": False, "done": []}
         # If the inspection has shown that the archive is needed, the host is not asked again.
-        done = seen if seen.get("archive_for") and not dry else self._call(arguments)
-        if "archive_for" in done and not dry:  # It is empty for a release file, which has one platform.
-            given["path"] = self.host.upload(packages.built(done["archive_for"]).path)
-            given["supervisor"] = self.host.upload(SUPERVISOR) if package.release else ""
-            done = self._call(arguments)
+        if inspection.get("archive_for") and not dry_run:
+            result = inspection
+        else:
+            result = self._call(arguments)
+        if "archive_for" in result and not dry_run:  # It is empty for a release file, which has one platform.
+            controller_inputs["path"] = self.host.upload(packages.built(result["archive_for"]).path)
+            controller_inputs["supervisor"] = self.host.upload(SUPERVISOR) if package.release else ""
+            result = self._call(arguments)
         plan = self.task_vars.get("holdfast_plan") or {}
-        if done.get("lacks_rclone") and plan.get("schedule") == "present" and PLAYBOOKS[plan["playbook"]].builds:
+        if result.get("lacks_rclone") and plan.get("schedule") == "present" and PLAYBOOKS[plan["playbook"]].builds:
             self.host.check_offered("rclone")
-        self._announce(options, done)
-        return {**done, "digest": digest, "processor": processor}
+        self._announce(options, result)
+        return {**result, "digest": digest, "processor": processor}
+
+    def _variable(self, name: str) -> t.Any:
+        return self.templar.template(self.task_vars.get(name))
+
+    def _download_source(self, release: str, checksum: str) -> download.Source:
+        variables = RunVariables(Templated(self.task_vars, self.templar.template))
+        mirror = variables.text("holdfast_release_mirror")
+        key = variables.text("holdfast_release_key")
+        return download.Source(release, checksum, mirror, key)
 
     def _announce(self, options: Values, result: Values) -> None:
         """Warn of a change that waits for a restart. In check mode, record a start for the later tasks."""
@@ -184,9 +186,9 @@ class NodeTask:
 
         If the host has no Python for the holdfast server and dnf offers one, install that or plan to.
         """
-        done = explain_old_python(self.host.execute(arguments))
-        if not (done.get("lacks_python") and self.host.offers(PYTHON_PACKAGE)):
-            return done
+        result = explain_old_python(self.host.execute(arguments))
+        if not (result.get("lacks_python") and self.host.offers(PYTHON_PACKAGE)):
+            return result
         self.warn(
             f"{self.task_vars['inventory_hostname']} has no Python for the holdfast server, so it gets "
             f"{PYTHON_PACKAGE} from dnf"
@@ -198,13 +200,18 @@ class NodeTask:
         return self.host.execute(arguments)
 
 
+def _extras(options: Values, needs_pgp: bool) -> list[str]:
+    """Return the extras that the task lists, and those that its settings imply."""
+    extras = list(options["extras"])
+    if options["storage"] != "raft":
+        extras.append(options["storage"])
+    if needs_pgp:
+        extras.append("pgp")
+    return extras
+
+
 def _digest(arguments: Values) -> str:
-    """Return a hash of the holdfast_node arguments, to recognize a later task of this run that requests the same
-    configuration.
-    """
-    text = json.dumps(
-        {name: value for name, value in arguments.items() if name not in ("state", "restart")},
-        sort_keys=True,
-        default=str,
-    )
+    """Return a hash of the arguments, to recognize a later task of this run that requests the same configuration."""
+    configuration = {name: value for name, value in arguments.items() if name not in ("state", "restart")}
+    text = json.dumps(configuration, sort_keys=True, default=str)
     return hmac.new(SALT, text.encode(), hashlib.sha256).hexdigest()

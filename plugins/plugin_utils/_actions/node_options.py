@@ -24,40 +24,41 @@ def validate(options: Values, package: Package, auto_join: t.Any, pgp: bool) -> 
     encrypted.
     """
     variables = json.loads(options["service_environment"])
-    stanzas = [{key: value for key, value in stanza.items() if value is not None} for stanza in options["retry_join"]]
-    found = [f"holdfast_retry_join: {fault}" for fault in validation.retry_join_errors(stanzas)]
-    found += [f"holdfast_environment: {fault}" for fault in validation.environment_errors(variables)]
-    found += [f"holdfast_node_hcl: {fault}" for fault in validation.hcl_errors(options["hcl"], options["settings"])]
-    if not found:
-        found = validation.storage_errors(
+    stanzas = []
+    for stanza in options["retry_join"]:
+        stanzas.append({key: value for key, value in stanza.items() if value is not None})
+    errors = [f"holdfast_retry_join: {error}" for error in validation.retry_join_errors(stanzas)]
+    errors += [f"holdfast_environment: {error}" for error in validation.environment_errors(variables)]
+    errors += [f"holdfast_node_hcl: {error}" for error in validation.hcl_errors(options["hcl"], options["settings"])]
+    if not errors:
+        errors = validation.storage_errors(
             options["storage"], options["postgresql_url"], variables, [stanzas, auto_join]
         )
-    if found:
-        raise RaftError(f"the configuration cannot be used: {'; '.join(found)}. Nothing was changed")
+    if errors:
+        raise RaftError(f"the configuration cannot be used: {'; '.join(errors)}. Nothing was changed")
     server = package.release.server if package.release else HOLDFAST.name
-    fault = validation.seal_or_audit_error(
+    error = validation.seal_or_audit_error(
         json.loads(options["seal"]), json.loads(options["audit"]), server, package.version
     )
-    if fault:
-        raise RaftError(f"{fault}. Nothing was changed")
+    if error:
+        raise RaftError(f"{error}. Nothing was changed")
     if package.release:
-        fault = validation.release_error(package.release, options["storage"], options["non_voter"])
+        error = validation.release_error(package.release, options["storage"], options["non_voter"])
         names = [*options["settings"], *(item.name for item in hcl.parse(options["hcl"]))]
-        fault = fault or validation.seal_plugin_error(package.release, json.loads(options["seal"]), names)
-        if fault:
-            raise RaftError(f"{fault}. Nothing was changed")
+        error = error or validation.seal_plugin_error(package.release, json.loads(options["seal"]), names)
+        if error:
+            raise RaftError(f"{error}. Nothing was changed")
         return  # OpenBao and Vault need no extras.
     expressions = [str(stanza.get("auto_join") or "") for stanza in stanzas] + [str(auto_join or "")]
     missing = validation.needed_extras(expressions, options["storage"], package.extras, json.loads(options["seal"]))
     if pgp and "pgp" not in package.extras:
         missing.append("holdfast_pgp_keys needs the extra pgp")
     if missing:
-        way = (
-            "List them in holdfast_extras"
-            if options["archive"] == "auto"
-            else 'Build an archive that includes them: make dist EXTRAS="..."'
-        )
+        if options["archive"] == "auto":
+            advice = "List them in holdfast_extras"
+        else:
+            advice = 'Build an archive that includes them: make dist EXTRAS="..."'
         raise RaftError(
             f"the configuration needs extras that the holdfast archive lacks: {'; '.join(missing)}. Nothing was "
-            f"changed. {way}"
+            f"changed. {advice}"
         )

@@ -43,20 +43,23 @@ def seal_with_keys(loader: t.Any, options: Values, dry: bool) -> str:
 
     In a dry run, a missing key file counts as empty.
     """
-    seal, path, previous = json.loads(options["seal"]), options["seal_key_src"], options["previous_seal_key_src"]
+    seal = json.loads(options["seal"])
+    path = options["seal_key_src"]
+    previous_path = options["previous_seal_key_src"]
     static = seal.get("static") or {}
     if "static" not in seal or static.get("current_key") or not path:
         return str(options["seal"])
-    keys = {"current_key": "" if dry and not os.path.exists(path) else _seal_key(loader, path)}
-    if (
-        previous
-        and os.path.exists(previous)
-        and not static.get("previous_key")
-        and (key := _seal_key(loader, previous)) != keys["current_key"]
-    ):
-        keys["previous_key"] = key
-    names = {f"{name}_id": hashlib.sha256(key.encode()).hexdigest()[:8] for name, key in keys.items()}
-    return json.dumps({**seal, "static": {**names, **static, **keys}})
+    if dry and not os.path.exists(path):
+        current_key = ""
+    else:
+        current_key = _seal_key(loader, path)
+    keys = {"current_key": current_key}
+    if previous_path and os.path.exists(previous_path) and not static.get("previous_key"):
+        previous_key = _seal_key(loader, previous_path)
+        if previous_key != current_key:
+            keys["previous_key"] = previous_key
+    key_ids = {f"{name}_id": hashlib.sha256(key.encode()).hexdigest()[:8] for name, key in keys.items()}
+    return json.dumps({**seal, "static": {**key_ids, **static, **keys}})
 
 
 def _seal_key(loader: t.Any, path: str) -> str:
@@ -91,11 +94,11 @@ def check_certificate(options: Values, contents: dict[str, str]) -> None:
     except MissingLibrary as exc:
         raise RaftError(f"{exc} on the controller. Nothing was changed") from exc
     now = datetime.datetime.now(datetime.timezone.utc)
-    found = certificate.validation_errors(
+    errors = certificate.validation_errors(
         contents["tls_cert"].encode(), contents["tls_key"].encode(), contents["tls_ca"].encode(), now
     )
-    if found:
+    if errors:
         raise RaftError(
-            f"the certificate {options['tls_cert_src'] or 'of tls_cert_content'} was not copied: {'; '.join(found)}. "
+            f"the certificate {options['tls_cert_src'] or 'of tls_cert_content'} was not copied: {'; '.join(errors)}. "
             "Correct it (or the controller's clock), and run again"
         )

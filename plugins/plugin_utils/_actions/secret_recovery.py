@@ -47,10 +47,8 @@ class RecoveryTask:
         """Recover holdfast_items, and return the task's result."""
         variables = self._variables
         wanted = Wanted.parse(variables.value("holdfast_items"), variables.text("holdfast_items_to"))
-        overwrite, journal = (
-            variables.flag("holdfast_items_overwrite"),
-            Journal(variables.value("holdfast_plan")["home"], wanted),
-        )
+        overwrite = variables.flag("holdfast_items_overwrite")
+        journal = Journal(variables.value("holdfast_plan")["home"], wanted)
         read_table(live.leader)  # A wrong token fails here, before the long search.
         before = parse_time(variables.text("holdfast_items_before"))
         if journal.before and not before:
@@ -74,16 +72,20 @@ class RecoveryTask:
         for item, snapshot in chosen.items():
             lines.append(f"{item} from {snapshot}")
             lines += report.item_lines(recovery.objects[item], snapshot.items[item].get("deleted", ()), overwrite)
-        objects = [one for own in recovery.objects.values() for one in own]
-        is_suspect = not recovery.due or any(snapshot.items[item].get("deleted") for item, snapshot in chosen.items())
-        lines += report.summary(objects, overwrite, is_suspect and any(snapshot.older for snapshot in chosen.values()))
-        changed = any(not one.has_conflict for one in recovery.due)
+        objects = []
+        for item_objects in recovery.objects.values():
+            objects += item_objects
+        has_deleted_secrets = any(snapshot.items[item].get("deleted") for item, snapshot in chosen.items())
+        has_older_snapshots = any(snapshot.older for snapshot in chosen.values())
+        is_suspect = not recovery.due or has_deleted_secrets
+        lines += report.summary(objects, overwrite, is_suspect and has_older_snapshots)
+        changed = any(not entry.has_conflict for entry in recovery.due)
         return {"changed": changed, "lines": lines, "counts": report.counts(objects)}
 
     def _write(self, recovery: Recovery, journal: Journal, before: int) -> None:
         if recovery.due:
             try:
-                journal.begin(before, [one.name for one in recovery.due if one.state == MISSING])
+                journal.begin(before, [entry.name for entry in recovery.due if entry.state == MISSING])
             except OSError as exc:
                 self._display.warning(
                     f"holdfast_home cannot be written ({exc.strerror}). If this run is interrupted, repeat it with the "
@@ -102,7 +104,8 @@ class RecoveryTask:
 
 def search_inputs(variables: RunVariables, loader: t.Any) -> tuple[Values, list[Values]]:
     """Return the options for opening snapshots, and the sets of keys to try."""
-    plan, seal = variables.value("holdfast_plan"), variables.value("holdfast_seal") or {}
+    plan = variables.value("holdfast_plan")
+    seal = variables.value("holdfast_seal") or {}
     options = {
         **plan["drill"],
         "cluster_name": plan["name"],
@@ -113,8 +116,8 @@ def search_inputs(variables: RunVariables, loader: t.Any) -> tuple[Values, list[
     }
     keys = [inputs.keys(loader, options)]
     if variables.text("holdfast_restore_shares_file"):
-        current = inputs.keys(
-            loader, {**options, **{name: plan["api"][name] for name in ("shares_file", "shares_command")}}
-        )
-        keys += [current] if current.get("shares") and current not in keys else []
+        current_sources = {name: plan["api"][name] for name in ("shares_file", "shares_command")}
+        current_keys = inputs.keys(loader, {**options, **current_sources})
+        if current_keys.get("shares") and current_keys not in keys:
+            keys.append(current_keys)
     return options, keys

@@ -26,25 +26,25 @@ def fetch_snapshot(
     check_mode: bool,
 ) -> Values:
     """Let the host download a snapshot, copy it to the controller, and verify the copy."""
-    done = download()
-    if done.get("needs") and not check_mode:
+    result = download()
+    if result.get("needs") and not check_mode:
         install("rclone")
-        done = {**download(), "changed": True}
-    if done.get("needs"):
+        result = {**download(), "changed": True}
+    if result.get("needs"):
         raise RaftError(
             "rclone is not on the PATH of this host, so the stored snapshots cannot be listed. Install the package "
             "rclone"
         )
-    if done.get("failed"):
-        return done
+    if result.get("failed"):
+        return result
     # Ansible deletes this directory when the playbook ends.
-    path = os.path.join(tempfile.mkdtemp(dir=constants.DEFAULT_LOCAL_TMP), done["file"])
+    path = os.path.join(tempfile.mkdtemp(dir=constants.DEFAULT_LOCAL_TMP), result["file"])
     try:
-        fetch_file(done["path"], path)
+        fetch_file(result["path"], path)
     except (AnsibleError, OSError) as exc:
         raise RaftError(
-            f"{done['file']} cannot be copied to {path} on the controller; check the free space there: {exc}"
+            f"{result['file']} cannot be copied to {path} on the controller; check the free space there: {exc}"
         ) from exc
-    if secure_hash(path, hashlib.sha256) != done["sha256"]:
-        raise RaftError(f"{done['file']} was damaged on its way to the controller. Nothing was changed; run again")
-    return {**done, "path": path}
+    if secure_hash(path, hashlib.sha256) != result["sha256"]:
+        raise RaftError(f"{result['file']} was damaged on its way to the controller. Nothing was changed; run again")
+    return {**result, "path": path}

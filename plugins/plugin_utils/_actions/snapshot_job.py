@@ -31,7 +31,7 @@ def apply_job(
     if options["state"] != "present":
         return call({**options, "schedule": None}, {})
     api = read_api()
-    given = {
+    controller_inputs = {
         "environment": Schedule.parse(options["schedule"]).environment,
         "program": base64.b64encode(pack("_backup.job")).decode(),
         "ca": _certificates(api.get("ca_cert")),
@@ -39,21 +39,21 @@ def apply_job(
         "token": "",
     }
     options["schedule"] = {**options["schedule"], "environment": None}
-    done = call(options, given)
-    if done.get("needs") == "rclone":
+    result = call(options, controller_inputs)
+    if result.get("needs") == "rclone":
         install("rclone")
-        done = call(options, given)
-    if done.get("needs") == "token":
+        result = call(options, controller_inputs)
+    if result.get("needs") == "token":
         try:
             token = new_token(api)
         except RaftError:
-            if not done["sealed"]:
+            if not result["sealed"]:
                 raise
             return {"changed": False, "warnings": [NO_TOKEN_YET]}
-        done = call(options, {**given, "token": token})
-    if done.get("needs"):
-        raise RaftError(f"{done['needs']} was installed, but is not on the PATH of this host")
-    return done
+        result = call(options, {**controller_inputs, "token": token})
+    if result.get("needs"):
+        raise RaftError(f"{result['needs']} was installed, but is not on the PATH of this host")
+    return result
 
 
 def _certificates(path: str | None) -> str:
