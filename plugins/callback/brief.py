@@ -83,15 +83,18 @@ class CallbackModule(CallbackBase):
 
         Its name is printed once a task does some work, so that a play with nothing to do prints nothing.
         """
-        self._play, self._heading, self._running = play, "", None
+        self._running = None  # First, so that the progress thread stops naming the previous play's task.
+        self._play = play
+        self._heading = ""
 
     def v2_runner_on_start(self, host: t.Any, task: t.Any) -> None:
         """Note the play's heading, with the host if it runs on one at a time, and the task for the progress lines."""
         if play := self._play:
-            self._play, self._heading = (
-                None,
-                f"- {play.get_name().strip()}{f': {host.get_name()}' if play.serial in (1, [1]) else ''}",
-            )
+            heading = f"- {play.get_name().strip()}"
+            if play.serial in (1, [1]):
+                heading += f": {host.get_name()}"
+            self._play = None
+            self._heading = heading
         self._failed_items.pop(host.get_name(), None)
         name = _name(task)
         if _is_action(task, "pause"):  # It may be waiting at a prompt.
@@ -130,22 +133,23 @@ class CallbackModule(CallbackBase):
     def _print_message(self, item: t.Mapping[str, t.Any], variable: t.Any) -> None:
         """Print the message or the variable of a debug task."""
         if "msg" in item and not variable:
-            for line in item["msg"] if isinstance(item["msg"], list) else str(item["msg"]).splitlines():
+            lines = item["msg"] if isinstance(item["msg"], list) else str(item["msg"]).splitlines()
+            for line in lines:
                 self._print(str(line))
                 if str(line).startswith(PROBLEM):
                     self._problems.append(str(line)[len(PROBLEM) :])
         elif isinstance(variable, str) and variable in item:
             self._print(f"{variable}: {item[variable]}")
 
-    def _print_failure(self, what: str, result: t.Any) -> None:
+    def _print_failure(self, outcome: str, result: t.Any) -> None:
         """Print the host and the task, and each error that has not been printed yet."""
         failed = self._failed_items.pop(result._host.get_name(), [result._result])
         errors = [text for text in dict.fromkeys(map(_error, failed)) if text not in self._errors]
         # A later task may add the errors in the servers' logs.
-        begun = [known.rstrip(".") + ". " for known in self._errors]
+        printed_prefixes = [known.rstrip(".") + ". " for known in self._errors]
         self._errors.update(errors)
-        errors = [next((text[len(known) :] for known in begun if text.startswith(known)), text) for text in errors]
-        heading = f"{result._host.get_name()}: {_name(result._task)}: {what}"
+        errors = [_without_prefix(text, printed_prefixes) for text in errors]
+        heading = f"{result._host.get_name()}: {_name(result._task)}: {outcome}"
         if not errors:
             self._print(f"{heading}, with the same error", "red")
         elif self._problems and all(problem in text for problem in self._problems for text in errors):
@@ -157,16 +161,18 @@ class CallbackModule(CallbackBase):
         """Name a task whenever it has run for `seconds` without output, until `ended` is set."""
         reported = None
         while not ended.wait(POLL_INTERVAL_S):
-            running, now = self._running, time.monotonic()
-            if running and now - running[1] >= SKIPPING_S:
+            running = self._running
+            if not running:
+                continue
+            name, started_at = running
+            now = time.monotonic()
+            if now - started_at >= SKIPPING_S:
                 self._announce()
-            if (
-                running
-                and seconds > 0
-                and now - max(self._last_output, running[1]) >= (2 * seconds if running == reported else seconds)
-            ):
+            silence = now - max(self._last_output, started_at)
+            allowed_silence = 2 * seconds if running == reported else seconds
+            if seconds > 0 and silence >= allowed_silence:
                 reported = running
-                self._print(f"  running: {running[0]} ({now - running[1]:.0f} s)")
+                self._print(f"  running: {name} ({now - started_at:.0f} s)")
 
     def _print(self, text: str, color: str | None = None) -> None:
         with self._output:
@@ -178,7 +184,8 @@ class CallbackModule(CallbackBase):
     def _announce(self) -> None:
         """Print the name of the play, unless that has happened."""
         with self._output:
-            heading, self._heading = self._heading, ""
+            heading = self._heading
+            self._heading = ""
             if heading:
                 self._print(heading, "green")
 
@@ -194,11 +201,24 @@ def _is_action(task: t.Any, name: str) -> bool:
 
 def _items(result: t.Any) -> list[t.Mapping[str, t.Any]]:
     """Return the result of each item of a loop, or the only result of a task without one."""
-    found = result._result.get("results") if result._task.loop or result._task.loop_with else None
-    return [item for item in found if not item.get("skipped")] if found else [result._result]
+    is_loop = result._task.loop or result._task.loop_with
+    if not is_loop or not result._result.get("results"):
+        return [result._result]
+    return [item for item in result._result["results"] if not item.get("skipped")]
 
 
 def _error(result: t.Mapping[str, t.Any]) -> str:
     """Return the message of a failed result, with the error output of its module or command."""
-    more = [str(result[name]).strip() for name in ("module_stderr", "stderr") if str(result.get(name) or "").strip()]
-    return "\n".join([str(result.get("msg") or result.get("censored") or "no reason was given"), *more])
+    lines = [str(result.get("msg") or result.get("censored") or "no reason was given")]
+    for name in ("module_stderr", "stderr"):
+        output = str(result.get(name) or "").strip()
+        if output:
+            lines.append(output)
+    return "\n".join(lines)
+
+
+def _without_prefix(text: str, prefixes: t.Iterable[str]) -> str:
+    for prefix in prefixes:
+        if text.startswith(prefix):
+            return text[len(prefix) :]
+    return text

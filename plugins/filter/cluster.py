@@ -23,8 +23,9 @@ def members(hostvars: t.Mapping[str, t.Any], hosts: t.Sequence[str], playbook: b
     With `playbook`, reject variables that only apply when the roles are used directly.
     """
     hostvars = HostsWithLocalDefaults(hostvars)
-    for host in hosts if playbook else ():
-        inventory_hosts.check_role_only_variables(host, hostvars[host])
+    if playbook:
+        for host in hosts:
+            inventory_hosts.check_role_only_variables(host, hostvars[host])
     return [dataclasses.asdict(Member.of(host, hostvars[host])) for host in hosts]
 
 
@@ -40,10 +41,11 @@ def survey(hostvars: t.Mapping[str, t.Any], hosts: t.Sequence[str], present: t.S
     For the hosts that take part in the run (`present`), the description includes the state that the role found on them.
     """
     hostvars = HostsWithLocalDefaults(hostvars)
-    return [
-        inventory_hosts.preflight_host(Member.of(host, hostvars[host]), hostvars[host], host in present)
-        for host in hosts
-    ]
+    descriptions = []
+    for host in hosts:
+        member = Member.of(host, hostvars[host])
+        descriptions.append(inventory_hosts.preflight_host(member, hostvars[host], host in present))
+    return descriptions
 
 
 def ephemeral(path: str) -> str:

@@ -137,7 +137,7 @@ PERMISSION_HINT = "The token needs the capability read on {}, which the policy h
 def _ips(host: str) -> set[str]:
     """Return the IP addresses that `host` resolves to, or an empty set if it does not resolve."""
     try:
-        return {str(found[4][0]) for found in socket.getaddrinfo(host, None)}
+        return {str(address_info[4][0]) for address_info in socket.getaddrinfo(host, None)}
     except OSError:
         return set()
 
@@ -180,7 +180,8 @@ def _read(cluster: Cluster) -> tuple[ClusterView, Client]:
         raise RaftError(f"{exc}. {PERMISSION_HINT.format('sys/storage/raft/configuration')}") from exc
     except Unreachable as exc:
         nodes = read_nodes(cluster.urls, cluster.settings)
-        if any(node.untrusted and ("mismatch" in node.error or "doesn't match" in node.error) for node in nodes):
+        tls_errors = [node.error for node in nodes if node.untrusted]
+        if any("mismatch" in error or "doesn't match" in error for error in tls_errors):
             raise RaftError(f"{exc}. Set tls_server_name to a name in the servers' certificates") from exc
         if not any(node.sealed and node.initialized for node in nodes):
             raise
@@ -200,7 +201,7 @@ class InventoryModule(BaseInventoryPlugin, Constructable, Cacheable):  # type: i
 
     def parse(self, inventory: t.Any, loader: t.Any, path: str, cache: bool = True) -> None:
         super().parse(inventory, loader, path, cache)
-        self._given = self._read_config_data(path)
+        self._file_options = self._read_config_data(path)
         urls = [url for text in self._option("url", "ADDR") for url in str(text).split(",") if url]
         # The addresses may come from the environment, so the file's path alone does not identify the cluster.
         key = f"{self.get_cache_key(path)}_{hashlib.sha256(' '.join(urls).encode()).hexdigest()[:8]}"
@@ -221,16 +222,14 @@ class InventoryModule(BaseInventoryPlugin, Constructable, Cacheable):  # type: i
             self._add(dict(host))
 
     def _option(self, name: str, variable: str) -> t.Any:
-        """Return an option from the file or, as the modules do, from the first environment variable that is not
-        empty.
-        """
-        if self._given.get(name):
+        """Return an option from the file or, as the modules do, from the first non-empty environment variable."""
+        if self._file_options.get(name):
             return self.get_option(name)
-        found = os.environ.get(f"BAO_{variable}") or os.environ.get(f"VAULT_{variable}")
-        return [found or ""] if name == "url" else found
+        value = os.environ.get(f"BAO_{variable}") or os.environ.get(f"VAULT_{variable}")
+        return [value or ""] if name == "url" else value
 
-    def _members(self, urls: list[str]) -> list[Host]:
-        """Return the node ID and host variables of each member. Raises RaftError."""
+    def _settings(self, urls: list[str]) -> Settings:
+        """Return the settings of the API client. Raise RaftError if the token is unusable."""
         token = self._option("token", "TOKEN")
         if self.get_option("token_file"):
             path = self.get_option("token_file")
@@ -239,25 +238,30 @@ class InventoryModule(BaseInventoryPlugin, Constructable, Cacheable):  # type: i
             token = token_in(content)
             if not token:
                 raise RaftError(f"{self.get_option('token_file')} {describe_missing(content, 'token')}")
-        settings = Settings(
+        return Settings(
             token=word(token, "token"),
             ca_cert=self._option("ca_cert", "CACERT"),
             tls_server_name=self._option("tls_server_name", "TLS_SERVER_NAME"),
             timeout=self.get_option("timeout"),
             user_urls=tuple(urls),
         )
+
+    def _members(self, urls: list[str]) -> list[Host]:
+        """Return the node ID and host variables of each member. Raises RaftError."""
+        settings = self._settings(urls)
         view, client = _read(Cluster(urls, settings))
-        told = {server.node_id: server.api_address for server in view.servers}
+        reported_addresses = {server.node_id: server.api_address for server in view.servers}
         if view.leader and not view.leader.api_address:
-            told[view.leader.node_id] = str(client.get("sys/leader").body.get("leader_address") or "")
-        addresses = own_api_addresses(
-            {server.node_id: (told[server.node_id], server.address) for server in view.servers}, urls, _ips
-        )
+            reported_addresses[view.leader.node_id] = str(client.get("sys/leader").body.get("leader_address") or "")
+        address_pairs = {
+            server.node_id: (reported_addresses[server.node_id], server.address) for server in view.servers
+        }
+        addresses = own_api_addresses(address_pairs, urls, _ips)
         unknown = [server.node_id for server in view.servers if server.node_id not in addresses]
         if view.unlisted:
-            left = f", which does not show those of {', '.join(unknown)}" if unknown else ""
+            detail = f", which does not show those of {', '.join(unknown)}" if unknown else ""
             self.display.warning(
-                f"the addresses of the members are taken from url{left}, since the cluster does not tell them: "
+                f"the addresses of the members are taken from url{detail}, since the cluster does not tell them: "
                 f"{view.unlisted}. {PERMISSION_HINT.format('sys/ha-status')}"
             )
         elif unknown:
@@ -265,39 +269,41 @@ class InventoryModule(BaseInventoryPlugin, Constructable, Cacheable):  # type: i
         if view.unread:
             self.display.warning(f"holdfast_healthy and holdfast_role of some members are not known: {view.silence}")
         nodes = {node.url: node for node in read_nodes(list(addresses.values()), settings)}
-        shared = shared_addresses(told.values())
-        if shared and (
-            silent := [address for address in addresses.values() if not nodes[address.rstrip("/")].reachable]
-        ):
+        shared = shared_addresses(reported_addresses.values())
+        silent = []
+        if shared:
+            silent = [address for address in addresses.values() if not nodes[address.rstrip("/")].reachable]
+        if silent:
             self.display.warning(
                 f"several members report the API address {min(shared)}, so their own addresses were derived from their "
                 f"cluster addresses. These do not respond: {', '.join(silent)}. If they are wrong, add each member's "
                 "own API address to url"
             )
-        found = []
+        hosts = []
         for server in view.servers:
             api_address = addresses.get(server.node_id, "")
-            node, role = nodes.get(api_address.rstrip("/")), role_of(server)
+            node = nodes.get(api_address.rstrip("/"))
+            role = role_of(server)
             sealed = node.sealed if node and node.reachable else None
-            found.append(
-                {
-                    "node_id": server.node_id,
-                    "ansible_host": urlsplit(api_address or f"//{server.address}").hostname,
-                    "holdfast_node_id": server.node_id,
-                    "holdfast_node_api_addr": api_address,
-                    "holdfast_node_cluster_addr": f"https://{server.address}",
-                    "holdfast_node_non_voter": role == NON_VOTER,
-                    **({"holdfast_tls_server_name": settings.tls_server_name} if settings.tls_server_name else {}),
-                    "holdfast_role": role,
-                    "holdfast_voter": server.voter,
-                    "holdfast_leader": server.leader,
-                    # Autopilot notices a sealed server some seconds later.
-                    "holdfast_healthy": False if sealed else server.healthy,
-                    "holdfast_sealed": sealed,
-                    "holdfast_version": node.version if node and node.reachable else "",
-                }
-            )
-        return found
+            host = {
+                "node_id": server.node_id,
+                "ansible_host": urlsplit(api_address or f"//{server.address}").hostname,
+                "holdfast_node_id": server.node_id,
+                "holdfast_node_api_addr": api_address,
+                "holdfast_node_cluster_addr": f"https://{server.address}",
+                "holdfast_node_non_voter": role == NON_VOTER,
+                "holdfast_role": role,
+                "holdfast_voter": server.voter,
+                "holdfast_leader": server.leader,
+                # Autopilot notices a sealed server some seconds later.
+                "holdfast_healthy": False if sealed else server.healthy,
+                "holdfast_sealed": sealed,
+                "holdfast_version": node.version if node and node.reachable else "",
+            }
+            if settings.tls_server_name:
+                host["holdfast_tls_server_name"] = settings.tls_server_name
+            hosts.append(host)
+        return hosts
 
     def _refuse_another(self, hosts: t.Mapping[str, Host], path: str) -> None:
         """Raise AnsibleParserError if this plugin already added a host of the same name from another cluster.
@@ -305,28 +311,31 @@ class InventoryModule(BaseInventoryPlugin, Constructable, Cacheable):  # type: i
         The two hosts would be merged into one. Two clusters that only share a group cause a warning.
         """
         others = {host.name: host for host in self.inventory.hosts.values() if "holdfast_role" in host.vars}
-        own = os.path.basename(path).split(".")[0]
-        way = (
-            f"give each cluster a host_prefix and a group of its own, such as 'host_prefix: {own}-' and 'group: {own}' "
-            f"in {path}"
+        stem = os.path.basename(path).split(".")[0]
+        advice = (
+            f"give each cluster a host_prefix and a group of its own, such as 'host_prefix: {stem}-' and 'group: "
+            f"{stem}' in {path}"
         )
         for name, host in hosts.items():
-            there, here = (
-                str(found["holdfast_node_api_addr"]) for found in (others[name].vars if name in others else host, host)
-            )
-            if there != here:
+            if name not in others:
+                continue
+            other_address = str(others[name].vars["holdfast_node_api_addr"])
+            address = str(host["holdfast_node_api_addr"])
+            if other_address != address:
                 raise AnsibleParserError(
-                    f"two clusters in the inventory have a host named {name}, one at {there} and one at {here}: {way}"
+                    f"two clusters in the inventory have a host named {name}, one at {other_address} and one at "
+                    f"{address}: {advice}"
                 )
         group = self.inventory.add_group(self.get_option("group"))  # Ansible may sanitise the name.
         if any(name not in hosts and name in others for name in self.inventory.groups[group].host_names):
             self.display.warning(
                 f"the group {group} has the members of two clusters, which the playbooks would treat as one cluster: "
-                f"{way}"
+                f"{advice}"
             )
 
     def _add(self, variables: Host) -> None:
-        name, strict = self.get_option("host_prefix") + variables.pop("node_id"), self.get_option("strict")
+        name = self.get_option("host_prefix") + variables.pop("node_id")
+        strict = self.get_option("strict")
         groups = {
             "holdfast_leaders": variables["holdfast_leader"],
             "holdfast_voters": variables["holdfast_voter"],

@@ -79,12 +79,14 @@ NO_HOSTS = "all:!all"
 LISTS = ("syntax", "listhosts", "listtasks", "listtags")  # command-line options that run no tasks
 
 
+def _major_and_minor(version: str) -> tuple[int, ...]:
+    return tuple(int(number) for number in re.findall(r"\d+", version)[:2])
+
+
 def outdated(version: str, needed: str) -> str:
-    """Return an error message if ansible-core `version` does not satisfy `needed` (such as `>=2.17.0`), or "" if it
-    does.
-    """
-    found, oldest = (tuple(map(int, re.findall(r"\d+", text)[:2])) for text in (version, needed))
-    if found >= oldest:
+    """Return an error message if ansible-core `version` does not satisfy `needed` (such as `>=2.17.0`), or ""."""
+    oldest = _major_and_minor(needed)
+    if _major_and_minor(version) >= oldest:
         return ""
     return (
         f"this is ansible-core {version}, and the collection holdfast.raft needs {'.'.join(map(str, oldest))} or "
@@ -100,14 +102,21 @@ def _planned(hostvars: t.Mapping[str, t.Any], group: t.Sequence[str], key: str, 
     The newest plan in the group is used. An unreachable host may still hold an older plan. If a condition, `--tags` or
     `--start-at-task` skipped the planning task, the pattern matches no host.
     """
-    plans = [found for found in (hostvars[host].get("holdfast_plan") for host in group) if found]
-    begin = context.CLIARGS.get("start_at_task")
-    if not plans and begin and any(f"- name: {begin}\n" in path.read_text() for path in PLAYBOOKS.rglob("*.yml")):
+    plans = []
+    for host in group:
+        if host_plan := hostvars[host].get("holdfast_plan"):
+            plans.append(host_plan)
+    start_task = context.CLIARGS.get("start_at_task")
+    if (
+        not plans
+        and start_task
+        and any(f"- name: {start_task}\n" in path.read_text() for path in PLAYBOOKS.rglob("*.yml"))
+    ):
         raise AnsibleLookupError(
-            f"the task {begin} needs the plan that is made at the start of the playbook, so nothing was changed: run "
-            "the playbook without --start-at-task. Completed steps are not repeated"
+            f"the task {start_task} needs the plan that is made at the start of the playbook, so nothing was changed: "
+            "run the playbook without --start-at-task. Completed steps are not repeated"
         )
-    plan = max(plans, key=lambda found: found.get("made", 0), default={})
+    plan = max(plans, key=lambda candidate: candidate.get("made", 0), default={})
     if lock and "home" in plan:
         for home in sorted(filter(None, (plan["home"], plan.get("old_home")))):  # A migration changes two clusters.
             hold(home)
@@ -123,9 +132,7 @@ def _no_hosts_error(group: str, groups: t.Iterable[str]) -> str:
 
 
 class LookupModule(LookupBase):  # type: ignore[misc]
-    """A lookup that returns the host pattern for a play, and fails if the inventory or `--limit` leaves it without
-    hosts.
-    """
+    """A lookup that returns a play's host pattern, and fails if the inventory or `--limit` leaves it no hosts."""
 
     def run(self, terms: list[str], variables: dict[str, t.Any] | None = None, **kwargs: t.Any) -> list[str]:
         """Return the host pattern.
@@ -133,8 +140,8 @@ class LookupModule(LookupBase):  # type: ignore[misc]
         Raises AnsibleLookupError if ansible-core is too old or, except during a syntax check, if the pattern would
         match no host.
         """
-        if fault := outdated(__version__, yaml_load(RUNTIME.read_text())["requires_ansible"]):
-            raise AnsibleLookupError(fault)
+        if error := outdated(__version__, yaml_load(RUNTIME.read_text())["requires_ansible"]):
+            raise AnsibleLookupError(error)
         use_cache()  # Every playbook begins with this lookup.
         # Imported after the version check, because these modules need features that an old ansible-core lacks.
         # pylint: disable=import-outside-toplevel
@@ -143,15 +150,15 @@ class LookupModule(LookupBase):  # type: ignore[misc]
         from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.unmanaged import group_of
         from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.variables import variable_errors
 
-        known = variables or {}
-        groups: dict[str, list[str]] = known.get("groups") or {}
+        play_variables = variables or {}
+        groups: dict[str, list[str]] = play_variables.get("groups") or {}
         group = group_of(groups, terms[0])
         if key := kwargs.get("planned"):
             if any(map(context.CLIARGS.get, LISTS)):
                 return [group]
-            if "hostvars" not in known:  # No play has had a host yet, so there is no plan.
+            if "hostvars" not in play_variables:  # No play has had a host yet, so there is no plan.
                 return [NO_HOSTS]
-            return [_planned(known["hostvars"], groups.get(group, []), key, kwargs.get("lock"))]
+            return [_planned(play_variables["hostvars"], groups.get(group, []), key, kwargs.get("lock"))]
         wanted = [group, *(name for name in terms[1:] if name in groups)]
         if context.CLIARGS.get("syntax"):
             return [",".join(wanted)]
@@ -162,17 +169,17 @@ class LookupModule(LookupBase):  # type: ignore[misc]
                 return [",".join(wanted)]  # The first task validates the variables.
             Display().warning(f"The playbooks of holdfast.raft are skipped, because {_no_hosts_error(group, groups)}")
             return [NO_HOSTS]
-        if errors := cut_value_errors() or variable_errors(known):
+        if errors := cut_value_errors() or variable_errors(play_variables):
             raise AnsibleLookupError(f"{'; '.join(errors)}. Nothing was changed")
-        self._require(group, wanted, groups, str(known.get("ansible_limit") or ""))
+        self._require(group, wanted, groups, str(play_variables.get("ansible_limit") or ""))
         return [",".join(wanted)]
 
     def _require(self, group: str, wanted: list[str], groups: dict[str, list[str]], limit: str) -> None:
         if not groups.get(group):
             raise AnsibleLookupError(_no_hosts_error(group, groups))
         if limit and "@" not in limit:
-            left = self._limited(limit, groups)
-            if not any(host in left for name in wanted for host in groups[name]):
+            remaining_hosts = self._limited(limit, groups)
+            if not any(host in remaining_hosts for name in wanted for host in groups[name]):
                 raise AnsibleLookupError(f"--limit {limit} leaves no host of the group {' or '.join(wanted)}")
 
     def _limited(self, limit: str, groups: dict[str, list[str]]) -> set[str]:

@@ -61,9 +61,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._lock import hold, h
 
 
 class LookupModule(LookupBase):  # type: ignore[misc]
-    """A lookup that takes the controller's lock for a cluster, so that only one playbook changes the cluster at a
-    time.
-    """
+    """A lookup that takes the controller's lock for a cluster, so that only one playbook changes it at a time."""
 
     def run(self, terms: list[str], variables: dict[str, t.Any] | None = None, **kwargs: t.Any) -> list[str]:
         """Block until the lock is held, or return its identifier if `holder` is set."""
@@ -78,8 +76,7 @@ class LookupModule(LookupBase):  # type: ignore[misc]
         """Return the cluster's home if this is an AWX job, and otherwise an empty string."""
         if in_execution_environment():
             with contextlib.suppress(AnsibleError):  # The plan reports a bad variable.
-                given = RunVariables(
-                    WithLocalDefaults(variables["inventory_hostname"], Templated(variables, self._templar.template))
-                )
-                return home_of(given, given.text("holdfast_cluster_name", "holdfast"))
+                templated = Templated(variables, self._templar.template)
+                run_variables = RunVariables(WithLocalDefaults(variables["inventory_hostname"], templated))
+                return home_of(run_variables, run_variables.text("holdfast_cluster_name", "holdfast"))
         return ""

@@ -51,6 +51,6 @@ class LookupModule(LookupBase):  # type: ignore[misc]
         if not variables or local.VARIABLE not in variables:
             return [{}]
         if LookupModule._last[0] is not variables:
-            given = Templated(local.without_role_defaults(variables), self._templar.template)
-            LookupModule._last = variables, local.local_defaults(given["inventory_hostname"], given)
+            templated = Templated(local.without_role_defaults(variables), self._templar.template)
+            LookupModule._last = variables, local.local_defaults(templated["inventory_hostname"], templated)
         return [dict(LookupModule._last[1])]

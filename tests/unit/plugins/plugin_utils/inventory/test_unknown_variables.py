@@ -48,7 +48,7 @@ def test_a_single_typing_error_is_still_refused(name: str) -> None:
 
 
 def test_the_collections_own_variables_get_no_warning() -> None:
-    facts = re.findall(r'(?m)^ {20}"(holdfast_\w+)":', (ROOT / "plugins" / "inventory" / "cluster.py").read_text())
+    facts = re.findall(r'(?m)^ {16}"(holdfast_\w+)":', (ROOT / "plugins" / "inventory" / "cluster.py").read_text())
     assert "holdfast_version" in facts
     playbooks = "".join(
         path.read_text() for place in ("playbooks", "roles", "awx") for path in (ROOT / place).rglob("*.yml")
