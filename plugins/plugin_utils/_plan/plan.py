@@ -232,12 +232,12 @@ class Plan:
         except RaftError as exc:
             raise RaftError(f"Nothing was changed, because holdfast_snapshot_schedule is invalid: {exc}") from None
 
-    def api(self, kept: bool = False) -> Options:
+    def api(self, root_token: bool = False) -> Options:
         """Return the value for holdfast_api: the servers' URLs, the CA, and the sources of the keys and the token.
 
-        It holds no secret. If `kept` is true, use the root token that is stored with the unseal keys.
+        It holds no secret. If `root_token` is true, use the root token that is stored with the unseal keys.
         """
-        keys = self.paths.keys.with_root_token() if kept else self.paths.keys
+        keys = self.paths.keys.with_root_token() if root_token else self.paths.keys
         options = {name: value for name, value in dataclasses.asdict(keys).items() if name != "has_separate_token"}
         if name := self.variables.text("holdfast_tls_server_name"):
             options["tls_server_name"] = name

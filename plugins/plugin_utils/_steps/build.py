@@ -342,7 +342,7 @@ def _restart_entries(plan: Plan, preflight: Preflight) -> PlanResult:
         "waiting": preflight["waiting"],
         "fresh": preflight["fresh"],
         **plan.named(preflight["called"]),
-        "api": plan.api(kept=not preflight["initialized"]),
+        "api": plan.api(root_token=not preflight["initialized"]),
         "turn": {
             "holder": holder(plan.paths.home),
             "description": _describe_run(plan),

@@ -42,7 +42,7 @@ def restore(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResul
     uses_root_token = False
     # Never bypass a policy that denies access.
     if keys.has_separate_token and info.get("leader") and not info.get("token_known", True):
-        root_token = _token_options(plan.api(kept=True))
+        root_token = _token_options(plan.api(root_token=True))
         root_info = raft_info(run_module, probe=False, tolerate=True, token="", **root_token)
         if root_info.get("members"):
             uses_root_token = True

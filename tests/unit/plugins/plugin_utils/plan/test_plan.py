@@ -47,7 +47,7 @@ def test_a_newly_initialised_cluster_uses_its_own_token() -> None:
     """The new cluster does not know the token that AWX injects."""
     made = plan(env={"VAULT_TOKEN": "s.of-awx"}, holdfast_token_file="/t")
     assert made.api()["token_file"] == "/t"
-    assert made.api(kept=True)["token_file"] == INIT
+    assert made.api(root_token=True)["token_file"] == INIT
 
 
 @pytest.mark.parametrize(
