@@ -33,8 +33,9 @@ class Journal:
         self.unfinished: t.AbstractSet[str] = frozenset()
         with contextlib.suppress(OSError, ValueError, KeyError, TypeError):
             stored = json.loads(self.path.read_text(encoding="utf-8"))
-            self.before = int(stored["before"])
+            before = int(stored["before"])
             self.unfinished = frozenset(stored["unfinished"])
+            self.before = before  # A damaged record is ignored as a whole.
 
     def begin(self, before: int, unfinished: t.Iterable[str]) -> None:
         """Write the record, or raise OSError."""

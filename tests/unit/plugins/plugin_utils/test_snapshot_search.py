@@ -131,6 +131,8 @@ def test_the_journal_belongs_to_one_set_of_items(tmp_path):
     assert not Journal(str(tmp_path), Wanted.parse("a/")).before
     again = Journal(str(tmp_path), Wanted.parse("b/, a/"))
     assert (again.before, again.unfinished) == (7, {"a/x"})
+    again.path.write_text('{"before": 7}')
+    assert not Journal(str(tmp_path), Wanted.parse("a/, b/")).before, "a damaged record does not count"
     again.end()
     assert not list(tmp_path.iterdir())
 
