@@ -102,8 +102,10 @@ EXAMPLES = r"""
       environment: {RCLONE_S3_PROVIDER: AWS, RCLONE_S3_ENV_AUTH: "true"}
   become: true
   vars:
-    holdfast_api: {url: ["https://10.0.0.1:8200"], ca_cert: /srv/production/ca.pem,
-      token_file: /srv/production/init.json}
+    holdfast_api:
+      url: ["https://10.0.0.1:8200"]
+      ca_cert: /srv/production/ca.pem
+      token_file: /srv/production/init.json
 """
 
 RETURN = r"""

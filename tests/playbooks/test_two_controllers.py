@@ -126,11 +126,8 @@ def test_a_server_lost_during_the_operators_tasks_blocks_the_restart(
     """These tasks can take minutes, so the quorum must be checked again after them."""
     before, leader = {name: cluster.pid(name) for name in NAMES}, cluster.leader()
     first, lost = (name for name in NAMES if name != leader)
-    task = {
-        "name": "Lose another one",
-        "ansible.builtin.command": [sys.executable, str(ROOT / "tools" / "local_cluster.py")],
-    }
-    task["ansible.builtin.command"] = {"argv": [*task["ansible.builtin.command"], str(cluster.state / "cluster"), lost]}
+    stop = [sys.executable, "-m", "tools.local_cluster", str(cluster.state / "cluster"), lost]
+    task = {"name": "Lose another one", "ansible.builtin.command": {"argv": stop, "chdir": str(ROOT)}}
     (tmp_path / "before.yml").write_text(json.dumps([task]))
     given = ("-e", f"holdfast_before_host={tmp_path}/before.yml", "-e", "holdfast_wait_timeout=5")
     text = " ".join(cluster.play("rolling_restart", *given, fails=True).output.split())
