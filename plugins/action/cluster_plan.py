@@ -32,7 +32,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values im
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import installed
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.policies import with_needed_policies
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import PlanResult
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import PlanResult, with_released_keys
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.task_variables import TaskVariables
 from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks import find_playbook, variables_of_run
 from ansible_collections.holdfast.raft.plugins.plugin_utils._steps.runner import (
@@ -86,12 +86,13 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         try:
             if is_first_step(plan.playbook, options["step"], earlier):
                 self._variables.check(plan, variables_of_run(plan))
-                take_lock(plan)
+                with self._generated.paused():
+                    take_lock(plan)
                 if warning := installed.warning(plan, self._generated.paths()):
                     self._display.warning(warning, formatted=True)  # Older versions would wrap the command in it.
             controller_values = use_controller(self, values)
             step_result = self._run_step(plan, options["step"], earlier, controller_values)
-            return {**result, "changed": False, **step_result}
+            return {**result, "changed": False, **with_released_keys(step_result)}
         except (AnsibleError, RaftError) as exc:
             return {**result, "failed": True, "msg": with_needed_policies(str(exc), plan.playbook)}
         except OSError as exc:

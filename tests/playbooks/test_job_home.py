@@ -94,3 +94,8 @@ def test_only_the_secrets_that_a_playbook_applies_count(tmp_path: pathlib.Path, 
     generated = {variable: {"SECRET": f"{{{{ lookup('password', '{tmp_path}/password') }}}}"}}
     output = launch(tmp_path, 1, "holdfast.raft.recover_quorum", **generated).communicate()[0]
     assert ("has generated" if refused else "set holdfast_confirm") in output, output
+
+
+def test_the_lock_file_is_not_taken_for_a_generated_secret(tmp_path: pathlib.Path) -> None:
+    output = launch(tmp_path, 1, "holdfast.raft.configure", holdfast_home="", holdfast_config=[]).communicate()[0]
+    assert "TASK [Apply holdfast_config]" in output, output

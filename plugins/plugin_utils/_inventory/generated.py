@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import os
 import sys
 import traceback
@@ -32,6 +33,13 @@ class GeneratedFiles:
 
     def by_password_lookup(self) -> set[str]:
         return set(filter(os.path.isfile, self._opened))
+
+    @contextlib.contextmanager
+    def paused(self) -> t.Iterator[None]:
+        """Ignore the files that appear below ~/.holdfast meanwhile, such as the lock file and those of another run."""
+        generated = _in_default_homes() - self._before
+        yield
+        self._before = _in_default_homes() - generated
 
     def _observe(self, event: str, arguments: tuple[t.Any, ...]) -> None:
         if event != "open":

@@ -10,6 +10,7 @@ from framework import ROOT
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.modules import migration_step
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.variables import SETTINGS, known
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import with_released_keys
 from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks import PLAYBOOKS, find_playbook
 from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import recover_quorum, restore, runner
 
@@ -89,3 +90,7 @@ def test_released_step_names_keep_their_meaning():
     assert runner.find_step(PLAYBOOKS["seal"], "end")(None, None, {}) == {}
     declared = {step for playbook in PLAYBOOKS.values() for step in (*playbook.steps, *runner.SHARED_STEPS)}
     assert {step for steps in runner.RELEASED_STEPS.values() for step in steps} <= declared
+
+
+def test_renamed_keys_keep_their_released_names():
+    assert with_released_keys({"all_hosts": ["n1"], "everybody": []}) == {"all_hosts": ["n1"], "everybody": ["n1"]}
