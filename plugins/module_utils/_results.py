@@ -15,6 +15,8 @@ class TaskResult(t.TypedDict, total=False):
     changed: bool
     failed: bool
     msg: str
+    module_stdout: str
+    module_stderr: str
     warnings: list[str]
 
 
@@ -151,6 +153,8 @@ class Inspection(TaskResult, total=False):
     planned: list[str]
     done: list[str]
     network: NetworkFacts
+    digest: str  # The action plugin adds this key and the next.
+    processor: str
     diff: list[dict[str, str]]
 
 

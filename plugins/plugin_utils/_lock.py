@@ -40,6 +40,7 @@ class _HeldLocks:
     """
 
     def __init__(self) -> None:
+        self.main_pid = os.getpid()
         self._sender, self._receiver = socket.socketpair()
         self._names = tempfile.TemporaryFile("a+b", buffering=0)  # noqa: SIM115
         # A worker that outlives a killed ansible-playbook must not keep the locks.
@@ -72,14 +73,17 @@ def holder(cluster: str) -> str:
     return f"{socket.gethostname()}-{_name(cluster)[:16]}"
 
 
-def _bind(cluster: str) -> bool:
+def _address(name: str) -> bytes:
+    return b"\0holdfast-" + name.encode()
+
+
+def _bind(name: str) -> bool:
     """Try to take the lock, and return False if another process holds it. Systems other than Linux have no lock."""
-    name = _name(cluster)
     if name in _held:
         return True
     with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as lock:
         try:
-            lock.bind(b"\0holdfast-" + name.encode())
+            lock.bind(_address(name))
         except OSError as exc:
             return exc.errno != errno.EADDRINUSE
         _held.add(name, lock.fileno())
@@ -118,10 +122,33 @@ def _lock_file(home: str) -> str:
     return ""
 
 
+def _is_held_by_ancestor(name: str) -> bool:
+    """Return whether a task of the lock's holder has started this run. The two would wait for each other."""
+    pid = os.getppid()
+    with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as probe:
+        while pid:
+            if probe.connect_ex(_address(f"{name}-{pid}")) == 0:
+                return True
+            pid = _parent_of(pid)
+    return False
+
+
+def _parent_of(pid: int) -> int:
+    """Return the ID of a process's parent, or 0 if it cannot be read."""
+    try:
+        with open(f"/proc/{pid}/stat", "rb") as stream:
+            fields_after_name = stream.read().rpartition(b")")[2].split()
+    except OSError:
+        return 0
+    return int(fields_after_name[1])
+
+
 def _try_locks(cluster: str) -> str:
     """Try to take both locks. Return the name of the run that holds one of them instead, or ""."""
-    if not _bind(cluster):
-        return "Another playbook"
+    name = _name(cluster)
+    if not _bind(name):
+        return "" if _is_held_by_ancestor(name) else "Another playbook"
+    _bind(f"{name}-{_held.main_pid}")  # This tells the runs that this one starts who holds the lock.
     return _lock_file(cluster)
 
 
@@ -142,4 +169,6 @@ def hold(cluster: str) -> None:
             raise AnsibleLookupError(
                 f"another playbook is still changing the cluster of {cluster}; nothing was changed"
             )
+        if _held.main_pid not in (os.getpid(), os.getppid()):
+            raise AnsibleLookupError("ansible-playbook has ended while this task waited; nothing was changed")
         time.sleep(POLL_INTERVAL_S)

@@ -13,7 +13,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.policies impor
     with_config_policy,
     with_needed_policies,
 )
-from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks import PLAYBOOKS
+from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks import PLAYBOOKS, UPGRADE
 
 
 def moves_to_controller(is_delegated: bool, is_async: bool) -> bool:
@@ -34,5 +34,7 @@ def add_needed_policies(result: Values, module: str, plan: object) -> None:
         return
     if module.endswith("api_objects"):
         result["msg"] = with_config_policy(result["msg"])
+    elif module.endswith("raft_upgrade"):  # Other playbooks also make this check after a change of the version.
+        result["msg"] = with_needed_policies(result["msg"], UPGRADE)
     elif playbook := PLAYBOOKS.get(str(plan.get("playbook"))):
         result["msg"] = with_needed_policies(result["msg"], playbook)

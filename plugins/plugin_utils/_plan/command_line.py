@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import json
 import os
-import re
 import shlex
 import shutil
 import sys
@@ -27,15 +26,6 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.variables
 # The Makefile sets this variable when its targets work on the local cluster. Another Makefile has other targets.
 LOCAL_MAKE = "HOLDFAST_LOCAL_MAKE"
 BY_MAKE = {"status": "status", "grow": "grow", "snapshot": "snapshot", "build": "cluster", "unseal": "cluster"}
-
-
-def playbook() -> str:
-    """Return the name of the last playbook on the command line, such as `status` for `holdfast.raft.status`."""
-    arguments = context.CLIARGS.get("args")
-    if not arguments:
-        return ""
-    file_name = os.path.basename(str(arguments[-1]))
-    return re.sub(r"\.ya?ml$", "", file_name).rpartition(".")[2]
 
 
 def is_imported_dry_run() -> bool:

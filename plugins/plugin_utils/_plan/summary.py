@@ -23,6 +23,7 @@ COLUMNS = ("node_id", "state", "voter", "healthy", "version", "api_address")
 class Run:
     """The facts about a run that its summary needs besides the cluster's state.
 
+    - `diagnoses`: this run is the playbook status.
     - `needed`: the files that are required to call the API. `missing`: those that do not exist.
     - `has_keys`: the file with the cluster's unseal keys or recovery keys exists.
     - `newborn`: this run initialized the cluster.
@@ -37,7 +38,7 @@ class Run:
     """
 
     name: str
-    playbook: str = ""
+    diagnoses: bool = False
     needed: t.Sequence[str] = ()
     missing: t.Sequence[str] = ()
     token_apart: bool = False
@@ -137,7 +138,7 @@ def next_steps(info: ClusterInfo, run: Run, findings: t.Sequence[Finding], shell
         return [shell.playbook("build")]
     if problems(findings):
         remedies = shell.lines(problems(findings))
-        if not remedies and run.playbook != "status":
+        if not remedies and not run.diagnoses:
             return [shell.playbook("status")]
         return remedies
     steps = shell.lines(findings)

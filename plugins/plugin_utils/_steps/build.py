@@ -209,9 +209,11 @@ def rolling_restart(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> 
         remedy = "let them join" if service else "use the playbook build"
         raise RaftError(f"{', '.join(preflight['joining'])}: not members yet. Nothing was restarted; {remedy} first.")
     updating = preflight["restarting"] if installs else []
+    # A managed server that does not come back from a reboot is installed again.
+    reinstallable = [host for host in preflight["restarting"] if plan.registered(host).inspection.get("storage")]
     return {
         **_restart_entries(plan, preflight),
-        **version_change.plan_safeguards(plan, run_module, preflight, [], updating),
+        **version_change.plan_safeguards(plan, run_module, preflight, [], updating or reinstallable),
         **restarts.hand_over(plan, updating),
         "restart_tasks": "restart_service" if service else "restart",
     }

@@ -227,7 +227,7 @@ def _run_facts(plan: Plan, earlier: PlanResult, has_shell: bool) -> summary.Run:
     finishes_upgrade = plan.playbook.upgrades and plan.variables.flag("holdfast_finish_upgrade")
     return summary.Run(
         name=plan.name,
-        playbook=command_line.playbook(),
+        diagnoses=plan.playbook.diagnoses,
         needed=needed_files(api),
         missing=missing_files(api),
         token_apart=(api["token_file"], api["token_command"]) != (api["shares_file"], api["shares_command"]),

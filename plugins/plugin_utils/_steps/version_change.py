@@ -72,7 +72,7 @@ def plan_safeguards(
     change = detect(plan, [*starting, *restarting], preflight["versions"])
     if not change.hosts or not preflight["initialized"] or plan.playbook.upgrades:
         return {}
-    path = snapshot.new_file(plan, run_module)
+    path = snapshot.rollback_path(plan, run_module)
     can_save_now = preflight["has_leader"] or plan.in_database
     can_save_later = plan.playbook.builds and set(change.hosts) <= set(restarting)
     obstacle = ""
@@ -104,7 +104,9 @@ def plan_report(plan: Plan, change: VersionChange, running_versions: t.Sequence[
 def report_rollback_snapshot(plan: Plan, _run_module: RunModule, earlier: PlanResult) -> ModuleResult:
     """Return a line that names both versions and the snapshot, with a warning if it was not saved."""
     rollback = earlier["rollback_snapshot"]
-    change = f"the version changes ({rollback['versions']})"
+    # After a reboot, the inventory's version is installed only if the old one does not come back.
+    verb = "may change" if plan.reboots else "changes"
+    change = f"the version {verb} ({rollback['versions']})"
     error = rollback["obstacle"]
     if not error and plan.check_mode:
         return {"line": f"{change}, so a snapshot would be saved first"}

@@ -16,7 +16,6 @@ from ansible_collections.holdfast.raft.plugins.filter.cluster import absolute, f
 from ansible_collections.holdfast.raft.plugins.module_utils._address import listener, url
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.modules import holdfast_pki
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import command_line
 from ansible_collections.holdfast.raft.plugins.plugin_utils._role.package import Packages
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 
@@ -227,10 +226,3 @@ def test_suggested_commands_select_the_same_cluster(
     monkeypatch.setattr(context, "CLIARGS", {"extra_vars": given})
     assert options(["/srv/a b", "hosts"]) == " -i '/srv/a b' -i hosts" + wanted
     assert options(None) == wanted
-
-
-@pytest.mark.parametrize("name", ["holdfast.raft.status", "playbooks/status.yml", "/srv/status.yaml", "status"])
-def test_the_running_playbook_is_identified(monkeypatch: pytest.MonkeyPatch, name: str) -> None:
-    """The summary uses this to avoid suggesting the playbook that is already running."""
-    monkeypatch.setattr(context, "CLIARGS", {"args": ("other.yml", name)})
-    assert command_line.playbook() == "status"

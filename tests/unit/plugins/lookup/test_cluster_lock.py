@@ -126,3 +126,15 @@ def test_the_first_task_takes_the_lock_for_the_whole_run(plays: Plays) -> None:
     plays.until(second, SAYS)
     os.kill(first.pid, signal.SIGKILL)  # Its worker survives.
     assert second.wait() == 0
+
+
+def test_a_run_that_the_holder_starts_does_not_wait_for_it(plays: Plays) -> None:
+    plays.as_playbook("configure", waits=False)
+    nested = (plays.place / "play.yml").rename(plays.place / "nested.yml")
+    (play,) = json.loads(nested.read_text())
+    program = pathlib.Path(sys.executable).parent / "ansible-playbook"
+    play["tasks"].append({"command": {"argv": ["timeout", "120", str(program), "-i", "a,", str(nested)]}})
+    (plays.place / "play.yml").write_text(json.dumps([play]))
+    outer = plays.start()
+    output = outer.stdout.read()
+    assert outer.wait() == 0, output

@@ -39,7 +39,10 @@ def test_only_a_delegated_call_may_be_asynchronous():
         api.moves_to_controller(is_delegated=False, is_async=True)
 
 
-@pytest.mark.parametrize(("module", "advice"), [("raft_peer", "holdfast-members"), ("api_objects", "holdfast_config")])
+@pytest.mark.parametrize(
+    ("module", "advice"),
+    [("raft_peer", "holdfast-members"), ("api_objects", "holdfast_config"), ("raft_upgrade", "holdfast-upgrade")],
+)
 def test_a_denied_call_in_a_playbook_names_its_policy(module, advice):
     result = {"failed": True, "msg": TOKEN_USED}
     api.add_needed_policies(result, module, None)

@@ -69,7 +69,7 @@ ROWS: dict[str, tuple[dict[str, t.Any], dict[str, t.Any], list[str], list[str]]]
         ["problem: no server can be reached from this controller"],
         ["play status"],
     ),
-    "status does not advise itself": (everywhere(LOST), {"playbook": "status"}, ["remedy: Check the addresses"], []),
+    "status does not advise itself": (everywhere(LOST), {"diagnoses": True}, ["remedy: Check the addresses"], []),
     "all sealed": (everywhere(SEALED), KEYS, [f"{URLS[0]} is sealed", "tolerance: unknown"], ["play unseal"]),
     "one sealed": (
         {"n3": SEALED},

@@ -3,6 +3,8 @@
 
 from __future__ import annotations
 
+import pathlib
+
 import pytest
 
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import installed
@@ -15,7 +17,7 @@ ALL = ["n1", "n2", "n3"]
 
 def host(previous=OLD, version=NEW, running=True, server="Vault 2.0.1"):
     inspection = {"previous_version": previous, "version": version, "running": running, "server": server}
-    return {"_holdfast_node_seen": {**inspection, "has_data": bool(previous)}}
+    return {"_holdfast_node_seen": {**inspection, "has_data": bool(previous), "storage": "raft" if previous else ""}}
 
 
 def planned(playbook="build", hosts=None, preflight=None, **variables):
@@ -56,11 +58,10 @@ def test_every_playbook_saves_a_new_file_first(playbook):
     "arguments",
     [
         {"playbook": "upgrade"},
-        {"playbook": "rolling_restart", "holdfast_reboot": True},
         {"preflight": {"restarting": [], "waiting": ALL}},
         {"hosts": dict.fromkeys(ALL, host(version=OLD))},
     ],
-    ids=["saved already", "reboot", "postponed", "same version"],
+    ids=["saved already", "postponed", "same version"],
 )
 def test_other_runs_save_nothing(arguments):
     result = planned(**arguments)
@@ -72,6 +73,22 @@ def test_other_runs_save_nothing(arguments):
 def test_a_new_member_counts_even_with_a_limit(version, saving):
     hosts = {"n4": host(previous="", version=version, running=False)}
     assert planned("grow", hosts, {"restarting": []}, limit=["n4"]).get("saving_first") == saving
+
+
+def test_a_reboot_may_reinstall_the_server():
+    assert planned("rolling_restart", holdfast_reboot=True)["saving_first"] == ["n1"]
+    not_installed = dict.fromkeys(ALL, host(previous=""))
+    assert "saving_first" not in planned("rolling_restart", not_installed, holdfast_reboot=True)
+
+
+def test_the_retention_spares_the_snapshot(tmp_path):
+    pathlib.Path(planned(holdfast_snapshot_dir=str(tmp_path))["rollback_snapshot"]["path"]).touch()
+    stem = f"{tmp_path}/holdfast-1a2b3c4d"
+    routine = [f"{stem}-2020010{day}T000000Z.snap" for day in (1, 2)]
+    for path in routine:
+        pathlib.Path(path).touch()
+    earlier = {"older": {"stem": stem, "ending": "snap", "keep": 1}}
+    assert step("snapshot", "report_snapshot")(plan("snapshot"), None, earlier)["surplus"] == routine[:1]
 
 
 def test_a_sealed_cluster_is_unsealed_first():

@@ -1,0 +1,29 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""A check of the keys that the plan reads with `get`. mypy accepts any key there."""
+
+from __future__ import annotations
+
+import re
+
+import pytest
+from framework import ROOT
+
+from ansible_collections.holdfast.raft.plugins.module_utils import _results
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import PlanResult
+
+TYPES_BY_NAME = {
+    "earlier": PlanResult,
+    "host_info": _results.HostInfo,
+    "info": _results.ClusterInfo,
+    "inspection": _results.Inspection,
+    "network": _results.NetworkFacts,
+    "preflight": _results.Preflight,
+}
+
+
+@pytest.mark.parametrize("name", TYPES_BY_NAME)
+def test_only_declared_keys_are_read(name):
+    source = "".join(path.read_text() for path in (ROOT / "plugins" / "plugin_utils").rglob("*.py"))
+    keys = set(re.findall(rf'\b{name}(?:s\[host\])?\.get\("(\w+)"', source))
+    assert keys
+    assert keys - set(TYPES_BY_NAME[name].__annotations__) == set()
