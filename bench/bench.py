@@ -54,8 +54,10 @@ def certificate(folder: Path) -> tuple[Path, Path]:
 
 
 def wrk(server: Server, connections: int, seconds: int, script: str, folder: Path) -> dict[str, float]:
-    """Run wrk. Return the requests per second after the warm-up, the latencies in ms, and the numbers of all
-    requests and of errors.
+    """Run wrk.
+
+    Return the requests per second after the warm-up, the latencies in ms, and the numbers of all requests and of
+    errors.
     """
     path = folder / "wrk.lua"
     path.write_text(script)

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A comparison of this checkout with an older commit: KV v2 throughput on the leader of three servers, and outage
-times.
+"""A comparison of this checkout with an older commit.
+
+It covers KV v2 throughput on the leader of three servers, and outage times.
 
 `make bench BASE=COMMIT` runs `python -m bench.compare COMMIT [--pairs N] [--seconds N]`. The commit gets its own git
 worktree and venv in .state/bench/, which later runs reuse. Each pair of measurements uses two new clusters with TLS.

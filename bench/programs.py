@@ -1,7 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The programs to benchmark: this checkout, installed as in production, or any server with a compatible command
-line.
-"""
+"""The programs to benchmark: this checkout, installed as in production, or any compatible server."""
 
 from __future__ import annotations
 

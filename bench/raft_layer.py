@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A benchmark of the Raft layer without HTTP or the barrier: three processes, mTLS and fdatasync before each
-acknowledgement.
+"""A benchmark of the Raft layer without HTTP or the barrier.
+
+It has three processes, mTLS and fdatasync before each acknowledgement.
 
 `python -m bench.raft_layer [--seconds N] [--rounds N] [--kills N]` prints the medians of all rounds. The writers are
 coroutines in the leader's process.

@@ -89,8 +89,9 @@ def seaweedfs() -> str:
 
 
 def oldest_python() -> str:
-    """Return the path of Python 3.8, the oldest that hosts may have, or "" if there is no micromamba or conda to
-    install it.
+    """Return the path of Python 3.8, the oldest that hosts may have.
+
+    Return "" if there is no micromamba or conda to install it.
     """
     return from_conda_forge(PLACE.with_name("python-3.8"), "python3.8", "python=3.8") if _conda() else ""
 

@@ -198,9 +198,7 @@ def free_base() -> int:
 
 
 def reserve_ports(bases: t.Sequence[int], offsets: t.Sequence[int]) -> tuple[int, socket.socket]:
-    """Return one of `bases` whose ports are free, and a socket that keeps other tests from choosing it while it is
-    open.
-    """
+    """Return one of `bases` whose ports are free, and a socket that reserves it while it is open."""
     for base in random.sample(bases, len(bases)):
         reservation = socket.socket(socket.AF_UNIX)
         try:

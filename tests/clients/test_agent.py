@@ -1,7 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests that `vault agent` logs in with AppRole, renews its token and renders a secret to a file, even when servers
-fail.
-"""
+"""Tests that `vault agent` logs in with AppRole, renews its token and renders a secret, even when servers fail."""
 
 from __future__ import annotations
 

@@ -25,9 +25,7 @@ def browser() -> t.Iterator[Browser]:
 
 @pytest.fixture(scope="module")
 def standby(browser: Browser, tmp_path_factory: pytest.TempPathFactory) -> t.Iterator[Server]:
-    """Provide a standby of a cluster in which only the provider's group staff gives access, and only to one's own
-    folder.
-    """
+    """Provide a standby of a cluster in which only the provider's group staff gives access, to one's own folder."""
     with cluster_with_ui(tmp_path_factory.mktemp("cluster"), 3) as cluster:
         leader = cluster.leader()
         server = min(cluster.running(), key=lambda one: one is leader)

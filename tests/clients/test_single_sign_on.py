@@ -28,8 +28,9 @@ needs_conda = pytest.mark.skipif(
 
 
 def configure(cluster: Cluster, home: pathlib.Path, mount: str, **settings: str) -> None:
-    """Apply the page's example for `mount` with these values in its config, and check that a second run changes
-    nothing.
+    """Apply the page's example for `mount` with these values in its config.
+
+    Check that a second run changes nothing.
     """
     blocks = re.findall(r"```yaml\n(holdfast_config:.*?)```", (ROOT / "docs/single-sign-on.md").read_text(), re.DOTALL)
     objects = next(

@@ -45,8 +45,9 @@ def provider() -> t.Iterator[FakeProvider]:
 
 @pytest.fixture
 def tofu(three: Cluster, provider: FakeProvider, environment: dict[str, str], tmp_path: pathlib.Path) -> Tofu:
-    """Provide a function that runs OpenTofu on the page's example and the .tf files, without the network, and returns
-    its output.
+    """Provide a function that runs OpenTofu on the page's example and the .tf files.
+
+    It uses no network, and returns its output.
     """
     (example,) = re.findall(r"```hcl\n(.*?)```", PAGE.read_text(), re.DOTALL)
     (tmp_path / "example.tf").write_text(example)

@@ -1,7 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Ways to break a real local cluster, and an operator who repairs it with nothing but the commands that `status`
-prints.
-"""
+"""Ways to break a real local cluster, and an operator who repairs it with only the commands that `status` prints."""
 
 from __future__ import annotations
 

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Helpers for running the playbook drill with a single real server, which it treats as a systemd service that others
-installed.
+"""Helpers for running the playbook drill with a single real server.
+
+The playbook treats it as a systemd service that others installed.
 """
 
 from __future__ import annotations

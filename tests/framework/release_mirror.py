@@ -46,9 +46,7 @@ class Signer:
         self.gpg("--import", content=self._revocation.read_bytes().replace(b":-----BEGIN", b"-----BEGIN"))
 
     def publish(self, archive: pathlib.Path, signature: str) -> None:
-        """Write the list of checksums for an archive beside it, and the file `signature`, which is named after the
-        list.
-        """
+        """Write the list of checksums for an archive beside it, and the file `signature`, named after the list."""
         listing = (
             f"{'0' * 64}  {archive.name}.sbom.json\n"
             f"{hashlib.sha256(archive.read_bytes()).hexdigest()}  {archive.name}\n"

@@ -20,8 +20,9 @@ START_TIMEOUT_S = 180
 
 
 def credentials(endpoint: str, user: str = "writer") -> dict[str, str]:
-    """Return rclone's environment for the user `writer`, who may use only the bucket, or `reader`, who may only read
-    it.
+    """Return rclone's environment for the user `writer` or `reader`.
+
+    The first may use only the bucket, and the second may only read it.
     """
     return {
         "RCLONE_S3_PROVIDER": "Other",

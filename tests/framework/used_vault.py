@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A Vault that is used as teams use it: every engine and auth method that OpenBao also has, with fields away from their
-defaults.
+"""A Vault that is used as teams use it.
+
+It has every engine and auth method that OpenBao also has, with fields away from their defaults.
 
 The addresses of other services name a closed port on loopback.
 """

@@ -1,4 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Scenarios on real hosts, in which the collection is installed from its artefact and manages Debian machines with
-systemd over SSH.
+"""Scenarios on real hosts.
+
+The collection is installed from its artefact and manages Debian machines with systemd over SSH.
 """

@@ -56,9 +56,7 @@ def missing() -> str:
 
 
 def without_images(suites: set[str]) -> str:
-    """Return the reason why the images cannot be built, such as a missing Debian mirror, or "" if they are
-    available.
-    """
+    """Return the reason why the images cannot be built, such as a missing Debian mirror, or "" if they exist."""
     try:
         for suite in sorted(suites):
             image(suite)

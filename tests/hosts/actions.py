@@ -95,9 +95,7 @@ class Actions:
         self._lab.variables.update(publish(self._lab.packages.archives[release], self._lab.place / f"mirror-{release}"))
 
     def succeed(self, cluster: str) -> None:
-        """Stop the clients, make the cluster the group `old`, and give the name of the cluster that later steps build
-        and migrate to.
-        """
+        """Stop the clients, make the cluster the group `old`, and name the cluster that later steps move to."""
         self._detector.follow({})
         self._saved["old"] = Span(time.monotonic(), math.inf)
         self._lab.succeed(cluster)
@@ -210,8 +208,9 @@ class Actions:
         unused: bool = False,
         job: jobs.Job | None = None,
     ) -> None:
-        """Run one of the collection's playbooks, or a file of the example or of tests/hosts/playbooks if the name ends
-        in `.yml`.
+        """Run one of the collection's playbooks, or a file of the example or of tests/hosts/playbooks.
+
+        A file's name ends in `.yml`.
 
         - `changed`: the number of changes that it must report
         - `fails`: a regular expression; the playbook must fail with matching output

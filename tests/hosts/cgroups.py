@@ -23,9 +23,7 @@ def trees() -> list[pathlib.Path]:
 
 
 def joined(place: pathlib.Path, command: list[str]) -> tuple[list[str], dict[str, str]]:
-    """Return a command that runs `command` in the cgroups of the machine in `place`, and the environment that it
-    needs.
-    """
+    """Return a command that runs `command` in the cgroups of the machine in `place`, and its environment."""
     groups = [tree / name(place) for tree in trees()]
     for group in groups:
         group.mkdir(parents=True, exist_ok=True)
@@ -38,8 +36,9 @@ def name(place: pathlib.Path) -> str:
 
 
 def remove(place: pathlib.Path) -> None:
-    """Remove the cgroups of all machines in `place`, whose processes may still be exiting, and empty ones left by a
-    killed run.
+    """Remove the cgroups of all machines in `place`, and empty ones left by a killed run.
+
+    Their processes may still be exiting.
     """
     deadline = time.monotonic() + 10
     while True:

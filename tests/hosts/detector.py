@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Clients that continuously write and read new keys through every server, and record which writes were acknowledged and
-when.
+"""Clients that continuously write and read new keys through every server.
+
+They record which writes were acknowledged and when.
 """
 
 from __future__ import annotations
@@ -72,8 +73,9 @@ class Detector:
             threading.Thread(target=self._client, args=(name, urls[name], stopped), daemon=True).start()
 
     def wait(self, names: t.Collection[str], timeout: float = 60) -> None:
-        """Wait until each server in `names` accepts a write that began after this call, or raise TimeoutError with
-        their last responses.
+        """Wait until each server in `names` accepts a write that began after this call.
+
+        Otherwise raise TimeoutError with their last responses.
         """
         now = time.monotonic()
         waiting = set(names)

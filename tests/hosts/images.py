@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The machines' root file systems: a minimal Debian with systemd, SSH and sudo, built once by debootstrap and
-cached.
+"""The machines' root file systems: a minimal Debian with systemd, SSH and sudo.
+
+debootstrap builds each once, and it is cached.
 """
 
 from __future__ import annotations

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A runner for one scenario, as the first process in its namespaces: `python -m hosts.inside SCENARIO PACKAGES
-PLACE`.
+"""A runner for one scenario, as the first process in its namespaces.
+
+Call it as `python -m hosts.inside SCENARIO PACKAGES PLACE`.
 """
 
 from __future__ import annotations

@@ -81,9 +81,7 @@ class Lab:
         return machine
 
     def succeed(self, cluster: str) -> None:
-        """Put the members and their variables into the group `old`, and begin another cluster, which has no hosts
-        yet.
-        """
+        """Put the members and their variables into the group `old`, and begin another cluster without hosts."""
         inventory = self._hosts()["all"]
         self.former = {**inventory["children"][self.service], "vars": inventory["vars"]}
         self.cluster, self.members = cluster, []
@@ -102,8 +100,9 @@ class Lab:
 
     @property
     def home(self) -> pathlib.Path:
-        """Return the administrator's home directory on the current controller, where the collection stores keys and
-        certificates.
+        """Return the administrator's home directory on the current controller.
+
+        The collection stores keys and certificates there.
         """
         path = self.place / "controllers" / self.controller
         path.mkdir(parents=True, exist_ok=True)
@@ -126,9 +125,7 @@ class Lab:
         return f"https://{self.machines[name].address}:8200"
 
     def play(self, playbook: str, variables: dict[str, t.Any], fails: bool = False, check: bool = False) -> Play:
-        """Run a playbook of the installed collection, or a playbook file, as an administrator would, and wait for
-        it.
-        """
+        """Run a playbook of the installed collection, or a file, as an administrator would, and wait for it."""
         command = [
             str(PROGRAMS / "ansible-playbook"),
             *self._arguments(playbook),

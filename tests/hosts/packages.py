@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The files that must be prepared before the network is isolated: images, the installed collection and the server
-archive.
+"""The files that must be prepared before the network is isolated.
+
+These are the images, the installed collection and the server archive.
 """
 
 from __future__ import annotations

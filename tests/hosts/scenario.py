@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A loader for the files in scenarios/. Each file lists its hosts, its outage limit and its steps, which are methods of
-Actions.
+"""A loader for the files in scenarios/.
+
+Each file lists its hosts, its outage limit and its steps, which are methods of Actions.
 """
 
 from __future__ import annotations

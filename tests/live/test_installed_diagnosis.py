@@ -1,7 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests in which an unmanaged OpenBao or Vault cluster is broken, and repaired by following only what `status`
-prints.
-"""
+"""Tests in which an unmanaged OpenBao or Vault cluster is broken, and repaired with only what `status` prints."""
 
 from __future__ import annotations
 

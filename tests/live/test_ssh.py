@@ -1,7 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""One table of SSH roles and requests must get the same verdicts and certificates from holdfast and from OpenBao or
-Vault.
-"""
+"""One table of SSH roles and requests must get the same verdicts and certificates from all products."""
 
 from __future__ import annotations
 

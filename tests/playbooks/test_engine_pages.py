@@ -1,7 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The commands of the pages on PKI, SSH and transit, and their results with OpenSSL, sshd and the seal of another
-cluster.
-"""
+"""The commands of the pages on PKI, SSH and transit, and their results with OpenSSL, sshd and a transit seal."""
 
 from __future__ import annotations
 

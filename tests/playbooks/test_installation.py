@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Each documented installation gives a collection that builds a holdfast cluster, outside the checkout and with no
-further step.
+"""Each documented installation gives a collection that builds a holdfast cluster.
+
+That works outside the checkout, and with no further step.
 """
 
 from __future__ import annotations

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The snapshot job and the drill on a host with Python 3.8, and with a program that only the server's account may
-run.
+"""The snapshot job and the drill on a host with Python 3.8.
+
+Only the server's account may run its program.
 """
 
 from __future__ import annotations

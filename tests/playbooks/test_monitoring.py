@@ -162,8 +162,9 @@ def use(cluster: LocalCluster) -> None:
 
 
 def check_dashboard(prometheus: Prometheus, is_holdfast: bool, empty: t.Collection[str] = ()) -> None:
-    """Check that each query and each series in it has data, unless it is marked as holdfast's or its panel is in
-    `empty`.
+    """Check that each query and each series in it has data.
+
+    Skip those that are marked as holdfast's, or whose panel is in `empty`.
     """
     variable = re.fullmatch(r"label_values\((.+), job\)", DASHBOARD["templating"]["list"][1]["query"])
     assert variable

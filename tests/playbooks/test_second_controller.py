@@ -1,7 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests that a build is refused before any change if the controller lacks the keys or the CA, or could not finish
-it.
-"""
+"""Tests that a build is refused before any change if the controller lacks keys or CA, or could not finish it."""
 
 from __future__ import annotations
 

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Seeded sequences of snapshot, restore, rekey, seal migration, restart, grow and shrink, on holdfast and on the server
-of BAO_BIN.
+"""Seeded sequences of snapshot, restore, rekey, seal migration, restart, grow and shrink.
+
+They run on holdfast and on the server of BAO_BIN.
 
 CI runs one seed, `make gates` eight for each product, and `make nightly` new ones. A failure prints the steps.
 HOLDFAST_SEQUENCES="7 4711" selects other seeds.

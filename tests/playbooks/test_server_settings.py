@@ -1,7 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests of real clusters with added settings: the example inventory for OpenBao, and a cluster behind a load
-balancer.
-"""
+"""Tests of real clusters with added settings: OpenBao's example inventory, and a cluster behind a load balancer."""
 
 from __future__ import annotations
 

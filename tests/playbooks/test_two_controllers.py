@@ -60,8 +60,9 @@ class Watch:
 
 
 def test_two_controllers_never_restart_two_servers_at_once(cluster: LocalCluster, tmp_path: pathlib.Path) -> None:
-    """AWX runs jobs of different templates concurrently in separate containers, so they cannot see each other's local
-    locks.
+    """AWX runs jobs of different templates concurrently in separate containers.
+
+    They cannot see each other's local locks.
     """
     before = {name: cluster.pid(name) for name in NAMES}
     other = tmp_path / "home"

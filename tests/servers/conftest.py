@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A real holdfast server for each test module, for code that a fake could not test without inventing the server's
-behaviour.
+"""A real holdfast server for each test module.
+
+It is for code that a fake could not test without inventing the server's behaviour.
 """
 
 from __future__ import annotations

@@ -1,7 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Unusual identities, logins and templated policies in a move, with holdfast and the OpenBao or Vault that BAO_BIN
-names.
-"""
+"""Unusual identities, logins and templated policies in a move, with holdfast and BAO_BIN."""
 
 from __future__ import annotations
 
@@ -280,8 +278,9 @@ def test_a_local_alias_moves_out_and_can_be_deleted(tmp_path: pathlib.Path) -> N
 
 
 def templated_policies(server: SingleServer) -> set[str]:
-    """Store a policy that grants and one that denies for each template, and return the paths in them that one entity
-    may read.
+    """Store a policy that grants and one that denies for each template.
+
+    Return the paths in them that one entity may read.
     """
     enable(server, "local", "userpass")
     paths = []

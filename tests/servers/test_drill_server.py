@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests of the drill's work inside the sandbox, run without the sandbox: reading a server, restoring a snapshot, and
-the upgrade.
+"""Tests of the drill's work inside the sandbox, run without the sandbox.
+
+They cover reading a server, restoring a snapshot, and the upgrade.
 """
 
 from __future__ import annotations

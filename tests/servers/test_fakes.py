@@ -1,7 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Compares the responses of the unit tests' fake cluster with those of real servers: holdfast, and the one that BAO_BIN
-names.
-"""
+"""Compares the responses of the unit tests' fake cluster with those of real servers: holdfast, and BAO_BIN."""
 
 from __future__ import annotations
 

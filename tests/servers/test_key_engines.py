@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests of PKI, SSH and transit mounts in the configuration, the drill, the diagnosis and a restore, with one real
-server.
+"""Tests of PKI, SSH and transit mounts in the configuration, the drill, the diagnosis and a restore.
+
+They use one real server.
 """
 
 from __future__ import annotations

@@ -1,7 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests of the configurations that teams have, and of their export, on holdfast and on the OpenBao or Vault that
-BAO_BIN names.
-"""
+"""Tests of the configurations that teams have, and of their export, on holdfast and on BAO_BIN."""
 
 from __future__ import annotations
 

@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A wrapper that runs Molecule with free ports, one directory per scenario and a server archive that is built only
-once.
+"""A wrapper that runs Molecule with free ports, one directory per scenario and a server archive that is built once.
 
 Run it with `python -m tools.ci.run_molecule test`.
 """

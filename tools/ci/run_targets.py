@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""`python -m tools.ci.run_targets [--jobs N] TARGET…` runs make targets, then reports their times and all skipped
-tests.
+"""`python -m tools.ci.run_targets [--jobs N] TARGET…` runs make targets.
+
+It then reports their times and all skipped tests.
 
 After a failure no further target starts, unless KEEP_GOING is set.
 If ALLOWED_SKIPS names a file, each skip must contain one of its lines. Any other skip fails the run.

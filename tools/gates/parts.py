@@ -74,9 +74,7 @@ Gates = t.Mapping[str, t.Callable[[], "list[Part]"]]
 
 @functools.cache
 def version_of(program: str) -> str:
-    """Return the name and version of an OpenBao or Vault binary, such as "Vault v2.0.1", or "" if `program` is
-    empty.
-    """
+    """Return the name and version of an OpenBao or Vault binary, such as "Vault v2.0.1", or "" without one."""
     if not program:
         return ""
     try:
@@ -143,8 +141,9 @@ def of_node(name: str, module: str, *arguments: object, concurrent: bool = False
 
 
 def core() -> list[Part]:
-    """Return all unit tests of the plugins for the oldest and newest core, and those that use Ansible for the
-    others.
+    """Return all unit tests of the plugins for the oldest and newest core.
+
+    For the others, return those that use Ansible.
     """
     using_ansible = []
     for path in sorted(ROOT.glob("tests/unit/plugins/**/test_*.py")):

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""`python -m tools.generate.openbao_fields URL` records the fields that an OpenBao declares, for the module
-migration_check.
+"""`python -m tools.generate.openbao_fields URL` records the fields that an OpenBao declares.
+
+The module migration_check uses them.
 
 Use a server of `bao server -dev`, with its root token in BAO_TOKEN.
 """

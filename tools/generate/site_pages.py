@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""`python -m tools.generate.site_pages DIRECTORY`: build the documentation site from the Markdown pages and the
-plugins' documentation.
+"""`python -m tools.generate.site_pages DIRECTORY`: build the documentation site.
+
+Its sources are the Markdown pages and the plugins' documentation.
 
 Run it with a Python that has the packages of NEEDS (`make docs` does).
 """

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Headless Chromium, and a tab in it that fails a test after a script error or a breach of the content security
-policy.
+"""Headless Chromium, and a tab in it.
+
+The tab fails a test after a script error or a breach of the content security policy.
 """
 
 from __future__ import annotations

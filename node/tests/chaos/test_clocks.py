@@ -88,9 +88,7 @@ def test_a_server_with_its_clock_a_day_behind_rejoins_once_it_is_corrected(
 def test_clocks_run_at_different_rates(
     make_cluster: Make, tmp_path: Path, shim_library: Path, seed: int, lease: bool
 ) -> None:
-    """With clocks 5 % fast and 5 % slow and leaders paused or killed, no stale quorum, lease or heartbeat is
-    trusted.
-    """
+    """With clocks off by 5 %, and leaders paused or killed, no stale quorum, lease or heartbeat is trusted."""
     rates = {"n1": 5.0, "n2": -5.0}
     cluster = make_cluster(3, shim_library, rates=rates, raft={"lease_reads": lease})
     with Load(cluster, seed, clients=8) as load:

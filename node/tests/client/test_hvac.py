@@ -110,8 +110,9 @@ def test_large_secret_and_too_large_body(client: Any) -> None:
 
 
 def test_a_root_token_when_every_token_is_lost(client: Any, start_server: Callable[..., Any]) -> None:
-    """`sys/generate-root` is disabled unless the listener enables it, because anyone can cancel an attempt through
-    it.
+    """`sys/generate-root` is disabled unless the listener enables it.
+
+    Anyone can cancel an attempt through it.
     """
     with pytest.raises(UnexpectedError, match="unsupported operation"):
         client.sys.start_root_token_generation()

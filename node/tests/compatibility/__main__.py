@@ -22,9 +22,7 @@ _OPENBAO = 'config="${2#-config=}"; mkdir -p "${config%config.json}data"; exec "
 
 
 def record_identities(folder: Path) -> None:
-    """Run the script about identity and logins on one OpenBao server, and store its transcript with a line for each
-    step.
-    """
+    """Run the script about identity and logins on one OpenBao server, and store its transcript, a line per step."""
     cluster = ServerGroup(folder)
     try:
         server = cluster.build(1).leader()

@@ -85,8 +85,9 @@ class Kinds:
         return found
 
     def _answer(self, call: Call, kind: str) -> Answer:
-        """Send the request, and repeat it if leadership moved unexpectedly, because the server's role is then
-        uncertain.
+        """Send the request, and repeat it if leadership moved unexpectedly.
+
+        The server's role is then uncertain.
         """
         while True:
             leader = self.cluster.leader()

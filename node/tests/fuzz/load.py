@@ -38,8 +38,9 @@ class Writer:
         self.check(other)
 
     def check(self, server: Server) -> bool:
-        """Return whether the server responded, and assert that its value is not older than the last acknowledged
-        one.
+        """Return whether the server responded.
+
+        Assert that its value is not older than the last acknowledged one.
         """
         answer = server.get(f"load/{self.key}", timeout=10.0)
         found = answer.data.get("n") if answer.status == 200 else 0 if answer.status == 404 else None

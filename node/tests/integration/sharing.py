@@ -109,8 +109,9 @@ def filled_by_one(group: Group) -> Server:
 
 
 def judge_pauses(group: Group, rounds: int = 3) -> None:
-    """Pause the leader for longer than an election with requests in flight, and assert that the history is
-    linearizable.
+    """Pause the leader for longer than an election with requests in flight.
+
+    Assert that the history is linearizable.
     """
     history: list[Operation] = []
     ended = threading.Event()

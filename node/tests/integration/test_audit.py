@@ -147,9 +147,7 @@ def test_wrapped_secrets_and_credentials_appear_in_no_log_or_metric(make_cluster
 
 
 def test_a_standby_with_an_unregistered_audit_device_serves_no_reads(make_cluster: Make) -> None:
-    """This happens after restoring a snapshot that predates the audit block, until the leader stores the block
-    again.
-    """
+    """This follows restoring a snapshot that predates the audit block, until the leader stores the block again."""
     cluster = make_cluster(2)
     leader, (standby,) = audited(cluster)
     configure(standby, {"main": log_of(standby), "other": "discard"})

@@ -80,9 +80,7 @@ def test_a_change_of_groups_counts_at_once_on_every_server(make_cluster: Callabl
 
 
 def first_logins_make_one_entity_each(cluster: ServerGroup) -> None:
-    """Log ten roles in concurrently while the leader is killed, and check their entities afterwards and after a
-    rekey.
-    """
+    """Log ten roles in concurrently while the leader is killed, and check their entities, also after a rekey."""
     first, roles = cluster.leader(), [f"role{number}" for number in range(10)]
     assert first.post("sys/auth/approle", {"type": "approle"}).status == 204
     for name in roles:

@@ -230,9 +230,7 @@ def test_a_node_id_can_be_reused_once_its_member_is_gone(cluster: Callable[..., 
 
 @pytest.mark.parametrize("removed", [True, False])
 def test_a_replaced_server_cannot_return_under_its_old_name(cluster: Callable[..., ServerGroup], removed: bool) -> None:
-    """If only names were compared, the returning machine would count towards a quorum without having its successor's
-    writes.
-    """
+    """By name alone, the returning machine would count towards a quorum without having its successor's writes."""
     group = cluster()
     group.build(3)
     group.mount()
@@ -272,9 +270,7 @@ def test_a_replaced_server_cannot_return_under_its_old_name(cluster: Callable[..
 
 
 def test_a_clone_of_a_running_server_is_rejected(cluster: Callable[..., ServerGroup]) -> None:
-    """If a clone could vote and acknowledge under the same name, acknowledged writes could be lost at the next
-    election.
-    """
+    """If a clone could vote and acknowledge under the same name, acknowledged writes could be lost later."""
     group = cluster()
     group.build(3)
     first = group.leader()

@@ -131,8 +131,9 @@ BY_STRANGERS = 800_000  # characters; their bodies may have 1 MiB
 
 
 def test_megabytes_in_every_field(make_cluster: Callable[[int], ServerGroup]) -> None:
-    """Such fields are refused by length before they are inspected, because policies match every field against
-    patterns.
+    """Such fields are refused by length before they are inspected.
+
+    Policies match every field against patterns.
     """
     cluster = make_cluster(1)
     cluster.mount()

@@ -1,7 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Tests that requests whose work grows with the stored data do not block the event loop (see the `never_held`
-fixture).
-"""
+"""Tests that requests whose work grows with the stored data do not block the event loop; see `never_held`."""
 
 from __future__ import annotations
 

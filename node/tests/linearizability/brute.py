@@ -12,8 +12,9 @@ from tests.linearizability.operations import Operation
 
 
 def linearizable(model: Model, operations: Sequence[Operation]) -> bool:
-    """Return whether some order of all finished and some unknown operations respects real time and explains the
-    results.
+    """Return whether some order of all finished and some unknown operations is possible.
+
+    It must respect real time, and explain the results.
     """
     finished = [o for o in operations if o.returned is not None]
     unknown = [o for o in operations if o.returned is None]

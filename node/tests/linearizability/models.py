@@ -29,8 +29,9 @@ class Model:
         raise ValueError(f"{type(self).__name__} does not know {operation.kind}")
 
     def passive(self, operation: Operation) -> bool:
-        """Return whether the operation only observes, so that a step which leaves the state unchanged affects no
-        other.
+        """Return whether the operation only observes.
+
+        Then a step which leaves the state unchanged affects no other.
         """
         return False
 
@@ -47,14 +48,13 @@ class Model:
         return None
 
     def blind(self, operation: Operation) -> bool:
-        """Return whether the operation is always possible and its resulting state is independent of the previous
-        one.
-        """
+        """Return whether the operation is always possible and gives a state independent of the previous one."""
         return False
 
     def excludes(self, operation: Operation) -> bool:
-        """Return whether the operation is possible in all but some views, so that unobserved `blind` operations can
-        matter.
+        """Return whether the operation is possible in all but some views.
+
+        Then unobserved `blind` operations can matter.
         """
         return False
 
@@ -187,8 +187,9 @@ class Versioned(Model):
 
 
 class Revisions(Model):
-    """A key of our storage: each write gets a revision, higher than all before, 0 for absent (Item in
-    storage/types.py).
+    """A key of our storage.
+
+    Each write gets a revision, higher than all before, 0 for absent (Item in storage/types.py).
 
     States: (lowest, highest, value); the two revisions differ while only a later read can tell which one an unknown
     write got. read: result (revision, value), (0, None) when absent. write: argument the value, result the revision.

@@ -47,8 +47,9 @@ def test_histories_of_a_real_object_are_accepted(name: str, seed: int, shape: Sh
 
 
 def changed(random: Random, history: list[Operation]) -> list[Operation]:
-    """Return the history with one corruption: a swapped result, a shifted time, a lost response or a dropped
-    operation.
+    """Return the history with one corruption.
+
+    That is a swapped result, a shifted time, a lost response or a dropped operation.
     """
     history = list(history)
     for _ in range(random.randint(1, 3)):

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The Raft layer on real processes: nothing acknowledged is lost to kill -9, and the check itself would notice a
-loss.
+"""The Raft layer on real processes.
+
+Nothing acknowledged is lost to kill -9, and the check itself would notice a loss.
 """
 
 from __future__ import annotations

@@ -127,9 +127,7 @@ class Node:
             await self.core._loader.wait(10)
 
     async def replaced(self) -> None:
-        """Signal that a restore or an installed snapshot replaced the state, and wait until the core has reloaded
-        it.
-        """
+        """Signal that a restore or an installed snapshot replaced the state, and wait for the core's reload."""
         assert self.cluster is not None
         self.cluster.emit(Event.STATE_REPLACED)
         await self.followed()

@@ -148,8 +148,9 @@ def choose(requirement: str, wheels: pathlib.Path) -> pathlib.Path:
 
 
 def fits(name: str, minor: int, machine: str, glibc: int | None) -> bool:
-    """Return whether the wheel `name` works with CPython 3.`minor` on `machine`, with glibc 2.`glibc` or, if that is
-    None, with musl.
+    """Return whether the wheel `name` works with CPython 3.`minor` on `machine`.
+
+    It must also work with glibc 2.`glibc` or, if that is None, with musl.
     """
     pythons, abis, platforms = (set(tags.split(".")) for tags in name.removesuffix(".whl").split("-")[-3:])
     older = range(minor + 1) if "abi3" in abis else [minor]

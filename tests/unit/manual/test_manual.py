@@ -1,7 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Check that the manual's links work, that its index lists every page and module, and that quoted error messages
-exist.
-"""
+"""Check that the manual's links work, that its index lists every page and module, and that quoted errors exist."""
 
 from __future__ import annotations
 

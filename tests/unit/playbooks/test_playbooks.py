@@ -17,9 +17,7 @@ HOSTS = re.compile(
 
 
 def test_host_patterns_use_no_inventory_variables() -> None:
-    """Patterns are evaluated without a host, so a setting such as holdfast_restart=false in the inventory would be
-    ignored.
-    """
+    """Patterns are evaluated without a host, so holdfast_restart=false in the inventory would be ignored."""
     for path in PLAYBOOKS:
         for play in yaml.safe_load(path.read_text()):
             assert "hosts" not in play or HOSTS.fullmatch(play["hosts"]), f"{path.name}: {play['name']}"

@@ -63,9 +63,7 @@ def no_environment(monkeypatch: pytest.MonkeyPatch) -> None:
 
 @pytest.fixture(scope="session")
 def tls(tmp_path_factory: pytest.TempPathFactory) -> pathlib.Path:
-    """Provide a directory with ca.pem, server.pem (127.0.0.1 and localhost), named.pem (holdfast.test only) and their
-    keys.
-    """
+    """Provide ca.pem, server.pem (127.0.0.1 and localhost), named.pem (holdfast.test only) and their keys."""
     return make_tls(tmp_path_factory.mktemp("tls"))
 
 

@@ -1,7 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests of the options that modules inherit from holdfast_api, and of where they then run
-(plugins/action/api_action.py).
-"""
+"""Tests of the options that modules inherit from holdfast_api, and of where they then run (api_action)."""
 
 from __future__ import annotations
 

@@ -1,7 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests that Ansible's output and ansible-runner's events contain no secret for joins and removals, even with
-`-vvv`.
-"""
+"""Tests that Ansible's output and ansible-runner's events contain no secret for joins and removals, with `-vvv`."""
 
 from __future__ import annotations
 

@@ -108,9 +108,7 @@ def test_the_keys_for_the_pre_restore_backup_are_kept(here: Controller) -> None:
 
 
 def test_restore_into_a_new_cluster_after_losing_the_old_one(here: Controller) -> None:
-    """The inventory still has the old cluster's token, but the new cluster knows only the token that its build
-    stored.
-    """
+    """The inventory still has the old cluster's token, but the new cluster knows only its own stored one."""
     lost = here.lab.cluster("m1")
     here.variables["holdfast_token_file"] = str(here.home / "token")
     (here.home / "token").write_text(lost.token)

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Fuzz target for snapshot archives, uncompressed tars and bare states, read whole, in pieces, and with Python's
-tarfile.
+"""Fuzz target for snapshot archives, uncompressed tars and bare states.
+
+They are read whole, in pieces, and with Python's tarfile.
 """
 
 from __future__ import annotations

@@ -110,9 +110,7 @@ async def test_a_second_challenge_is_checked_like_the_first(cluster: Any, new_no
 
 
 async def test_a_join_whose_second_phase_fails_locally_can_be_retried(cluster: Any, new_node: NewNode) -> None:
-    """A local failure, such as a cluster port in use, must not leave the server as a member or blame the unseal
-    keys.
-    """
+    """A local failure, such as a cluster port in use, must not leave a member behind or blame the unseal keys."""
     node = new_node("raft2")
     join = node.cluster.join
 

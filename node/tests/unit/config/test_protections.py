@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Tests that a security setting is either honoured or prevents startup, and that OpenBao's other keys are
-recognised.
+"""Tests that a security setting is either honoured or prevents startup.
+
+OpenBao's other keys must be recognised.
 """
 
 from __future__ import annotations

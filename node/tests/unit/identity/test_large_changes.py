@@ -1,7 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Tests that each entity has its old groups or its new ones after every transaction of a change, and so after a
-crash.
-"""
+"""Tests that each entity has its old or its new groups after every transaction of a change, and so after a crash."""
 
 from __future__ import annotations
 

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A test of the requests that the real rclone sends for a target, to a bucket with a narrow key, no versions, and
-encryption by KMS.
+"""A test of the requests that the real rclone sends for a target.
+
+The bucket has a narrow key, no versions, and encryption by KMS.
 """
 
 from __future__ import annotations

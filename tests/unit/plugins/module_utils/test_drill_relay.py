@@ -26,8 +26,9 @@ def not_on_ec2(monkeypatch):
 
 @pytest.fixture
 def service():
-    """Provide a server that records its requests in `asked`, and gives the `answers` by path, or else
-    `answers[None]`.
+    """Provide a server that records its requests in `asked`.
+
+    It gives the `answers` by path, or else `answers[None]`.
     """
 
     class Handler(http.server.BaseHTTPRequestHandler):

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The drill's rules that need no server: memory limits, the choice of a snapshot and of seal keys, and the comparison
-of data.
+"""The drill's rules that need no server.
+
+These are memory limits, the choice of a snapshot and of seal keys, and the comparison of data.
 """
 
 from __future__ import annotations

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests of what the check before a move refuses, and of what the proof reads and excuses, on a Vault that is a table of
-answers.
+"""Tests of what the check before a move refuses, and of what the proof reads and excuses.
+
+The Vault is a table of answers.
 """
 
 from __future__ import annotations

@@ -1,7 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A script that runs raft_bootstrap with arguments from standard input, and dies at the point named on the command
-line.
-"""
+"""A script that runs raft_bootstrap with arguments from standard input, and dies at the named point."""
 
 from __future__ import annotations
 

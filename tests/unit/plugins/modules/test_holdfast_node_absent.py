@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests of removing a server whose directories the administrator created: separate disks, symlinks and undeletable
-files.
+"""Tests of removing a server whose directories the administrator created.
+
+They cover separate disks, symlinks and undeletable files.
 """
 
 from __future__ import annotations

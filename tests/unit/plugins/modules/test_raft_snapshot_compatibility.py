@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests that refuse harmful restores: snapshots that the servers could not unseal, or that would take over a live
-cluster.
+"""Tests that refuse harmful restores.
+
+These are snapshots that the servers could not unseal, or that would take over a live cluster.
 """
 
 from __future__ import annotations

@@ -54,8 +54,9 @@ def test_replacement_entries_are_not_made_durable_by_an_earlier_flush() -> None:
 
 @given(st.lists(st.sampled_from(["add", "cut", "take", "done", "reset", "snap"]), max_size=40), st.integers(0, 2**32))
 def test_durable_index_never_names_an_entry_that_is_not_on_disk(steps: list[str], seed: int) -> None:
-    """The truth is what recovery reads from the disk; `durable_index` must never go beyond the common prefix with
-    it.
+    """The truth is what recovery reads.
+
+    `durable_index` must never go beyond the common prefix with it.
     """
     rng = random.Random(seed)
     disk, log = new_log()

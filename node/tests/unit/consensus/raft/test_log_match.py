@@ -62,8 +62,9 @@ def test_truncating_a_committed_entry_fails_an_assertion() -> None:
 
 @st.composite
 def two_logs(draw: st.DrawFn) -> tuple[list[int], list[int], int]:
-    """Terms of a follower's and a leader's log that agree on a prefix and obey Raft: different suffixes, different
-    terms.
+    """Terms of a follower's and a leader's log that agree on a prefix and obey Raft.
+
+    Different suffixes have different terms.
     """
     common = sorted(draw(st.lists(st.integers(1, 3), max_size=6)))
     base = common[-1] if common else 1

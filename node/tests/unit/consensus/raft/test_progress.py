@@ -87,8 +87,9 @@ def test_snapshot_mode_sends_no_entries_and_survives_a_broken_connection() -> No
 
 @given(st.integers(0, 2**32))
 def test_a_follower_is_brought_up_to_date_over_a_bad_network(seed: int) -> None:
-    """The follower is a model of what `raft.py` does with appends; messages are lost, repeated, reordered, connections
-    break.
+    """The follower is a model of what `raft.py` does with appends.
+
+    Messages are lost, repeated, reordered, connections break.
     """
     rng = random.Random(seed)
     leader = [0, *sorted(rng.choices(range(1, 9, 2), k=rng.randint(0, 12)))]

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Tests that cut the power at every disk call of compaction and snapshot installation (after ALICE, Pillai et al.
-2014).
+"""Tests that cut the power at every disk call of compaction and snapshot installation.
+
+The method follows ALICE, Pillai et al. 2014.
 
 Both are also tested after a restart in the middle. There is one run per disk call. Each run must leave a recoverable
 directory that holds the complete snapshot file named in the write-ahead log and every acknowledged write.

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Tests of the write-ahead log with a power cut at every point and damage in every region (after ALICE, Pillai et al.
-2014).
+"""Tests of the write-ahead log with a power cut at every point and damage in every region.
+
+The method follows ALICE, Pillai et al. 2014.
 
 A workload of flushes (entries, terms, truncations, snapshots, resets) runs on a simulated disk that loses, keeps or
 tears unsynced data. The recovered log must match a prefix of the records, and that prefix must include every synced
@@ -307,8 +308,9 @@ def test_bit_rot_in_every_region_is_refused_with_file_and_offset(step: int) -> N
 
 
 def test_torn_flush_remains_are_erased_after_a_recovery_whose_sync_failed() -> None:
-    """The first recovery's zeros are only in the page cache, but the kernel considers them written (simulator, seed
-    31505).
+    """The first recovery's zeros are only in the page cache, but the kernel considers them written.
+
+    The simulator shows this with seed 31505.
     """
     for seed in range(20):
         disk, _ = opened(seed)

@@ -16,9 +16,7 @@ OWN = FREE | {"verification_nonce"}
 
 
 class Values:
-    """Values from earlier responses that fill the placeholders `<share 1>`, `<new 1>`, `<nonce>` and
-    `<verification>`.
-    """
+    """Values from earlier responses for the placeholders `<share 1>`, `<new 1>`, `<nonce>` and `<verification>`."""
 
     def __init__(self, shares: list[str]) -> None:
         self._known = {f"<share {number}>": share for number, share in enumerate(shares, 1)}

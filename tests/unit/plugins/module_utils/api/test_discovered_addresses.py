@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests that a token is never sent to an http address that a server reports, while operations that need no token still
-work.
+"""Tests that a token is never sent to an http address that a server reports.
+
+Operations that need no token still work.
 """
 
 from __future__ import annotations

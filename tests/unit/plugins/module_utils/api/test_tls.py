@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests that only the options determine the trusted CAs and the client certificate, and that they are validated
-early.
+"""Tests that only the options determine the trusted CAs and the client certificate.
+
+They must be validated early.
 """
 
 from __future__ import annotations

@@ -110,8 +110,9 @@ def test_unsuitable_mount_options_are_reported(monkeypatch: pytest.MonkeyPatch, 
 
 
 def test_symlink_targets_are_checked(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Every link in the chain matters, because an installation refers to the interpreter by the path that it was
-    given.
+    """Every link in the chain matters.
+
+    An installation refers to the interpreter by the path that it was given.
     """
     home, first, second = (tmp_path / name for name in ("home", "first", "second"))
     home.mkdir()

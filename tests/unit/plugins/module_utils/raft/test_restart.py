@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests of the restart check: a table of situations, and the property that an allowed restart never loses the
-quorum.
+"""Tests of the restart check.
+
+They have a table of situations, and the property that an allowed restart never loses the quorum.
 """
 
 from __future__ import annotations

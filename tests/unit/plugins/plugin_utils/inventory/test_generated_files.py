@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A test that the files of Ansible's real password lookup are detected, which depends on the version of
-ansible-core.
+"""A test that the files of Ansible's real password lookup are detected.
+
+That depends on the version of ansible-core.
 """
 
 from __future__ import annotations

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests of the steps that decide which keys are saved, replaced, proven and deleted: clean, decommission, rekey and
-restore.
+"""Tests of the steps that decide which keys are saved, replaced, proven and deleted.
+
+They belong to clean, decommission, rekey and restore.
 """
 
 from __future__ import annotations

@@ -26,8 +26,9 @@ def cluster(blocks, wanted=(), service=""):
 
 
 def move(target, declared, wanted, built=None, old=None, service="", left=()):
-    """Describe a move of the device `old` to a cluster that has `wanted` in its inventory, and was built with that or
-    with `built`.
+    """Describe a move of the device `old` to a cluster that has `wanted` in its inventory.
+
+    It was built with that or with `built`.
     """
     old = old or FILE
     table = {f"{old['type']}/": old}
