@@ -76,7 +76,8 @@ def test_every_page_links_only_to_packed_files(packed: dict[str, bytes]) -> None
     broken, links = [], 0
     for name, content in packed.items():
         if name.endswith(".md"):
-            for target in LINK.findall(content.decode()):
+            prose = re.sub(r"(?s)```.*?```", "", content.decode())
+            for target in LINK.findall(prose):
                 links += 1
                 path = (pathlib.PurePosixPath("/") / name).parent / target
                 wanted = str(pathlib.Path(str(path)).resolve()).lstrip("/")
