@@ -13,9 +13,10 @@ from dataclasses import replace
 from itertools import combinations
 
 from holdfast.consensus.raft import autopilot as pure
+from holdfast.consensus.raft.membership import with_role
 from holdfast.consensus.replica.peer_health import PeerHealth
 from holdfast.consensus.replica.replica import Replica
-from holdfast.consensus.types import Role
+from holdfast.consensus.types import Configuration, Role
 from holdfast.eventloop import clock
 from holdfast.storage.types import AutopilotConfig, AutopilotState, ServerHealth
 
@@ -105,7 +106,7 @@ class Autopilot:
         step = pure.reconcile(watch.configuration, servers, clock.now(), self._since, self._settings(watch))
         if isinstance(step, pure.Promote):
             _note("promote", step.node_id)
-            await replica.set_role(step.node_id, Role.VOTER)
+            await replica.proposals.change(lambda latest: _with_promotion(latest, step.node_id))
         elif isinstance(step, pure.Cleanup):
             _note("remove", step.node_id)
             await replica.remove(step.node_id)
@@ -220,6 +221,14 @@ class Autopilot:
         healthy = all(well.values()) and all(watch.linked(*pair) for pair in combinations(voters, 2))
         tolerance = pure.failure_tolerance(watch.configuration, well, watch.linked)
         return AutopilotState(healthy, tolerance, self._node_id, tuple(rows))
+
+
+def _with_promotion(configuration: Configuration, node_id: str) -> Configuration:
+    """Make a learner a voter, unless an operator has demoted or removed it while this change waited for another."""
+    member = configuration.member(node_id)
+    if member is None or member.role is not Role.LEARNER:
+        return configuration
+    return with_role(configuration, node_id, Role.VOTER)
 
 
 def _note(action: str, node_id: str, address: str = "") -> None:
