@@ -12,6 +12,7 @@ identifies the run there.
 
 from __future__ import annotations
 
+import atexit
 import contextlib
 import errno
 import fcntl
@@ -45,6 +46,8 @@ class _HeldLocks:
         self._names = tempfile.TemporaryFile("a+b", buffering=0)  # noqa: SIM115
         # A worker that outlives a killed ansible-playbook must not keep the locks.
         os.register_at_fork(after_in_child=self._receiver.close)
+        for resource in (self._sender, self._receiver, self._names):
+            atexit.register(resource.close)
 
     def __contains__(self, name: str) -> bool:
         descriptor = self._names.fileno()
