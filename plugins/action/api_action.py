@@ -36,6 +36,8 @@ class ActionModule(NormalAction):  # type: ignore[misc]
     """Completes the task's arguments from `holdfast_api` and runs its module."""
 
     def run(self, tmp: str | None = None, task_vars: Values | None = None) -> Values:
+        if self._task.action.endswith("api_action"):  # That module is only this plugin's documentation.
+            return {"failed": True, "msg": "api_action does nothing by itself: call a module such as raft_info"}
         values = task_vars or {}
         api = self._templar.template(values.get("holdfast_api"))
         if isinstance(api, dict):

@@ -39,15 +39,3 @@ msg:
   type: str
   sample: api_action does nothing by itself
 """
-
-from ansible.module_utils.basic import AnsibleModule
-
-
-def main() -> None:
-    """Fail with a hint. This file exists because Ansible documents an action plugin through a module."""
-    module = AnsibleModule(argument_spec={}, supports_check_mode=True)
-    module.fail_json(msg="api_action does nothing by itself: call a module such as holdfast.raft.raft_info")
-
-
-if __name__ == "__main__":
-    main()
