@@ -84,17 +84,21 @@ class Pilot:
             linked=lambda _one, _other: True,
         )
 
-        async def set_role(peer: str, role: Role) -> None:
-            self._check_promotion(node, peer)
+        async def promote(change: Callable[[Configuration], Configuration]) -> None:
+            new_voters = change(configuration).voters - configuration.voters
+            if len(new_voters) != 1:
+                raise Violation(f"autopilot of {node.id} promotes a server that is no learner")
+            self._check_promotion(node, *new_voters)
             self.promoted += 1
-            self._change(node, lambda old: membership.with_role(old, peer, role))
+            self._change(node, change)
 
         async def remove(peer: str) -> None:
             self._check_removal(node, peer)
             self.removed += 1
             self._change(node, lambda old: membership.remove(old, peer))
 
-        return SimpleNamespace(watch=PeerHealth(node.raft, transport), set_role=set_role, remove=remove)
+        proposals = SimpleNamespace(change=promote)
+        return SimpleNamespace(watch=PeerHealth(node.raft, transport), proposals=proposals, remove=remove)
 
     def _change(self, node: Node, change: Callable[[Configuration], Configuration]) -> None:
         self.world.at(self.world.now, lambda: self.world.change(node, change))
