@@ -26,7 +26,7 @@ class Plays:
     def __init__(self, place: pathlib.Path) -> None:
         self.place = place
         self.started: list[subprocess.Popen[str]] = []
-        wait = f"until test -e {place}/go; do sleep 0.1; done"
+        wait = f"while test -d {place} -a ! -e {place}/go; do sleep 0.1; done"
         locked = f"{{{{ lookup('holdfast.raft.cluster_lock', '{place}') == 'locked' }}}}"
         task = {"name": "Wait", "ansible.builtin.shell": wait, "run_once": locked, "changed_when": False}
         (place / "play.yml").write_text(json.dumps([{"hosts": "a,b", "gather_facts": False, "tasks": [task]}]))
@@ -36,7 +36,9 @@ class Plays:
         first_task = {"holdfast.raft.cluster_plan": {"playbook": name}, "run_once": True, "when": when}
         tasks = [first_task, first_task]
         if waits:
-            tasks.append({"name": "Wait", "raw": f"until test -e {self.place}/go; do sleep 0.1; done"})
+            tasks.append(
+                {"name": "Wait", "raw": f"while test -d {self.place} -a ! -e {self.place}/go; do sleep 0.1; done"}
+            )
         variables = {"holdfast_group": "all", "holdfast_home": str(self.place), "holdfast_config": []}
         play = {"hosts": "a", "gather_facts": False, "vars": variables, "tasks": tasks}
         (self.place / "play.yml").write_text(json.dumps([play]))
