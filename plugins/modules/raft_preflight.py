@@ -356,7 +356,12 @@ from ansible.module_utils.parsing.convert_bool import boolean
 from ansible_collections.holdfast.raft.plugins.module_utils import _audit, _module
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client, Settings
 from ansible_collections.holdfast.raft.plugins.module_utils._api.models import Node
-from ansible_collections.holdfast.raft.plugins.module_utils._api.session import Cluster, cut_off, read_nodes, strangers
+from ansible_collections.holdfast.raft.plugins.module_utils._api.session import (
+    Cluster,
+    cut_off,
+    find_other_programs,
+    read_nodes,
+)
 from ansible_collections.holdfast.raft.plugins.module_utils._api.waiter import Waiter
 from ansible_collections.holdfast.raft.plugins.module_utils._checks import audit as audit_checks
 from ansible_collections.holdfast.raft.plugins.module_utils._checks import preflight as preflight_checks
@@ -460,7 +465,7 @@ class PlannedRun:
         if not self.params["installs"]:
             return
         product = preflight_checks.kind_to_install(self.params["servers"], self.nodes.values())
-        other_programs = strangers(self.urls, self.settings, self.nodes, product)
+        other_programs = find_other_programs(self.urls, self.settings, self.nodes, product)
         preflight_checks.check_servers(self.hosts, other_programs, product)
 
         stopped_hosts = [host for host in self.hosts if host.present and not host.running]

@@ -129,7 +129,7 @@ def probe_nodes(urls: t.Sequence[str], settings: Settings) -> list[Node]:
     return read_nodes(urls, _probe_settings(urls, settings))
 
 
-def strangers(
+def find_other_programs(
     urls: t.Sequence[str], settings: Settings, nodes: t.Mapping[str, Node], wanted: str = HOLDFAST.name
 ) -> dict[str, str]:
     """Map each URL at which a program other than the product `wanted` responds to that program's description.

@@ -259,13 +259,13 @@ def check_oldest(servers: t.Sequence[str]) -> None:
             )
 
 
-def check_servers(hosts: t.Sequence[Host], strangers: t.Mapping[str, str], kind: str) -> None:
+def check_servers(hosts: t.Sequence[Host], programs: t.Mapping[str, str], kind: str) -> None:
     """Raise Refused if something other than the product `kind` responds at an inventory address.
 
-    The run would install a server next to it, which would take over its port at its next restart. `strangers` maps each
+    The run would install a server next to it, which would take over its port at its next restart. `programs` maps each
     such URL to a description.
     """
-    clashes = [f"{strangers[host.url]} answers at {host.url} ({host.host})" for host in hosts if host.url in strangers]
+    clashes = [f"{programs[host.url]} answers at {host.url} ({host.host})" for host in hosts if host.url in programs]
     if clashes:
         raise Refused(
             f"{', '.join(clashes)}, and this playbook installs servers of {kind}; {UNCHANGED}. These playbooks work "

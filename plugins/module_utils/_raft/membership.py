@@ -35,9 +35,9 @@ from ansible_collections.holdfast.raft.plugins.module_utils._raft.planner import
     Wanted,
     after,
     check_transfer,
+    describe_unknown,
     next_step,
     plan,
-    stranger,
 )
 from ansible_collections.holdfast.raft.plugins.module_utils._raft.replication import proven
 
@@ -146,9 +146,9 @@ def hand_over(
     take over.
     """
     view = view or informed_view(cluster, waiter)
-    strangers = sorted(node_id for node_id in node_ids if view.get(node_id) is None)
-    if strangers:
-        raise Refused(f"leadership was not transferred: {stranger(view, strangers)}")
+    unknown_ids = sorted(node_id for node_id in node_ids if view.get(node_id) is None)
+    if unknown_ids:
+        raise Refused(f"leadership was not transferred: {describe_unknown(view, unknown_ids)}")
     old_leader = view.leader_id
     leader = old_leader
     while leader in node_ids:  # leadership may first move to another of them

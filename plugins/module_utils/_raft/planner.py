@@ -62,9 +62,9 @@ def next_step(view: ClusterView, wanted: Wanted, force: bool = False) -> Step | 
 
     Raises Refused if that step is unsafe or a wanted server is not a member.
     """
-    strangers = sorted(node_id for node_id, role in wanted.items() if role != ABSENT and view.get(node_id) is None)
-    if strangers:
-        raise Refused(f"not a member of this cluster: {', '.join(strangers)}; let them join first, with raft_join")
+    unknown_ids = sorted(node_id for node_id, role in wanted.items() if role != ABSENT and view.get(node_id) is None)
+    if unknown_ids:
+        raise Refused(f"not a member of this cluster: {', '.join(unknown_ids)}; let them join first, with raft_join")
     for candidate in _candidates(view, wanted):
         _check(view, candidate, wanted, force)
         return candidate
@@ -114,7 +114,7 @@ def check_restart(
         )
     server = view.get(node_id)
     if server is None:
-        raise Refused(f"{node_id} is not restarted: {stranger(view, [node_id])}")
+        raise Refused(f"{node_id} is not restarted: {describe_unknown(view, [node_id])}")
     if not server.voter:
         return
     others = [other for other in view.voters if other.node_id != node_id]
@@ -135,7 +135,7 @@ def check_restart(
         raise Refused(f"{node_id} is not restarted: autopilot does not report a failure tolerance of at least 1")
 
 
-def stranger(view: ClusterView, node_ids: t.Sequence[str]) -> str:
+def describe_unknown(view: ClusterView, node_ids: t.Sequence[str]) -> str:
     """Return the error message for `node_ids` that are not members. Acting on an unknown server is never safe."""
     members = ", ".join(f"{server.node_id} ({server.api_address or server.address})" for server in view.servers)
     verb = "is no member" if len(node_ids) == 1 else "are no members"
