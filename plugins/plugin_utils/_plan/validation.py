@@ -434,6 +434,8 @@ def check_snapshot_storage(plan: Plan) -> str:
 
 def check_config(plan: Plan) -> str:
     """Refuse an invalid holdfast_config or holdfast_config_prune."""
+    if not plan.applies_config:
+        return ""
     variable = "holdfast_config"
     try:
         for entry in entries.parse(plan.variables.value(variable) or []):

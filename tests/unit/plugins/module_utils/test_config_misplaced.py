@@ -63,6 +63,7 @@ def test_a_field_of_an_object(change: Change, expected: str) -> None:
 def test_an_upgrade_does_not_validate_the_configuration() -> None:
     config = [{"path": "sys/mounts/team", "data": {"colour": "red"}}]
     assert "holdfast_config is invalid" in first_error(plan(holdfast_config=config))
+    assert first_error(plan(holdfast_config=config, _hf_part_of="upgrade")) == ""
     assert first_error(plan("upgrade", holdfast_config=config)) == ""
 
 
