@@ -159,7 +159,7 @@ class Inspection(TaskResult, total=False):
 
 
 class HostInfo(TaskResult, total=False):
-    """The result of raft_host_info. It has only `error` if the host could not be inspected."""
+    """The result of raft_host_info. With an `error`, it has only `failed_probes` and `not_checked`."""
 
     error: str
     pid: int
@@ -174,3 +174,6 @@ class HostInfo(TaskResult, total=False):
     log: list[str]
     errors: list[str]
     commands: t.Mapping[str, str]
+    connections: dict[str, str]
+    failed_probes: list[str]
+    not_checked: list[str]

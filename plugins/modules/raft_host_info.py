@@ -14,7 +14,14 @@ description:
   - Returns the free disk space, open files, certificate and recent log of a holdfast, OpenBao or Vault server, and
     changes nothing. The playbook C(status) uses it to find the cause of a fault.
   - It runs on the server's host, usually with C(become). If the host cannot be reached or inspected, the task succeeds
-    and returns only RV(error).
+    and returns only RV(error), RV(failed_probes) and RV(not_checked).
+options:
+  connect_to:
+    description: URLs to which the host tries to open a TCP connection, such as the other servers' cluster addresses.
+    type: list
+    elements: str
+    default: []
+    version_added: 0.5.0
 author:
   - The holdfast developers (@holdfast)
 extends_documentation_fragment:
@@ -102,6 +109,26 @@ commands:
   returned: unless there is an RV(error)
   type: dict
   sample: {stop: systemctl stop vault, reload: systemctl reload vault, log: journalctl -u vault -n 50}
+connections:
+  description: For each URL in O(connect_to), the reason why two connections have failed, or an empty string.
+  returned: unless there is an RV(error)
+  type: dict
+  sample: {"https://192.0.2.12:8201": "", "https://192.0.2.13:8201": connection refused}
+  version_added: 0.5.0
+failed_probes:
+  description: The probes that ended with an error, each with its reason.
+  returned: always
+  type: list
+  elements: str
+  sample: ["the data directory: Input/output error (/opt/vault/data)"]
+  version_added: 0.5.0
+not_checked:
+  description: The probes that lacked a permission, access or a feature of the host, each with its reason.
+  returned: always
+  type: list
+  elements: str
+  sample: ["the log: journalctl is not installed"]
+  version_added: 0.5.0
 """
 
 import os
@@ -111,71 +138,89 @@ import time
 from ansible.module_utils.basic import AnsibleModule
 
 from ansible_collections.holdfast.raft.plugins.module_utils._host import facts, location, log
+from ansible_collections.holdfast.raft.plugins.module_utils._host.probing import NotPossible, Probes
+from ansible_collections.holdfast.raft.plugins.module_utils._network.ports import connect_all
 from ansible_collections.holdfast.raft.plugins.module_utils._results import HostInfo
 
 LOG_LINES = 50
+CONNECT_TIMEOUT_S = 1.5
 
 
-def has_data(directory: str) -> bool | None:
-    """Return whether a data directory holds a cluster's data, or None if that cannot be seen.
-
-    A missing directory holds none.
-    """
-    try:
-        return facts.has_state(directory) if os.listdir(directory) else False
-    except FileNotFoundError:
-        return False if directory else None
-    except OSError:
-        return None
-
-
-def free_bytes(directory: str) -> int | None:
-    """Return the space that an unprivileged account may still use on a directory's disk."""
+def inspect_data(directory: str, info: HostInfo) -> None:
+    """Add whether a directory holds a cluster's data, and the space that an unprivileged account may still use."""
     try:
         disk = os.statvfs(directory)
-    except OSError:
-        return None
-    return disk.f_bavail * disk.f_frsize if disk.f_blocks else None
+    except (FileNotFoundError, NotADirectoryError):
+        info["has_data"] = False
+        return
+    if disk.f_blocks:
+        info["free_bytes"] = disk.f_bavail * disk.f_frsize
+    info["has_data"] = bool(os.listdir(directory)) and facts.has_state(directory)
 
 
-def open_files(pid: int) -> tuple[int, int, int]:
-    """Return a process's number of open files, and its soft and hard limits. All are 0 if they cannot be read."""
-    limits = re.search(r"^Max open files\s+(\d+)\s+(\d+)", facts.text_of(f"/proc/{pid}/limits"), re.MULTILINE)
-    if not limits:
-        return 0, 0, 0
+def inspect_open_files(pid: int, info: HostInfo) -> None:
+    """Add a process's number of open files, and its soft and hard limits."""
     try:
-        descriptors = os.listdir(f"/proc/{pid}/fd")
-    except OSError:
-        return 0, 0, 0
-    return len(descriptors), int(limits[1]), int(limits[2])
+        info["open_files"] = len(os.listdir(f"/proc/{pid}/fd"))
+    except (FileNotFoundError, ProcessLookupError):  # It has ended.
+        return
+    limits = re.search(r"^Max open files\s+(\d+)\s+(\d+)", facts.text_of(f"/proc/{pid}/limits"), re.MULTILINE)
+    if limits:
+        info["open_files_limit"] = int(limits[1])
+        info["open_files_hard_limit"] = int(limits[2])
 
 
-def inspect(module: AnsibleModule) -> HostInfo:
+def inspect_log(module: AnsibleModule, server: location.Installation, info: HostInfo) -> None:
+    """Add the end of the server's log, and the errors in it."""
+    if server.unit and not module.get_bin_path("journalctl"):
+        raise NotPossible("journalctl is not installed")
+    lines = server.service.recent_log().splitlines()
+    info["log"] = lines[-LOG_LINES:]
+    info["errors"] = log.errors_in(lines, time.time())
+
+
+def inspect(module: AnsibleModule, probes: Probes) -> HostInfo:
+    """Return the facts about the server. A probe that does not pass leaves its facts unknown."""
     server = location.locate(module)
-    has_log = not server.unit or module.get_bin_path("journalctl")
-    lines = server.service.recent_log().splitlines() if has_log else []
-    file_count, soft_limit, hard_limit = open_files(server.service.pid)
-    return HostInfo(
+    info = HostInfo(
         changed=False,
         error="",
         pid=server.service.pid,
         node_id=server.node_id,
         data_dir=server.data_dir,
-        has_data=has_data(server.data_dir),
-        free_bytes=free_bytes(server.data_dir),
-        open_files=file_count,
-        open_files_limit=soft_limit,
-        open_files_hard_limit=hard_limit,
+        has_data=None,
+        free_bytes=None,
+        open_files=0,
+        open_files_limit=0,
+        open_files_hard_limit=0,
         certificate=facts.certificates(server.settings.certificate_file),
-        log=lines[-LOG_LINES:],
-        errors=log.errors_in(lines, time.time()),
+        log=[],
+        errors=[],
         commands=server.commands,
+        connections=connect_all(module.params["connect_to"], CONNECT_TIMEOUT_S),
     )
+    with probes.attempt("the data directory"):
+        if not server.data_dir:
+            raise NotPossible("its path is unknown")
+        inspect_data(server.data_dir, info)
+    with probes.attempt("the open files"):
+        inspect_open_files(info["pid"], info)
+    with probes.attempt("the log"):
+        inspect_log(module, server, info)
+    return info
 
 
 def main() -> None:
-    module = AnsibleModule(argument_spec=location.SPEC, supports_check_mode=True)
-    module.exit_json(**inspect(module))
+    options = {**location.SPEC, "connect_to": {"type": "list", "elements": "str", "default": []}}
+    module = AnsibleModule(argument_spec=options, supports_check_mode=True)
+    probes = Probes()
+    info = HostInfo(changed=False)
+    with probes.attempt("the host"):
+        info = inspect(module, probes)
+    info.setdefault("error", "; ".join(probes.failed + probes.not_checked))
+    info["failed_probes"] = probes.failed
+    info["not_checked"] = probes.not_checked
+    module.exit_json(**info)
 
 
 if __name__ == "__main__":

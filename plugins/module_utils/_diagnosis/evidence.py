@@ -15,6 +15,7 @@ import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._api.models import ClusterView, Node, Server
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.record import Record
+from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.host_report import HostReport
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, KINDS
 
 Port = t.Literal["open", "refused", "silent"]
@@ -101,34 +102,6 @@ class Observation:
         fields["probes"] = {url: Probe(**probe) for url, probe in data["probes"].items()}
         fields["validities"] = tuple(Validity(**row) for row in data["validities"])
         return cls(**fields)
-
-
-@dataclasses.dataclass(frozen=True)
-class HostReport:
-    """The result of raft_host_info, which documents the fields. The defaults mean that nothing is known."""
-
-    pid: int = 0
-    node_id: str = ""
-    data_dir: str = ""
-    has_data: bool | None = None
-    free_bytes: int | None = None
-    open_files: int = 0
-    open_files_limit: int = 0
-    open_files_hard_limit: int = 0
-    certificate_expiry: float | None = None  # of the file on the host
-    log: t.Sequence[str] = ()
-    errors: t.Sequence[str] = ()
-    commands: t.Mapping[str, str] = dataclasses.field(default_factory=dict)
-
-    def logged(self, *phrases: str, last: int = 0) -> str:
-        """Return the last log line that contains one of the lower-case phrases, or "".
-
-        `last` limits the search to that many lines.
-        """
-        for line in reversed(self.log[-last:]):
-            if any(phrase in line.lower() for phrase in phrases):
-                return line
-        return ""
 
 
 @dataclasses.dataclass(frozen=True)

@@ -10,6 +10,7 @@ import contextlib
 import os
 import select
 import socket
+import threading
 import time
 import typing as t
 
@@ -21,17 +22,35 @@ REFUSED = "connection refused"
 UNRESOLVED = "the name cannot be resolved"
 
 
-def connect(host: str, port: int) -> str:
+def connect(host: str, port: int, timeout: float = 0) -> str:
     """Return the reason why a TCP connection fails, or ""."""
+    timeout = timeout or CONNECT_TIMEOUT_S
     try:
-        socket.create_connection((host, port), CONNECT_TIMEOUT_S).close()
+        socket.create_connection((host, port), timeout).close()
     except ConnectionRefusedError:
         return REFUSED
     except (socket.gaierror, UnicodeError):
         return UNRESOLVED
     except OSError as exc:
-        return (exc.strerror or f"no response in {CONNECT_TIMEOUT_S} s").lower()
+        return (exc.strerror or f"no response in {timeout} s").lower()
     return ""
+
+
+def connect_all(urls: t.Sequence[str], timeout: float) -> dict[str, str]:
+    """Return the result of `connect` for each URL. All are tried at once, and one that fails is tried again."""
+    reasons = dict.fromkeys(urls, "the address is invalid")
+
+    def attempt(url: str) -> None:
+        with contextlib.suppress(ValueError):
+            host, port = endpoint(url)
+            reasons[url] = connect(host, port, timeout) and connect(host, port, timeout)
+
+    threads = [threading.Thread(target=attempt, args=(url,)) for url in reasons]
+    for thread in threads:
+        thread.start()
+    for thread in threads:
+        thread.join()
+    return reasons
 
 
 def is_listening(address: str) -> bool:

@@ -9,6 +9,9 @@ from __future__ import annotations
 from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import Values
 
 MAX_ERROR_LENGTH = 200
+TRACEBACK = "Traceback (most recent call last)"
+HOST_FAULTS = (TRACEBACK, "No space left on device", "Input/output error", "Cannot allocate memory")
+KILLED = (*range(-64, 0), *range(129, 193))  # the exit statuses after a signal, without and with a shell
 
 
 def without_failure(inspection: Values) -> Values:
@@ -21,4 +24,11 @@ def without_failure(inspection: Values) -> Values:
         or inspection.get("msg")
         or "no reason was given"
     )
-    return {"changed": False, "error": " ".join(reason.split())[:MAX_ERROR_LENGTH]}
+    output = " ".join(str(inspection.get(name)) for name in ("module_stderr", "module_stdout", "msg"))
+    has_crashed = inspection.get("rc") in KILLED or any(fault in output for fault in HOST_FAULTS)
+    if TRACEBACK in reason:
+        reason = reason.strip().splitlines()[-1]
+    error = " ".join(reason.split())[:MAX_ERROR_LENGTH]
+    result: Values = {"changed": False, "error": error, "failed_probes": [], "not_checked": []}
+    result["failed_probes" if has_crashed else "not_checked"] = [f"the host: {error}"]
+    return result

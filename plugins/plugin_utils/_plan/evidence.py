@@ -16,9 +16,9 @@ from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.evidence 
     Controller,
     Evidence,
     Expected,
-    HostReport,
     Observation,
 )
+from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.host_report import HostReport
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.probes import describe_certificate
 from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import certificates
 from ansible_collections.holdfast.raft.plugins.module_utils._results import (

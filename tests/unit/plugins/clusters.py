@@ -11,10 +11,10 @@ from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.evidence 
     Controller,
     Evidence,
     Expected,
-    HostReport,
     Observation,
     Probe,
 )
+from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.host_report import HostReport
 
 NOW = 1_800_000_000
 DAY = 86400

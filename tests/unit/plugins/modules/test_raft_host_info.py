@@ -3,8 +3,12 @@ from __future__ import annotations
 
 import json
 import pathlib
+import socket
 import subprocess
 import sys
+from unittest import mock
+
+import pytest
 
 from ansible_collections.holdfast.raft.plugins.modules import raft_host_info
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import run_module
@@ -41,3 +45,27 @@ def test_a_running_server_is_described(tmp_path: pathlib.Path) -> None:
     assert 3 <= result["open_files"] < result["open_files_limit"]
     assert result["free_bytes"] > 0
     assert result["log"] == [f"line {number}" for number in range(19950, 20000)]
+
+
+def test_connections_are_tried(tmp_path: pathlib.Path) -> None:
+    with socket.create_server(("127.0.0.1", 0)) as listening, socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        urls = [f"https://127.0.0.1:{end.getsockname()[1]}" for end in (listening, closed)]
+        result = run_module(raft_host_info.main, {**location(tmp_path), "connect_to": urls})
+    assert result["connections"] == {urls[0]: "", urls[1]: "connection refused"}
+
+
+@pytest.mark.parametrize(
+    ("error", "field", "reason"),
+    [
+        (PermissionError(13, "Permission denied"), "not_checked", "Permission denied"),
+        (OSError(5, "Input/output error"), "failed_probes", "Input/output error"),
+        (ValueError("a secret"), "failed_probes", "unexpected ValueError"),
+    ],
+)
+def test_only_a_missing_permission_excuses_a_probe(
+    tmp_path: pathlib.Path, error: Exception, field: str, reason: str
+) -> None:
+    with mock.patch("os.statvfs", side_effect=error):
+        result = run_module(raft_host_info.main, location(tmp_path))
+    assert f"the data directory: {reason}" in result[field]

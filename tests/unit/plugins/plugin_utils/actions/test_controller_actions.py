@@ -57,7 +57,18 @@ def test_a_denied_call_in_a_playbook_names_its_policy(module, advice):
 )
 def test_a_failed_inspection_returns_its_cause(result, error):
     assert host_info.without_failure(result) == result
-    assert host_info.without_failure({**result, "failed": True}) == {"changed": False, "error": error}
+    assert host_info.without_failure({**result, "failed": True}) == {
+        "changed": False,
+        "error": error,
+        "failed_probes": [],
+        "not_checked": [f"the host: {error}"],
+    }
+
+
+@pytest.mark.parametrize("result", [{"rc": 137, "msg": "a"}, {"module_stderr": f"{host_info.TRACEBACK}:\n b\na\n"}])
+def test_a_crashed_inspection_is_a_failed_probe(result):
+    inspection = host_info.without_failure({**result, "failed": True})
+    assert (inspection["failed_probes"], inspection["not_checked"]) == (["the host: a"], [])
 
 
 @pytest.mark.parametrize(
