@@ -84,6 +84,10 @@ class Refused(RaftError):
     """An operation was declined or given up, because it is unsafe, cannot be confirmed, or concerns another cluster."""
 
 
+class NotPossible(Refused):
+    """A check cannot be made, because a permission, access or a feature is missing. That says nothing about health."""
+
+
 class SharesRefused(RaftError):
     """A server rejected the unseal keys."""
 

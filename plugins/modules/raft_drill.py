@@ -136,7 +136,7 @@ report:
   type: dict
   contains:
     verdict:
-      description: V(passed), V(archive_only) if the seal's key service is unavailable, V(failed), or V(refused) if the
+      description: V(passed), V(archive_only) if the seal's key service is out of reach, V(failed), or V(refused) if the
         drill could not be tried.
       type: str
       sample: passed

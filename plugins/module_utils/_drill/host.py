@@ -31,7 +31,6 @@ from ansible_collections.holdfast.raft.plugins.module_utils._backup.names import
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.schedule import Schedule
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.target import CHUNK, Target
 from ansible_collections.holdfast.raft.plugins.module_utils._drill import memory, relay, sandbox
-from ansible_collections.holdfast.raft.plugins.module_utils._drill.key_service import KeyService, key_service
 from ansible_collections.holdfast.raft.plugins.module_utils._drill.order import DRILL, Order
 from ansible_collections.holdfast.raft.plugins.module_utils._drill.report import (
     ARCHIVE_ONLY,
@@ -42,6 +41,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._drill.report import
 )
 from ansible_collections.holdfast.raft.plugins.module_utils._drill.selection import Selection
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import ArchiveError, RaftError, Refused
+from ansible_collections.holdfast.raft.plugins.module_utils._host.key_service import KeyService, Rejected, key_service
 from ansible_collections.holdfast.raft.plugins.module_utils._host.settings import (
     UNIT_PROPERTIES,
     Settings,
@@ -103,6 +103,11 @@ class Drill:
             service = self._key_service(contents.seal_type) if needs_service else None
             begun = self._restore(contents, service, time.monotonic() - began)
             report.verdict = PASSED
+        except Rejected as exc:
+            raise RaftError(
+                f"the seal {contents.seal_type} does not work, so no snapshot can be opened: {exc}. Restart no server, "
+                "and repair the key or the credentials (docs/seal.md)"
+            ) from None
         except Refused as exc:
             if not needs_service:
                 raise
@@ -144,7 +149,7 @@ class Drill:
         return metadata, contents
 
     def _key_service(self, kind: str) -> KeyService:
-        """Return the key service of the host's server. Raise Refused unless it works."""
+        """Return the key service of the host's server. Raise Rejected or Refused unless it works."""
         order = self._order
         environment = {}
         if order.unit:
@@ -156,7 +161,7 @@ class Drill:
         elif order.files:
             environment = read_environment([f"{os.path.dirname(order.files[0])}/environment"])
         service = key_service(kind, Settings.of_files(order.program, order.files, environment), order.seal)
-        service.check()
+        service.encrypt()
         return service
 
     def _restore(self, contents: SnapshotContents, service: KeyService | None, elapsed: float) -> int:
@@ -180,7 +185,7 @@ class Drill:
             order = dataclasses.replace(order, seal=service.seal(relay.URL), relay=seal_relay.channel)
         findings = sandbox.run(order, self._files)
         if "error" in findings and seal_relay and seal_relay.failure:
-            raise Refused(seal_relay.failure)
+            raise seal_relay.failure
         if "restore_seconds" in findings:
             report.recovery_seconds = round(elapsed + findings["restore_seconds"], 1)
             report.version = findings["version"]

@@ -19,8 +19,8 @@ import socket
 import threading
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._drill.key_service import KMS_TYPE, KeyService, Response
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import Refused
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._host.key_service import KMS_TYPE, KeyService, Response
 
 ADDRESS = ("127.0.0.1", 8300)
 URL = f"http://{ADDRESS[0]}:{ADDRESS[1]}"
@@ -38,12 +38,12 @@ def listen(channel: int) -> None:
 class Relay:
     """A relay to `service`.
 
-    The sandbox must inherit the open file `channel`. `failure` is the last reason why the service failed.
+    The sandbox must inherit the open file `channel`. `failure` is the last error of the service.
     """
 
     def __init__(self, service: KeyService) -> None:
         self._service = service
-        self.failure = ""
+        self.failure: RaftError | None = None
         self._host_end, self._sandbox_end = socket.socketpair()
         self.channel = self._sandbox_end.fileno()
         threading.Thread(target=self._serve, daemon=True).start()
@@ -52,8 +52,8 @@ class Relay:
         """Return the response to one request of the sandbox."""
         try:
             return self._service.forward(path, action, body) or DENIED
-        except Refused as exc:
-            self.failure = str(exc)
+        except RaftError as exc:
+            self.failure = exc
             return UNAVAILABLE
 
     def _serve(self) -> None:

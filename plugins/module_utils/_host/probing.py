@@ -2,18 +2,21 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""The record of the probes on a host that did not pass. No I/O."""
+"""The record of the probes that did not pass. No I/O."""
 
 from __future__ import annotations
 
 import contextlib
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
+    Forbidden,
+    MissingLibrary,
+    NotPossible,
+    RaftError,
+)
 
-
-class NotPossible(RaftError):
-    """A probe lacks a permission or a feature of the host."""
+__all__ = ["NotPossible", "Probes"]
 
 
 class Probes:
@@ -28,7 +31,7 @@ class Probes:
         """Record any error of the block, and continue after it."""
         try:
             yield
-        except (PermissionError, NotPossible) as exc:
+        except (PermissionError, Forbidden, MissingLibrary, NotPossible) as exc:
             self.not_checked.append(f"{subject}: {_reason(exc)}")
         except Exception as exc:
             self.failed.append(f"{subject}: {_reason(exc)}")
@@ -38,6 +41,9 @@ def _reason(error: Exception) -> str:
     """Describe an error. The message of an unexpected one is left out, because it may quote a secret."""
     if isinstance(error, OSError) and error.strerror:
         return f"{error.strerror} ({error.filename})" if error.filename else error.strerror
+    if isinstance(error, Forbidden):
+        path = error.url.partition("/v1/")[2].partition("?")[0]
+        return f"the token may not read {path}"
     if isinstance(error, RaftError):
         return str(error)
     return f"unexpected {type(error).__name__}"

@@ -11,11 +11,13 @@ import threading
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils._drill import aws, relay
-from ansible_collections.holdfast.raft.plugins.module_utils._drill.key_service import key_service
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import Refused
+from ansible_collections.holdfast.raft.plugins.module_utils._drill import relay
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import NotPossible, RaftError, Refused
+from ansible_collections.holdfast.raft.plugins.module_utils._host import aws
+from ansible_collections.holdfast.raft.plugins.module_utils._host.key_service import Rejected, key_service
 from ansible_collections.holdfast.raft.plugins.module_utils._host.settings import Settings
 
+ENCRYPTED = '{"data": {"ciphertext": "vault:v1:YQ=="}, "CiphertextBlob": "YQ=="}'
 KEYS = {"access_key": "AKIA1", "secret_key": "s3cret"}
 
 
@@ -46,7 +48,11 @@ def service():
             pass
 
     with http.server.HTTPServer(("127.0.0.1", 0), Handler) as server:
-        server.url, server.asked, server.answers = f"http://127.0.0.1:{server.server_port}", [], {None: (200, "{}")}
+        server.url, server.asked, server.answers = (
+            f"http://127.0.0.1:{server.server_port}",
+            [],
+            {None: (200, ENCRYPTED)},
+        )
         threading.Thread(target=server.serve_forever, args=[0.01], daemon=True).start()
         yield server
         server.shutdown()
@@ -110,7 +116,7 @@ def test_a_wrong_key_is_no_failure_of_the_service(service, answer, status, failu
     for one in (transit(service.url), kms(service.url, **KEYS)):
         way_out = relay.Relay(one)
         assert way_out.respond("/v1/transit/decrypt/unseal", "TrentService.Decrypt", b"{}").status == status
-        assert (way_out.failure.endswith(failure), bool(way_out.failure)) == (True, bool(failure))
+        assert (str(way_out.failure).endswith(failure), bool(way_out.failure)) == (True, bool(failure))
 
 
 @pytest.mark.parametrize(
@@ -125,13 +131,34 @@ def test_a_wrong_key_is_no_failure_of_the_service(service, answer, status, failu
 )
 def test_the_token_is_the_one_that_the_server_would_use(service, tmp_path, token, environment):
     (tmp_path / "token").write_text("right\n")
-    transit(service.url, environment, token=token.format(tmp_path)).check()
+    transit(service.url, environment, token=token.format(tmp_path)).encrypt()
     assert service.asked[0][1]["X-Vault-Token"] == "right"
+
+
+@pytest.mark.parametrize(
+    ("client", "environment", "values", "answer", "error"),
+    [
+        (transit, {}, {}, (403, "{}"), Rejected),
+        (transit, {}, {}, (400, '{"errors": ["encryption key not found"]}'), Rejected),
+        (transit, {}, {}, (200, "<html>"), Rejected),
+        (transit, {}, {"token": ""}, (403, "{}"), NotPossible),
+        (transit, {}, {"address": "unix:///nonexistent/socket"}, None, Refused),
+        (transit, {"https_proxy": "a"}, {"address": "unix:///nonexistent/socket"}, None, NotPossible),
+        (kms, {}, KEYS, (400, '{"__type": "AccessDeniedException"}'), Rejected),
+        (kms, {}, {**KEYS, "role_arn": "a"}, (400, '{"__type": "AccessDeniedException"}'), NotPossible),
+        (kms, {}, {**KEYS, "role_arn": "a"}, (400, '{"__type": "DisabledException"}'), Rejected),
+    ],
+)
+def test_only_the_servers_own_credentials_count_as_rejected(service, client, environment, values, answer, error):
+    service.answers[None] = answer
+    with pytest.raises(RaftError) as raised:
+        client(service.url, environment, **values).encrypt()
+    assert raised.type is error
 
 
 def test_an_invalid_token_is_not_quoted(service):
     with pytest.raises(Refused, match="the token is invalid") as raised:
-        transit(service.url, token="s3cret\nx").check()
+        transit(service.url, token="s3cret\nx").encrypt()
     assert "s3cret" not in str(raised.value)
 
 
@@ -141,7 +168,7 @@ def test_the_hosts_seal_counts_before_the_inventorys(service, tmp_path):
     )
     key_service(
         "transit", Settings.of_files("bao", [str(tmp_path / "a.hcl")], {}), {"transit": {"mount_path": "inventory"}}
-    ).check()
+    ).encrypt()
     assert service.asked[0][0] == "/v1/host/encrypt/k"
 
 
@@ -163,7 +190,7 @@ def test_where_aws_credentials_come_from(service, tmp_path, source):
         if source in ("disabled role", "none")
         else contextlib.nullcontext()
     ):
-        kms(service.url, environment).check()
+        kms(service.url, environment).encrypt()
         assert "Credential=AKIA2/" in service.asked[-1][1]["Authorization"]
 
 

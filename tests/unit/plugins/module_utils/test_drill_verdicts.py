@@ -28,6 +28,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
     Refused,
     Sealed,
 )
+from ansible_collections.holdfast.raft.plugins.module_utils._host.key_service import Rejected
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_state import Seal, archive
 
 SEAL = Seal.make(1, 1)
@@ -116,6 +117,17 @@ def test_the_verdict(drill, given, verdict, reason):
     assert (report.verdict, report.is_good) == (verdict, verdict in ("passed", "archive_only"))
     assert reason in report.reason if reason else not report.reason
     assert bool(drill.sent) == (verdict == "passed" or "found" in given)
+
+
+@pytest.mark.parametrize(("error", "verdict"), [(Rejected, "failed"), (Refused, "archive_only")])
+def test_a_key_service_that_rejects_the_server_fails_the_drill(drill, monkeypatch, error, verdict):
+    def encrypt():
+        raise error("the key service has failed")
+
+    monkeypatch.setattr(host, "key_service", lambda *_settings: types.SimpleNamespace(encrypt=encrypt))
+    report = drill(snapshot("transit"))
+    assert report.verdict == verdict
+    assert "the key service has failed" in report.reason
 
 
 def test_the_sandbox_gets_the_files_and_its_findings_are_reported(drill):

@@ -4,11 +4,12 @@
 
 """Clients for the key services of the seals transit and awskms.
 
-They run outside the sandbox, which never gets their credentials.
+They run on a server's host, with the credentials of that server. The sandbox of a drill never gets those.
 """
 
 from __future__ import annotations
 
+import base64
 import contextlib
 import http.client
 import json
@@ -20,10 +21,11 @@ import typing as t
 from urllib.parse import quote, urlsplit
 
 from ansible_collections.holdfast.raft.plugins.module_utils._api.tls import PARTIAL_CHAIN
-from ansible_collections.holdfast.raft.plugins.module_utils._drill import aws
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import Refused
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import NotPossible, RaftError, Refused
+from ansible_collections.holdfast.raft.plugins.module_utils._host import aws
 from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import text_of
 from ansible_collections.holdfast.raft.plugins.module_utils._host.settings import Settings
+from ansible_collections.holdfast.raft.plugins.module_utils._seal.blocks import KEY_SERVICES
 
 TIMEOUT_S = 10
 UNIX = "unix://"
@@ -42,6 +44,12 @@ TRANSIT_DEFAULTS = {
 }
 KMS_ACTIONS = ("TrentService.Encrypt", "TrentService.Decrypt", "TrentService.DescribeKey")
 KMS_TYPE = "application/x-amz-json-1.1"
+TEST_VALUE = "YQ=="
+PROXY_VARIABLES = ("HTTP_PROXY", "HTTPS_PROXY", "PROXY_ADDR")  # the ends of their names
+
+
+class Rejected(RaftError):
+    """A key service has answered a request with the server's own credentials and key with an error."""
 
 
 class Response(t.NamedTuple):
@@ -52,13 +60,20 @@ class Response(t.NamedTuple):
 
 
 class KeyService(t.Protocol):
-    """A key service. Its methods raise Refused if it cannot be reached, or rejects the credentials."""
+    """A key service.
+
+    Its methods raise Rejected for its errors, and Refused if it cannot be reached. They raise NotPossible if the cause
+    may be that the server has other credentials or another route than this client.
+    """
 
     def seal(self, relay: str) -> dict[str, dict[str, str]]:
         """Return the seal for a server that reaches the service at the URL `relay`. It holds no secret."""
 
-    def check(self) -> None:
-        """Encrypt one byte."""
+    def encrypt(self) -> bytes:
+        """Encrypt a test value, and return the ciphertext."""
+
+    def decrypt(self, ciphertext: bytes) -> None:
+        """Decrypt a ciphertext, and discard the result."""
 
     def forward(self, path: str, action: str, body: bytes) -> Response | None:
         """Send on a request with the X-Amz-Target `action`.
@@ -69,13 +84,13 @@ class KeyService(t.Protocol):
 
 def key_service(kind: str, settings: Settings, inventory_seals: t.Mapping[str, t.Any]) -> KeyService:
     """Return the service of the seal `kind`, as the host's `settings` or else `inventory_seals` describe it."""
-    if kind not in ("transit", "awskms"):
-        raise Refused(
-            f"the sandbox can reach only the key services of the seals transit and awskms, and not that of {kind}"
+    if kind not in KEY_SERVICES:
+        raise NotPossible(
+            f"only the key services of the seals transit and awskms are supported, and not that of {kind}"
         )
     blocks = [block.values for block in settings.blocks("seal") if block.kind == kind]
     if not blocks and kind not in inventory_seals and settings.variable("SEAL_TYPE") != kind:
-        raise Refused(f"neither the configuration of this host's server nor holdfast_seal has the seal {kind}")
+        raise NotPossible(f"neither the configuration of this host's server nor holdfast_seal has the seal {kind}")
     if blocks:
         values = blocks[-1]
     else:
@@ -99,7 +114,7 @@ class Transit:
                     self._values[name] = value
         self._environment = settings.environment
         if missing := [name for name in ("address", "mount_path", "key_name") if name not in self._values]:
-            raise Refused(f"the seal transit has no {', '.join(missing)} on this host")
+            raise NotPossible(f"the seal transit has no {', '.join(missing)} on this host")
 
     def seal(self, relay: str) -> dict[str, dict[str, str]]:
         kept = {name: value for name, value in self._values.items() if name in ("key_name", "key_id_prefix")}
@@ -107,8 +122,13 @@ class Transit:
             "transit": {**kept, "address": relay, "mount_path": "transit", "token": "none", "disable_renewal": "true"}
         }
 
-    def check(self) -> None:
-        _require(self._send("encrypt", b'{"plaintext": "YQ=="}'), self._values["address"])
+    def encrypt(self) -> bytes:
+        response = self._send("encrypt", json.dumps({"plaintext": TEST_VALUE}).encode())
+        return _value(_require(response, self._values["address"]), "data", "ciphertext").encode()
+
+    def decrypt(self, ciphertext: bytes) -> None:
+        body = json.dumps({"ciphertext": ciphertext.decode("ascii", "replace")}).encode()
+        _require(self._send("decrypt", body), self._values["address"])
 
     def forward(self, path: str, action: str, body: bytes) -> Response | None:
         verbs = {f"/v1/transit/{verb}/{quote(self._values['key_name'])}": verb for verb in ("encrypt", "decrypt")}
@@ -126,7 +146,10 @@ class Transit:
         }
         path = quote(f"/v1/{values['mount_path'].strip('/')}/{verb}/{values['key_name']}")
         headers = {name: value for name, value in headers.items() if value}
-        return _post(values["address"], path, headers, body, values)
+        response = _post(values["address"], path, headers, body, values, self._environment)
+        if response.status == http.HTTPStatus.FORBIDDEN and "X-Vault-Token" not in headers:
+            raise NotPossible("the token of the seal transit is neither in the configuration nor in the environment")
+        return response
 
 
 class AwsKms:
@@ -142,13 +165,15 @@ class AwsKms:
         region = values.get("region") or environment.get("AWS_REGION") or environment.get("AWS_DEFAULT_REGION")
         self._region = region or aws.metadata("placement/region", environment)
         if not self._key or not self._region:
-            raise Refused("the seal awskms has no kms_key_id or no region on this host")
+            raise NotPossible("the seal awskms has no kms_key_id or no region on this host")
         domain = "amazonaws.com.cn" if self._region.startswith("cn-") else "amazonaws.com"
         endpoint = environment.get("AWS_KMS_ENDPOINT") or values.get("endpoint") or f"kms.{self._region}.{domain}"
         self._endpoint = endpoint if "://" in endpoint else f"https://{endpoint}"
         self._tls = {"tls_ca_cert": environment.get("AWS_CA_BUNDLE", "")}
         resolved_values = {name: _secret(value, environment) for name, value in values.items()}
         self._credentials = aws.credentials(resolved_values, environment)
+        self._may_differ = aws.has_other_source(resolved_values, environment, self._credentials)
+        self._environment = environment
 
     def seal(self, relay: str) -> dict[str, dict[str, str]]:
         return {
@@ -161,18 +186,30 @@ class AwsKms:
             }
         }
 
-    def check(self) -> None:
-        self.forward("/", KMS_ACTIONS[0], json.dumps({"KeyId": self._key, "Plaintext": "YQ=="}).encode())
+    def encrypt(self) -> bytes:
+        body = json.dumps({"KeyId": self._key, "Plaintext": TEST_VALUE}).encode()
+        response = _require(self._send("TrentService.Encrypt", body), self._endpoint)
+        return base64.b64decode(_value(response, "CiphertextBlob"))
+
+    def decrypt(self, ciphertext: bytes) -> None:
+        body = json.dumps({"CiphertextBlob": base64.b64encode(ciphertext).decode()}).encode()
+        _require(self._send("TrentService.Decrypt", body), self._endpoint)
 
     def forward(self, path: str, action: str, body: bytes) -> Response | None:
         if action not in KMS_ACTIONS:
             return None
+        response = self._send(action, body)
+        is_wrong_key = any(code in response.body for code in (b"InvalidCiphertextException", b"IncorrectKeyException"))
+        return response if is_wrong_key else _require(response, self._endpoint)
+
+    def _send(self, action: str, body: bytes) -> Response:
         parts = urlsplit(self._endpoint)
         headers = {"host": parts.netloc, "content-type": KMS_TYPE, "x-amz-target": action}
         headers = aws.signed(headers, f"{parts.path.rstrip('/')}/", body, self._region, self._credentials, time.time())
-        response = _post(self._endpoint, "/", headers, body, self._tls)
-        is_wrong_key = any(code in response.body for code in (b"InvalidCiphertextException", b"IncorrectKeyException"))
-        return response if is_wrong_key else _require(response, self._endpoint)
+        response = _post(self._endpoint, "/", headers, body, self._tls, self._environment)
+        if self._may_differ and any(code in response.body for code in (b"AccessDenied", b"NotFoundException")):
+            raise NotPossible("the server may get its AWS credentials from a role or a profile, which is not supported")
+        return response
 
 
 def _secret(text: str, environment: t.Mapping[str, str]) -> str:
@@ -186,7 +223,7 @@ def _secret(text: str, environment: t.Mapping[str, str]) -> str:
 
 
 def _require(response: Response, address: str) -> Response:
-    """Return a successful response. Raise Refused with the service's own error for any other."""
+    """Return a successful response. Raise Rejected with the service's own error for any other."""
     if response.status == http.HTTPStatus.OK:
         return response
     reason = ""
@@ -196,10 +233,28 @@ def _require(response: Response, address: str) -> Response:
         words = " ".join(errors).split()
         reason = " ".join(words)[:200]
     detail = f" ({reason})" if reason else ""
-    raise Refused(f"the key service at {address} answered {response.status}{detail}")
+    raise Rejected(f"the key service at {address} answered {response.status}{detail}")
 
 
-def _post(address: str, path: str, headers: t.Mapping[str, str], body: bytes, tls: t.Mapping[str, str]) -> Response:
+def _value(response: Response, *names: str) -> str:
+    """Return a nested value of a response's JSON body."""
+    try:
+        value = json.loads(response.body)
+        for name in names:
+            value = value[name]
+    except (ValueError, KeyError, TypeError):
+        raise Rejected(f"the response of the key service has no {names[-1]}") from None
+    return str(value)
+
+
+def _post(
+    address: str,
+    path: str,
+    headers: t.Mapping[str, str],
+    body: bytes,
+    tls: t.Mapping[str, str],
+    environment: t.Mapping[str, str],
+) -> Response:
     """Send one request. `tls` has the settings whose names begin with `tls_`."""
     try:
         parts = urlsplit("http://localhost" if address.startswith(UNIX) else address)
@@ -213,7 +268,7 @@ def _post(address: str, path: str, headers: t.Mapping[str, str], body: bytes, tl
                 connection.sock.settimeout(TIMEOUT_S)
                 connection.sock.connect(address[len(UNIX) :])
             elif secure:
-                context = _context(tls)
+                context = _context(tls, environment)
                 connection.connect()
                 server_name = tls.get("tls_server_name") or host
                 connection.sock = context.wrap_socket(connection.sock, server_hostname=server_name)
@@ -221,14 +276,19 @@ def _post(address: str, path: str, headers: t.Mapping[str, str], body: bytes, tl
             response = connection.getresponse()
             return Response(response.status, response.read())
     except (OSError, http.client.HTTPException) as exc:
-        raise Refused(f"the key service at {address} cannot be reached ({exc})") from None
+        message = f"the key service at {address} cannot be reached ({exc})"
+        if any(name.upper().endswith(PROXY_VARIABLES) for name in environment):
+            raise NotPossible(f"{message} without the server's proxy") from None
+        if isinstance(exc, PermissionError) and os.geteuid() != 0:
+            raise NotPossible(message) from None
+        raise Refused(message) from None
     except ValueError:  # Its message would quote the token.
         raise Refused(
             f"no request can be sent to the key service at {address}, because the address or the token is invalid"
         ) from None
 
 
-def _context(tls: t.Mapping[str, str]) -> ssl.SSLContext:
+def _context(tls: t.Mapping[str, str], environment: t.Mapping[str, str]) -> ssl.SSLContext:
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.verify_flags |= PARTIAL_CHAIN  # As in Go, an intermediate CA is a trust anchor too.
     folder = tls.get("tls_ca_path")
@@ -241,6 +301,10 @@ def _context(tls: t.Mapping[str, str]) -> ssl.SSLContext:
         context.load_verify_locations(file)
     if not files:
         context.load_default_certs()
+        if environment.get("SSL_CERT_FILE") or environment.get("SSL_CERT_DIR"):
+            context.load_verify_locations(
+                environment.get("SSL_CERT_FILE") or None, environment.get("SSL_CERT_DIR") or None
+            )
     if tls.get("tls_client_cert"):
         context.load_cert_chain(tls["tls_client_cert"], tls.get("tls_client_key"))
     if tls.get("tls_skip_verify", "").lower() in ("true", "t", "1"):

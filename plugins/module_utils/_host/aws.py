@@ -12,17 +12,20 @@ import hashlib
 import hmac
 import http.client
 import json
+import os
 import time
 import typing as t
 from urllib.parse import urlsplit
 
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import Refused
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import NotPossible
 from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import text_of
+from ansible_collections.holdfast.raft.plugins.module_utils._products import KINDS
 
 METADATA = "http://169.254.169.254"
 METADATA_TIMEOUT_S = 2
 # The files that identify an EC2 instance, with the beginning of their content.
 EC2_SIGNS = {"/sys/devices/virtual/dmi/id/sys_vendor": "Amazon EC2", "/sys/hypervisor/uuid": "ec2"}
+ROLE_VARIABLES = ("AWS_ROLE_", "AWS_WEB_IDENTITY_", "AWS_CONTAINER_", "AWS_CONFIG_FILE")  # the beginnings of names
 
 
 class Credentials(t.NamedTuple):
@@ -36,7 +39,7 @@ class Credentials(t.NamedTuple):
 def credentials(settings: t.Mapping[str, str], environment: t.Mapping[str, str]) -> Credentials:
     """Return the credentials in a seal's settings, its environment, its credentials file or the instance's role.
 
-    Raise Refused.
+    Raise NotPossible.
     """
     profiles = configparser.ConfigParser(interpolation=None)
     with contextlib.suppress(configparser.Error):
@@ -56,9 +59,18 @@ def credentials(settings: t.Mapping[str, str], environment: t.Mapping[str, str])
         role_name = metadata(roles, environment).split()[0]
         role = json.loads(metadata(roles + role_name, environment))
         return Credentials(role["AccessKeyId"], role["SecretAccessKey"], role["Token"])
-    raise Refused(
+    raise NotPossible(
         "there are no AWS credentials in the seal's settings, in the server's environment, or in a role of the instance"
     )
+
+
+def has_other_source(settings: t.Mapping[str, str], environment: t.Mapping[str, str], keys: Credentials) -> bool:
+    """Return whether the server may use other credentials than `keys`, from a source that is not supported here."""
+    if settings.get("role_arn") or any(name.startswith(ROLE_VARIABLES) for name in environment):
+        return True
+    # A file in the home of the server's account takes precedence over the temporary keys of the instance's role.
+    homes = [environment.get("HOME", "~"), *(f"~{product.word}" for product in KINDS.values())]
+    return bool(keys.session_token) and any(os.path.isdir(os.path.expanduser(f"{home}/.aws")) for home in homes)
 
 
 def metadata(path: str, environment: t.Mapping[str, str]) -> str:
