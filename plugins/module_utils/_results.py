@@ -158,6 +158,26 @@ class Inspection(TaskResult, total=False):
     diff: list[dict[str, str]]
 
 
+class Obstacle(t.TypedDict):
+    """A reason why a server would not start. raft_host_info documents the keys."""
+
+    kind: str
+    cause: str
+    remedy: str
+    commands: list[str]
+
+
+class NextStart(t.TypedDict, total=False):
+    """The settings of a running server's next start. raft_host_info documents the keys."""
+
+    edited: bool
+    listening: list[str]
+    listeners: list[str]
+    auto_unseal: bool
+    seal_keys: list[str]
+    seal_keys_edited: bool
+
+
 class HostInfo(TaskResult, total=False):
     """The result of raft_host_info. With an `error`, it has only `failed_probes` and `not_checked`."""
 
@@ -174,6 +194,8 @@ class HostInfo(TaskResult, total=False):
     log: list[str]
     errors: list[str]
     commands: t.Mapping[str, str]
+    obstacles: list[Obstacle]
+    next_start: NextStart
     connections: dict[str, str]
     failed_probes: list[str]
     not_checked: list[str]

@@ -13,6 +13,8 @@ version_added: 0.3.0
 description:
   - Returns the free disk space, open files, certificate and recent log of a holdfast, OpenBao or Vault server, and
     changes nothing. The playbook C(status) uses it to find the cause of a fault.
+  - It tries everything that the server's unit and configuration name with the server's account. If the server is
+    stopped, or a file has changed since it started, its program validates the configuration.
   - It runs on the server's host, usually with C(become). If the host cannot be reached or inspected, the task succeeds
     and returns only RV(error), RV(failed_probes) and RV(not_checked).
 options:
@@ -105,10 +107,59 @@ errors:
   sample: ["core: post-unseal setup failed: failed to setup audit table"]
   version_added: 0.4.0
 commands:
-  description: The shell commands that stop the server, reload it, and show its log.
+  description: The shell commands that stop the server, reload it, and show its log. For a failed unit, also the one
+    that starts it.
   returned: unless there is an RV(error)
   type: dict
   sample: {stop: systemctl stop vault, reload: systemctl reload vault, log: journalctl -u vault -n 50}
+obstacles:
+  description: The reasons why the server would not start, or could not become the leader.
+  returned: unless there is an RV(error)
+  type: list
+  elements: dict
+  version_added: 0.5.0
+  contains:
+    kind:
+      description: V(installed) if the playbook C(build) restores the file, V(data) for lost data, V(port) for a port
+        that is taken, V(warning) if a restart would still work, and otherwise V(host).
+      type: str
+    cause:
+      description: The fault.
+      type: str
+    remedy:
+      description: The repair on the host. It is empty for lost data.
+      type: str
+    commands:
+      description: The shell commands with which root makes or prepares the repair.
+      type: list
+      elements: str
+next_start:
+  description: The settings of the next start, to compare with the running cluster. Empty if they cannot be read.
+  returned: unless there is an RV(error)
+  type: dict
+  version_added: 0.5.0
+  contains:
+    edited:
+      description: Whether a file with settings has changed since the server started.
+      type: bool
+    listening:
+      description: The addresses on which the server listens now.
+      type: list
+      elements: str
+    listeners:
+      description: The URLs on which it would listen. Cluster addresses have the scheme C(tcp).
+      type: list
+      elements: str
+    auto_unseal:
+      description: Whether a seal other than Shamir is enabled.
+      type: bool
+    seal_keys:
+      description: A checksum of 24 bits for each key of a static seal.
+      type: list
+      elements: str
+    seal_keys_edited:
+      description: Whether a file with such a key has changed since the server started.
+      type: bool
 connections:
   description: For each URL in O(connect_to), the reason why two connections have failed, or an empty string.
   returned: unless there is an RV(error)
@@ -133,11 +184,13 @@ not_checked:
 
 import os
 import re
+import shlex
 import time
 
 from ansible.module_utils.basic import AnsibleModule
 
 from ansible_collections.holdfast.raft.plugins.module_utils._host import facts, location, log
+from ansible_collections.holdfast.raft.plugins.module_utils._host.next_start.trial import Trial
 from ansible_collections.holdfast.raft.plugins.module_utils._host.probing import NotPossible, Probes
 from ansible_collections.holdfast.raft.plugins.module_utils._network.ports import connect_all
 from ansible_collections.holdfast.raft.plugins.module_utils._results import HostInfo
@@ -174,14 +227,24 @@ def inspect_log(module: AnsibleModule, server: location.Installation, info: Host
     """Add the end of the server's log, and the errors in it."""
     if server.unit and not module.get_bin_path("journalctl"):
         raise NotPossible("journalctl is not installed")
-    lines = server.service.recent_log().splitlines()
+    lines = server.service.recent_log(strict=True).splitlines()
     info["log"] = lines[-LOG_LINES:]
     info["errors"] = log.errors_in(lines, time.time())
+
+
+def commands_of(server: location.Installation) -> dict[str, str]:
+    """Return the commands that control the server. systemd refuses to start a unit that has failed too often."""
+    commands = dict(server.commands)
+    if "ActiveState=failed" in server.properties.splitlines():
+        unit = shlex.quote(server.unit)
+        commands["start"] = f"systemctl reset-failed {unit}; systemctl start {unit}"
+    return commands
 
 
 def inspect(module: AnsibleModule, probes: Probes) -> HostInfo:
     """Return the facts about the server. A probe that does not pass leaves its facts unknown."""
     server = location.locate(module)
+    trial = Trial(server, probes)
     info = HostInfo(
         changed=False,
         error="",
@@ -196,7 +259,9 @@ def inspect(module: AnsibleModule, probes: Probes) -> HostInfo:
         certificate=facts.certificates(server.settings.certificate_file),
         log=[],
         errors=[],
-        commands=server.commands,
+        commands=commands_of(server),
+        obstacles=trial.obstacles,
+        next_start=trial.next_start,
         connections=connect_all(module.params["connect_to"], CONNECT_TIMEOUT_S),
     )
     with probes.attempt("the data directory"):

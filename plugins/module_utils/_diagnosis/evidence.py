@@ -120,7 +120,7 @@ class Expected:
     non_voter: bool = False
     service: str = ""
     certificate_expiry: float | None = None
-    report: HostReport = HostReport()
+    report: HostReport = dataclasses.field(default_factory=HostReport)
 
 
 @dataclasses.dataclass(frozen=True)

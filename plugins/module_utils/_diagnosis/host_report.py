@@ -9,6 +9,9 @@ from __future__ import annotations
 import dataclasses
 import typing as t
 
+from ansible_collections.holdfast.raft.plugins.module_utils._host.log import entries_of, one_line
+from ansible_collections.holdfast.raft.plugins.module_utils._results import NextStart, Obstacle
+
 
 @dataclasses.dataclass(frozen=True)
 class HostReport:
@@ -26,16 +29,18 @@ class HostReport:
     log: t.Sequence[str] = ()
     errors: t.Sequence[str] = ()
     commands: t.Mapping[str, str] = dataclasses.field(default_factory=dict)
+    obstacles: t.Sequence[Obstacle] = ()
+    next_start: NextStart = dataclasses.field(default_factory=NextStart)
     connections: t.Mapping[str, str] = dataclasses.field(default_factory=dict)
     failed_probes: t.Sequence[str] = ()
     not_checked: t.Sequence[str] = ()
 
     def logged(self, *phrases: str, last: int = 0) -> str:
-        """Return the last log line that contains one of the lower-case phrases, or "".
+        """Return the last log entry that contains one of the lower-case phrases, or "".
 
-        `last` limits the search to that many lines.
+        `last` limits the search to that many entries.
         """
-        for line in reversed(self.log[-last:]):
-            if any(phrase in line.lower() for phrase in phrases):
-                return line
+        for entry in reversed(entries_of(self.log)[-last:]):
+            if any(phrase in entry.lower() for phrase in phrases):
+                return one_line(entry)
         return ""

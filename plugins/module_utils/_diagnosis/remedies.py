@@ -48,11 +48,16 @@ def unseal(evidence: Evidence) -> list[Command]:
     return [playbook(name)]
 
 
+def build(evidence: Evidence) -> Command:
+    """Return the command that restores the files of managed servers, and starts them."""
+    return playbook(_limited(evidence, "build"))
+
+
 def start(evidence: Evidence, server: ServerFacts, verb: str = "start") -> list[Command]:
     """Return the commands that bring a stopped server back into service."""
     if server.service:
         return [systemctl(server, verb), *unseal(evidence)]
-    commands = [playbook(_limited(evidence, "build"))]
+    commands = [build(evidence)]
     if evidence.controller.key_holders:
         commands += unseal(evidence)
     return commands

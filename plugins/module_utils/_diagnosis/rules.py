@@ -12,7 +12,7 @@ from __future__ import annotations
 
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis import availability, membership, risks
+from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis import availability, membership, risks, startup
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.evidence import Evidence, ServerFacts
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.finding import Diagnosis, Finding, Severity
 
@@ -42,6 +42,7 @@ OUT_OF_SERVICE = (
     *_FAILING,
     "out_of_memory",
     "damaged_data",
+    "cannot_start",
     "stopped",
     "unreachable",
     "not_responding",
@@ -58,8 +59,17 @@ RULES = (
     Rule("disk_full", "problem", _each(availability.disk_full)),
     Rule("out_of_memory", "problem", _each(availability.out_of_memory)),
     Rule("out_of_descriptors", "problem", _each(availability.out_of_descriptors)),
-    Rule("certificate_not_loaded", "problem", _each(risks.certificate_not_loaded)),
-    Rule("certificate_rejected", "problem", _each(availability.certificate_rejected), ("certificate_not_loaded",)),
+    Rule("cannot_start", "problem", _each(startup.cannot_start)),
+    Rule("restart_would_fail", "problem", _each(startup.restart_would_fail)),
+    Rule(
+        "certificate_not_loaded", "problem", _each(risks.certificate_not_loaded), ("cannot_start", "restart_would_fail")
+    ),
+    Rule(
+        "certificate_rejected",
+        "problem",
+        _each(availability.certificate_rejected),
+        ("cannot_start", "certificate_not_loaded"),
+    ),
     Rule("quorum_lost", "problem", availability.quorum_lost, ("not_initialized",)),
     Rule("other_cluster", "problem", _each(membership.other_cluster), _NO_DATA),
     Rule("removed", "problem", _each(membership.removed), (*_NO_DATA, "other_cluster")),
@@ -76,14 +86,14 @@ RULES = (
         "stopped",
         "problem",
         _each(availability.stopped),
-        ("quorum_lost", "damaged_data", *_OUTSIDE, *_EXHAUSTED, "disk_full"),
+        ("quorum_lost", "cannot_start", "damaged_data", *_OUTSIDE, *_EXHAUSTED, "disk_full"),
     ),
     Rule("unreachable", "problem", _each(availability.unreachable), ("quorum_lost", "not_joined")),
     Rule(
         "not_responding",
         "problem",
         _each(availability.not_responding),
-        ("stopped", "unreachable", "certificate_rejected", "not_joined", "out_of_descriptors"),
+        ("cannot_start", "stopped", "unreachable", "certificate_rejected", "not_joined", "out_of_descriptors"),
     ),
     Rule("sealed", "problem", _each(availability.sealed), ("quorum_lost", "removed", "out_of_memory")),
     Rule(
@@ -115,6 +125,7 @@ RULES = (
     Rule("mixed_versions", "problem", risks.mixed_versions),
     Rule("snapshot_overdue", "problem", risks.snapshot_overdue),
     Rule("snapshot_failing", "warning", risks.snapshot_failing, ("snapshot_overdue",)),
+    Rule("restart_in_doubt", "warning", _each(startup.restart_in_doubt), ("restart_would_fail",)),
     Rule("no_vote", "warning", _each(membership.no_vote), (*OUT_OF_SERVICE, "needed_vote")),
     Rule("two_voters", "warning", membership.two_voters, (*_OUTSIDE, "needed_vote")),
     Rule("unknown_member", "warning", membership.unknown_member),

@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import glob
 import ipaddress
 import os
@@ -22,7 +23,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import (
     has_state,
     text_of,
 )
-from ansible_collections.holdfast.raft.plugins.module_utils._host.ownership import setting
+from ansible_collections.holdfast.raft.plugins.module_utils._host.product import setting
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST
 
 LISTENS = "0A"  # the LISTEN state in /proc/net/tcp
@@ -217,3 +218,15 @@ def resolved(address: str) -> list[Endpoint]:
         return []
     ips = {str(entry[4][0]).partition("%")[0] for entry in entries}
     return [(str(ipaddress.ip_address(ip)), port) for ip in sorted(ips)]
+
+
+def is_local(host: str) -> bool:
+    """Return whether a server on this machine can listen on the address or name `host`."""
+    try:
+        for family, kind, _protocol, _name, address in socket.getaddrinfo(host or None, 0, type=socket.SOCK_STREAM):
+            with contextlib.suppress(OSError), socket.socket(family, kind) as probe:
+                probe.bind(address)
+                return True
+    except (OSError, UnicodeError):
+        pass
+    return False

@@ -6,18 +6,13 @@
 
 from __future__ import annotations
 
-import base64
 import dataclasses
 import glob
-import hashlib
 import json
 import mmap
 import os
 import re
-import socket
 
-from ansible_collections.holdfast.raft.plugins.module_utils._address import endpoint
-from ansible_collections.holdfast.raft.plugins.module_utils._api.tls import unverified_context
 from ansible_collections.holdfast.raft.plugins.module_utils._host import config
 
 LOST_AND_FOUND = "lost+found"  # exists at the root of many file systems, and is not node data
@@ -113,19 +108,3 @@ def hash_of_process(pid: int) -> str | None:
         raise
     except OSError:
         return None
-
-
-def served(listen: str) -> str:
-    """Return the hash of the certificate that a listener presents, in the format of `config.certificate_digest`, or "".
-
-    The certificate is not verified and no request is sent. This only checks whether the process has loaded the current
-    file.
-    """
-    host, port = endpoint(listen)
-    context = unverified_context()
-    try:
-        address = {"0.0.0.0": "127.0.0.1", "::": "::1", "": "127.0.0.1"}.get(host, host)
-        with socket.create_connection((address, port), timeout=5) as plain, context.wrap_socket(plain) as stream:
-            return hashlib.sha256(base64.b64encode(stream.getpeercert(True) or b"")).hexdigest()
-    except (OSError, ValueError):
-        return ""

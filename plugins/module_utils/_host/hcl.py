@@ -18,6 +18,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftE
 
 MIN_SECRET_LENGTH = 4  # Masking shorter values would make messages unreadable.
 MAX_DEPTH = 50
+TRUE = ("true", "t", "1")
 _TOKEN = re.compile(
     r"""(?P<blank>\s+|(?:\#|//)[^\n]*|/\*.*?\*/)
     |<<-?(?P<anchor>\w+)\n(?P<heredoc>.*?)^[ \t]*(?P=anchor)$
@@ -162,7 +163,7 @@ def value_of(items: t.Iterable[Item], name: str) -> str:
 
 def is_true(items: t.Iterable[Item], name: str) -> bool:
     """Return whether the setting `name` is true, in any spelling that the servers accept."""
-    return value_of(items, name).lower() in ("true", "t", "1")
+    return value_of(items, name).lower() in TRUE
 
 
 def _values(items: t.Iterable[Item]) -> t.Iterator[str]:
@@ -172,9 +173,9 @@ def _values(items: t.Iterable[Item]) -> t.Iterator[str]:
 
 
 def redact(message: str, text: str | None) -> str:
-    """Return `message` without the values that the HCL `text` assigns. A server quotes a value that it rejects."""
+    """Return `message` without the values that `text` assigns. A server quotes a value that it rejects."""
     try:
-        values = {value for value in _values(parse(text)) if len(value) >= MIN_SECRET_LENGTH} - {"true", "false"}
+        values = {value for value in _values(read(text or "")) if len(value) >= MIN_SECRET_LENGTH} - {"true", "false"}
     except RaftError:  # No server was given this text.
         return message
     quoted = {json.dumps(value, ensure_ascii=False)[1:-1] for value in values}

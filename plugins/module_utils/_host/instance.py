@@ -31,6 +31,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils import _progress
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError, Refused
 from ansible_collections.holdfast.raft.plugins.module_utils._host import (
     audit,
+    audit_blocks,
     config,
     conflicts,
     facts,
@@ -52,11 +53,11 @@ from ansible_collections.holdfast.raft.plugins.module_utils._host.installer impo
 from ansible_collections.holdfast.raft.plugins.module_utils._host.ownership import (
     CLUSTER,
     LEFT,
-    check_kind,
-    installed_product,
     reason_to_keep,
 )
+from ansible_collections.holdfast.raft.plugins.module_utils._host.product import check_kind, installed_product
 from ansible_collections.holdfast.raft.plugins.module_utils._host.removal import drop, is_orphaned, removable, remove
+from ansible_collections.holdfast.raft.plugins.module_utils._host.served import served
 from ansible_collections.holdfast.raft.plugins.module_utils._host.service import Process, Service, Start, Systemd
 from ansible_collections.holdfast.raft.plugins.module_utils._host.startup import startup_error
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, KINDS, OPENBAO
@@ -142,7 +143,10 @@ class Node:
         inspection["seal"] = self._seal(configuration)
         old_configuration = facts.text_of(self.paths.configuration)
         added_devices = audit.added(old_configuration, configuration)
-        inspection["audit_blocks"] = {"configured": list(audit.declared(old_configuration)), "added": added_devices}
+        inspection["audit_blocks"] = {
+            "configured": list(audit_blocks.declared(old_configuration)),
+            "added": added_devices,
+        }
         error = self._access_error(start.home, self._server.needs) or self._audit_error(added_devices)
         if error:
             raise Refused(f"{error}. Nothing was changed")
@@ -642,7 +646,7 @@ class Node:
     def _serves_old_certificate(self) -> bool:
         """Return whether the server presents another certificate than the desired one, as after an interrupted run."""
         wanted = config.certificate_digest(self.options["tls_cert_content"] or "")
-        return bool(wanted) and facts.served(config.Addresses.of(self.options).listen) not in ("", wanted)
+        return bool(wanted) and served(config.Addresses.of(self.options).listen) not in ("", wanted)
 
     def _write(self, texts: t.Mapping[str, str]) -> None:
         paths = self.paths

@@ -15,10 +15,15 @@ import typing as t
 from ansible.module_utils.basic import AnsibleModule
 
 from ansible_collections.holdfast.raft.plugins.module_utils._audit import masked
-from ansible_collections.holdfast.raft.plugins.module_utils._host import audit, config
+from ansible_collections.holdfast.raft.plugins.module_utils._host import audit_blocks, config
 from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import text_of
-from ansible_collections.holdfast.raft.plugins.module_utils._host.ownership import installed_product
-from ansible_collections.holdfast.raft.plugins.module_utils._host.service import Process, Service, Systemd
+from ansible_collections.holdfast.raft.plugins.module_utils._host.product import product_of_service
+from ansible_collections.holdfast.raft.plugins.module_utils._host.service import (
+    STATE_PROPERTIES,
+    Process,
+    Service,
+    Systemd,
+)
 from ansible_collections.holdfast.raft.plugins.module_utils._host.settings import (
     UNIT_PROPERTIES,
     Settings,
@@ -29,6 +34,10 @@ from ansible_collections.holdfast.raft.plugins.module_utils._host.settings impor
 DEFAULTS = {**config.NAMED, "instance": "default", "cluster_name": "holdfast", "service_manager": "auto"}
 NAMES = ("service", "storage_path", *(name for name in DEFAULTS if name != "user"))
 SPEC = {"location": {"type": "dict", "required": True, "options": {name: {"type": "str"} for name in NAMES}}}
+LAUNCH_PROPERTIES = (
+    "LoadState,User,Group,SupplementaryGroups,DynamicUser,AmbientCapabilities,WorkingDirectory,ReadWritePaths,"
+    "ProtectHome,RootDirectory,RootImage,BindPaths,BindReadOnlyPaths"
+)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -40,6 +49,8 @@ class Installation:
     - `data_dir`: the `path` of its Raft storage, or "" if that is unknown.
     - `commands`: the shell commands that `stop` it, `reload` it and show its `log`.
     - `program`: its executable.
+    - `paths`: its directories, if this collection has installed it.
+    - `properties`: the output of `systemctl show` for its unit.
     """
 
     service: Service
@@ -48,6 +59,8 @@ class Installation:
     data_dir: str
     commands: t.Mapping[str, str]
     program: str
+    paths: config.InstancePaths | None = None
+    properties: str = dataclasses.field(default="", repr=False)
 
     @property
     def configured_data_dir(self) -> str:
@@ -63,7 +76,7 @@ class Installation:
         """Return the audit devices that the configuration declares, without their secrets."""
         devices = {}
         for file in self.settings.files:
-            devices.update(audit.declared(text_of(file)))
+            devices.update(audit_blocks.declared(text_of(file)))
         return masked(devices)
 
     @property
@@ -85,7 +98,7 @@ def locate(module: AnsibleModule) -> Installation:
 
 
 def _managed(module: AnsibleModule, location: config.Options) -> Installation:
-    product = installed_product(location)
+    product = product_of_service(location)
     options = config.named(location, product)
     paths = config.InstancePaths.of(options, product)
     prefix = options["prefix"].rstrip("/")
@@ -93,35 +106,35 @@ def _managed(module: AnsibleModule, location: config.Options) -> Installation:
     program = f"{prefix}/current/bin/{product.program}"
     has_systemd = manager == "systemd" or (manager == "auto" and os.path.isdir("/run/systemd/system"))
     if has_systemd:
-        environment = _of_unit(module, paths.unit).environment
-    else:
-        environment = read_environment([paths.environment])
-    settings = Settings.of_files(program, [paths.configuration], environment)
-    if has_systemd:
-        return Installation(
-            Systemd(module, paths), paths.unit, settings, paths.data, _systemd_commands(paths.unit), program
-        )
+        properties = _show(module, paths.unit)
+        settings = Settings.of_files(program, [paths.configuration], Settings.of_unit(properties).environment)
+        systemd = Systemd(module, paths, properties)
+        commands = _systemd_commands(paths.unit)
+        return Installation(systemd, paths.unit, settings, paths.data, commands, program, paths, properties)
+    settings = Settings.of_files(program, [paths.configuration], read_environment([paths.environment]))
     service = Process(module, paths, prefix)
     supervisor = [sys.executable, "-I", f"{prefix}/current/libexec/supervise.py"]
     commands = {verb: shlex.join([*supervisor, verb, "--run", paths.run]) for verb in ("stop", "reload")}
-    return Installation(service, "", settings, paths.data, {**commands, "log": service.log_command}, program)
+    return Installation(service, "", settings, paths.data, {**commands, "log": service.log_command}, program, paths)
 
 
 def _unmanaged(module: AnsibleModule, location: config.Options) -> Installation:
     unit = location["service"]
-    settings = _of_unit(module, unit)
+    properties = _show(module, unit)
+    settings = Settings.of_unit(properties)
     raft_path = settings.raft("path")
     data_dir = location.get("storage_path") or ""
     if not data_dir and os.path.isabs(raft_path) and os.path.isdir(raft_path):
         data_dir = raft_path
     paths = config.InstancePaths(config="", data=data_dir, run="", log="", unit=unit)
-    return Installation(
-        Systemd(module, paths), unit, settings, data_dir.rstrip("/"), _systemd_commands(unit), settings.program
-    )
+    service = Systemd(module, paths, properties)
+    commands = _systemd_commands(unit)
+    return Installation(service, unit, settings, data_dir.rstrip("/"), commands, settings.program, None, properties)
 
 
-def _of_unit(module: AnsibleModule, unit: str) -> Settings:
-    return Settings.of_unit(str(module.run_command(["systemctl", "show", "-p", UNIT_PROPERTIES, unit])[1]))
+def _show(module: AnsibleModule, unit: str) -> str:
+    names = ",".join((UNIT_PROPERTIES, STATE_PROPERTIES, LAUNCH_PROPERTIES))
+    return str(module.run_command(["systemctl", "show", "-p", names, unit])[1])
 
 
 def _systemd_commands(unit: str) -> dict[str, str]:

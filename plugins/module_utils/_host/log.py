@@ -16,7 +16,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._duration import uni
 RECENT_S = 900  # longer than the longest default wait
 EXIT_LINES = 8  # the last lines of a server that has exited, including those that systemd adds
 MAX_ERRORS = 2
-MAX_QUOTE = 300  # characters
+MAX_QUOTE = 600  # characters
 SETUP_FAILED = "post-unseal setup failed"  # OpenBao and Vault log this when an elected server cannot become active.
 CAUSES = (SETUP_FAILED, "failed to unseal", "seal does not work", "panic")  # These count even as a warning.
 # A healthy server logs these while another one is down.
@@ -30,6 +30,8 @@ SYMPTOMS = (
 )
 STANDARD = re.compile(r"(\d{4}-\S+?)(?:([+-]\d\d):?(\d\d))? +\[(\w+)\] +(.*)", re.DOTALL)
 PLAIN_ERROR = re.compile(r"(?i)error\b|fatal\b|panic\b|.*failed with result")
+# An entry continues in indented and empty lines, and in the parts of an error from the API of another server.
+ENTRY_END = re.compile(r"\n(?!\s|$|\* |URL: |Code: \d|Namespace: )")
 
 
 class Entry(t.NamedTuple):
@@ -43,12 +45,17 @@ class Entry(t.NamedTuple):
     text: str
 
 
+def entries_of(lines: t.Sequence[str]) -> list[str]:
+    """Return the entries of a log, each with the lines that continue it."""
+    return ENTRY_END.split("\n".join(lines))
+
+
 def errors_in(lines: t.Sequence[str], now: float) -> list[str]:
     """Return the recent errors that best explain a failure, the best one first.
 
     `now` is the Unix time of the server's host.
     """
-    entries = [_parse(text) for text in re.split(r"\n(?!\s)", "\n".join(lines))]  # An indented line continues an entry.
+    entries = [_parse(text) for text in entries_of(lines)]
     newest: dict[str, tuple[int, int, str]] = {}
     for number, entry in enumerate(entries):
         lower = entry.text.lower()
@@ -79,14 +86,15 @@ def _parse(text: str) -> Entry:
         fields = dict(json.loads(text))
         parts = (fields.get(name) for name in ("@module", "@message", "error", "err"))
         message = ": ".join(str(part) for part in parts if part)
-        return Entry(unix_time(fields["@timestamp"]), str(fields["@level"]), _one_line(message))
+        return Entry(unix_time(fields["@timestamp"]), str(fields["@level"]), one_line(message))
     if match := STANDARD.fullmatch(text):
         moment, hours, minutes, level, message = match.groups()
         if hours:
             moment += f"{hours}:{minutes}"
-        return Entry(unix_time(moment), level.lower(), _one_line(message))
-    return Entry(None, "error" if PLAIN_ERROR.match(text) else "", _one_line(text))
+        return Entry(unix_time(moment), level.lower(), one_line(message))
+    return Entry(None, "error" if PLAIN_ERROR.match(text) else "", one_line(text))
 
 
-def _one_line(text: str) -> str:
+def one_line(text: str) -> str:
+    """Join the lines of an entry."""
     return " ".join(word for word in text.split() if word != "|")

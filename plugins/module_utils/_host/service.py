@@ -19,7 +19,9 @@ from ansible.module_utils.basic import AnsibleModule
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._host.config import InstancePaths, check, command
 from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import hash_of_process, text_of
+from ansible_collections.holdfast.raft.plugins.module_utils._host.probing import NotPossible
 
+STATE_PROPERTIES = "MainPID,UnitFileState,NeedDaemonReload,FragmentPath,DropInPaths,ActiveState,NRestarts,Environment"
 LINES = 5
 RECENT_LINES = 1000
 RECENT_BYTES = 1 << 19
@@ -32,6 +34,11 @@ def failure_lines(log: str) -> str:
     lines = log.strip().splitlines()
     important_lines = [line for line in lines if not line.startswith(QUIET)] or lines
     return " | ".join(important_lines[-LINES:])
+
+
+def parse_properties(output: str) -> dict[str, str]:
+    """Return the properties in the output of `systemctl show`."""
+    return dict(line.split("=", 1) for line in output.splitlines() if "=" in line)
 
 
 class Start(t.NamedTuple):
@@ -91,17 +98,17 @@ class Service(t.Protocol):
     def stop(self) -> None:
         """Stop the server and remove its service."""
 
-    def recent_log(self) -> str:
-        """Return the end of the log."""
+    def recent_log(self, strict: bool = False) -> str:
+        """Return the end of the log. With `strict`, raise an error if it cannot be read."""
 
 
 class Systemd:
     """A service that runs as a systemd unit."""
 
-    def __init__(self, module: AnsibleModule, paths: InstancePaths) -> None:
+    def __init__(self, module: AnsibleModule, paths: InstancePaths, properties: str = "") -> None:
         self._module = module
         self._paths = paths
-        self._state: dict[str, str] = {}
+        self._state = parse_properties(properties)
         self.files = (paths.unit_file,)
         self.log_command = f"journalctl -u {paths.unit}"
 
@@ -117,9 +124,7 @@ class Systemd:
 
     def _show(self) -> dict[str, str]:
         if not self._state:
-            names = "MainPID,UnitFileState,NeedDaemonReload,FragmentPath,DropInPaths,ActiveState,NRestarts,Environment"
-            lines = self._call("show", "-p", names, self._paths.unit, patient=True).splitlines()
-            self._state = dict(line.split("=", 1) for line in lines if "=" in line)
+            self._state = parse_properties(self._call("show", "-p", STATE_PROPERTIES, self._paths.unit, patient=True))
         return self._state
 
     @property
@@ -197,10 +202,14 @@ class Systemd:
             os.unlink(self._paths.unit_file)
             self._call("daemon-reload")
 
-    def recent_log(self) -> str:
-        _status, output, _error = self._module.run_command(
+    def recent_log(self, strict: bool = False) -> str:
+        status, output, error = self._module.run_command(
             ["journalctl", "-u", self._paths.unit, "-n", str(RECENT_LINES), "-o", "cat", "--no-pager"]
         )
+        if strict and re.search("insufficient permissions|not seeing messages|No journal files", error):
+            raise NotPossible("there is no journal that this account may read")
+        if strict and status:
+            raise RaftError(f"journalctl failed: {' '.join(error.split())}")
         return str(output)
 
 
@@ -283,10 +292,12 @@ class Process:
         if os.path.exists(f"{self._current}/libexec/supervise.py"):
             self._call(self._current, "stop", "--run", self._paths.run)
 
-    def recent_log(self) -> str:
+    def recent_log(self, strict: bool = False) -> str:
         try:
             with open(self._paths.log_file, "rb") as stream:
                 stream.seek(max(0, os.fstat(stream.fileno()).st_size - RECENT_BYTES))
                 return "\n".join(stream.read().decode("utf-8", "replace").splitlines()[-RECENT_LINES:])
-        except OSError:
+        except OSError as exc:
+            if strict and not isinstance(exc, FileNotFoundError):
+                raise
             return ""

@@ -16,7 +16,6 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftE
 from ansible_collections.holdfast.raft.plugins.module_utils._host import hcl
 from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import configuration_files_in, text_of
 from ansible_collections.holdfast.raft.plugins.module_utils._products import VAULT
-from ansible_collections.holdfast.raft.plugins.module_utils._seal.blocks import is_disabled
 
 UNIT_PROPERTIES = "ExecStart,Environment,EnvironmentFiles"
 # The variable that overrides a setting, without its prefix.
@@ -28,6 +27,10 @@ class Block(t.NamedTuple):
 
     kind: str
     values: dict[str, str]
+
+    def is_true(self, name: str) -> bool:
+        """Return whether the setting `name` is true."""
+        return self.values.get(name, "").lower() in hcl.TRUE
 
 
 @dataclasses.dataclass(frozen=True)
@@ -69,7 +72,7 @@ class Settings:
         command = re.sub(r"(?m)^Environment.*", "", properties)
         command = re.sub(r"\$(?:\{(\w+)\}|(\w+))", lambda match: environment.get(match[1] or match[2], ""), command)
         program = "".join(re.findall(r"\bpath=(\S+)", command)[:1])
-        return cls.of_files(program, _configuration_files(command), environment)
+        return cls.of_files(program, configuration_files(command), environment)
 
     def variable(self, name: str) -> str:
         """Return the value of BAO_`name` or else of VAULT_`name`, or "". Vault knows only the latter."""
@@ -117,7 +120,7 @@ class Settings:
         """Return whether the server has a seal, other than Shamir, that is not disabled."""
         if seal_type := self.variable("SEAL_TYPE"):
             return seal_type != "shamir"
-        enabled = [block for block in self.blocks("seal") if not is_disabled(block.values.get("disabled"))]
+        enabled = [block for block in self.blocks("seal") if not block.is_true("disabled")]
         return any(block.kind != "shamir" for block in enabled)
 
     @property
@@ -147,7 +150,7 @@ def _unquoted(value: str) -> str:
     return re.sub(r'\\(["\\`$])', r"\1", value[1:-1])
 
 
-def _configuration_files(command: str) -> list[str]:
+def configuration_files(command: str) -> list[str]:
     """Return the files that the `-config` flags of a server's command line name.
 
     A directory stands for its HCL and JSON files.

@@ -6,14 +6,12 @@
 
 from __future__ import annotations
 
-import contextlib
 import os
-import socket
 import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._address import endpoint, overlap
 from ansible_collections.holdfast.raft.plugins.module_utils._host import config, hcl
-from ansible_collections.holdfast.raft.plugins.module_utils._host.conflicts import holder_of
+from ansible_collections.holdfast.raft.plugins.module_utils._host.conflicts import holder_of, is_local
 from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import text_of
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST
 
@@ -70,20 +68,8 @@ def _address_errors(
             yield "an added listener has a port that the server uses already: choose another port"
         elif not already_listens and (holder := holder_of(address, pid, current)):
             yield f"the port of an added listener is held by {holder}: stop that process, or choose another port"
-        elif not already_listens and not _is_local(wanted[0]):
+        elif not already_listens and not is_local(wanted[0]):
             yield (
                 "the address of an added listener does not belong to this host: use 0.0.0.0, or the host's own address"
             )
         taken.append(wanted)
-
-
-def _is_local(host: str) -> bool:
-    """Return whether a server on this machine can listen on the address or name `host`."""
-    try:
-        for family, kind, _protocol, _name, address in socket.getaddrinfo(host or None, 0, type=socket.SOCK_STREAM):
-            with contextlib.suppress(OSError), socket.socket(family, kind) as probe:
-                probe.bind(address)
-                return True
-    except (OSError, UnicodeError):
-        pass
-    return False

@@ -21,9 +21,9 @@ import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._host import changes
 from ansible_collections.holdfast.raft.plugins.module_utils._host import config as files
-from ansible_collections.holdfast.raft.plugins.module_utils._host import facts as sight
 from ansible_collections.holdfast.raft.plugins.module_utils._host import instance as host_instance
 from ansible_collections.holdfast.raft.plugins.module_utils._host.config import certificate_digest
+from ansible_collections.holdfast.raft.plugins.module_utils._host.served import served
 from ansible_collections.holdfast.raft.plugins.module_utils._host.service import Process, Systemd
 from ansible_collections.holdfast.raft.plugins.modules import holdfast_node
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
@@ -360,9 +360,9 @@ def test_the_served_certificate_is_identified(tls: pathlib.Path, lab: Lab) -> No
     listen = lab.node("n1").url.removeprefix("https://")
     expected = certificate_digest((tls / "server.pem").read_text())
     assert len(expected) == len(hashlib.sha256().hexdigest())
-    assert sight.served(listen) == sight.served(f"0.0.0.0:{listen.split(':')[1]}") == expected
+    assert served(listen) == served(f"0.0.0.0:{listen.split(':')[1]}") == expected
     lab.stop()
-    assert sight.served(listen) == ""
+    assert served(listen) == ""
 
 
 @pytest.mark.parametrize(

@@ -11,7 +11,7 @@ import typing as t
 import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._host import config as files
-from ansible_collections.holdfast.raft.plugins.module_utils._host.ownership import installed_product
+from ansible_collections.holdfast.raft.plugins.module_utils._host.product import installed_product
 from ansible_collections.holdfast.raft.plugins.module_utils._host.release import PROCESSORS, read
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, KINDS, OPENBAO, VAULT, Product
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed

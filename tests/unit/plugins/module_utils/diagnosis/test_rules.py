@@ -65,6 +65,25 @@ def valid(**days: tuple[float, float]) -> dict[str, object]:
     return {"observed": {"validities": tuple(found)}}
 
 
+def hindered(kind: str, *commands: str, pid: int = 7, **report: object) -> dict[str, object]:
+    fault = {"kind": kind, "cause": "a", "remedy": "b", "commands": commands}
+    return {"report": {"pid": pid, "obstacles": [fault], **report}}
+
+
+def edited(node_id: str = "n3", **changes: object) -> dict[str, object]:
+    next_start = {
+        "edited": True,
+        "listening": ["[::]:8200", "[::]:8201"],
+        "listeners": ["https://0.0.0.0:8200", "tcp://:8201"],
+        "auto_unseal": False,
+        "seal_keys_edited": False,
+    }
+    return {"report": {"pid": 7, "node_id": node_id, "data_dir": "/data", "next_start": next_start | changes}}
+
+
+NO_RESTART = ["restart_would_fail n3"]
+OLD_KEY = edited("n1", edited=False, seal_keys=["old"])
+
 # The facts, the findings as "rule server", and the beginning of each command.
 CASES = {
     "healthy": ({}, [], []),
@@ -78,6 +97,41 @@ CASES = {
         [],
     ),
     "healthy, while autopilot is silent": ({"n2": {"member": {"healthy": None}}}, [], []),
+    "data of root": ({"n3": STOPPED | hindered("host", "chown", pid=0)}, ["cannot_start n3"], ["chown", "build"]),
+    "port taken, in a restart loop": (
+        {"n3": {**STOPPED, "probe": {}, **hindered("port")}},
+        ["cannot_start n3"],
+        ["build   # only if"],
+    ),
+    "port taken by a TLS server": (
+        {"n3": untrusted("self-signed") | hindered("port", pid=0)},
+        ["cannot_start n3"],
+        ["build"],
+    ),
+    "unreadable key": ({"n3": hindered("host", "chmod")}, NO_RESTART, ["chmod"]),
+    "new certificate without its key": (
+        {"n3": hindered("installed", certificate_expiry=NOW + 90 * DAY)},
+        NO_RESTART,
+        ["build"],
+    ),
+    "data deleted while running": ({"n3": hindered("data")}, NO_RESTART, REJOIN),
+    "data deleted on two servers": (
+        {"n2": hindered("data"), "n3": hindered("data")},
+        ["restart_would_fail n2", *NO_RESTART],
+        ["snapshot"],
+    ),
+    "disabled unit": ({"n3": hindered("warning", "enable")}, ["restart_in_doubt n3"], ["enable"]),
+    "harmless edit": ({"n3": edited()}, [], []),
+    "edited node ID": ({"n3": edited("other"), **VAULT}, NO_RESTART, []),
+    "edited port": ({"n3": edited(listeners=["https://:8200", "tcp://:9201"])}, NO_RESTART, ["build"]),
+    "TLS switched off": ({"n3": edited(listeners=["http://:8200", "tcp://:8201"])}, NO_RESTART, ["build"]),
+    "only loopback": ({"n3": edited(listeners=["https://127.0.0.1:8200", "tcp://:8201"])}, NO_RESTART, ["build"]),
+    "behind a proxy": ({"n3": edited(listening=["127.0.0.1:8200"], listeners=["http://127.0.0.1:8200"])}, [], []),
+    "seal removed": ({"n3": {**edited(), "node": {"seal_type": "static"}}}, NO_RESTART, ["build"]),
+    "seal added": ({"n3": edited(auto_unseal=True)}, NO_RESTART, ["build"]),
+    "seal key replaced": ({"n1": OLD_KEY, "n3": edited(seal_keys=["new"], seal_keys_edited=True)}, NO_RESTART, []),
+    "seal key rotated": ({"n1": OLD_KEY, "n3": edited(seal_keys=["new", "old"], seal_keys_edited=True)}, [], []),
+    "seal key unconfirmed": ({"n3": edited(seal_keys=["new"], seal_keys_edited=True)}, ["restart_in_doubt n3"], []),
     "never initialised": (
         {"n1": EMPTY, "n2": EMPTY, "n3": EMPTY, "observed": NO_LEADER},
         ["not_initialized "],

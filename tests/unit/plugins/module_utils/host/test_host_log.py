@@ -46,7 +46,11 @@ NOISE = [entry("entering standby mode", "info")] * 200
         (["Error initializing listener: in use", *NOISE], []),
         (["vault.service: Failed with result 'oom-kill'."], ["vault.service: Failed with result 'oom-kill'."]),
         (["[1]", '"text"', "7", "{}", '{"@level": "error"}'], []),
-        ([entry("x" * 1000)], [f"core: {'x' * 294}"]),
+        ([entry("x" * 1000)], [f"core: {'x' * 594}"]),
+        (
+            ["Error: a.", "", "URL: PUT b", "Code: 403. Errors:", "", "* denied", "Stopped"],
+            ["Error: a. URL: PUT b Code: 403. Errors: * denied"],
+        ),
     ],
 )
 def test_errors_in(lines, errors):

@@ -130,3 +130,10 @@ def test_a_later_file_overrides_an_earlier_one(tmp_path: pathlib.Path) -> None:
 
 def test_a_seal_may_come_from_the_environment() -> None:
     assert located("Environment=VAULT_SEAL_TYPE=awskms", service="vault").settings.has_auto_unseal
+
+
+def test_the_product_is_known_without_its_configuration(tmp_path: pathlib.Path) -> None:
+    (tmp_path / "default").mkdir()
+    (tmp_path / "default/last.json").write_text(f'["-config={tmp_path}/default/vault.hcl"]')
+    server = located(config_dir=str(tmp_path), run_dir=str(tmp_path), service_manager="process")
+    assert server.program.endswith("/bin/vault")

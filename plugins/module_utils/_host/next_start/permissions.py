@@ -1,0 +1,169 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""A trial of a path with the server's account, and the commands that grant what it lacks. Nothing is written."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import pathlib
+import shlex
+import stat
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import text_of
+from ansible_collections.holdfast.raft.plugins.module_utils._host.next_start.launch import Identity, Launch, obstacle
+from ansible_collections.holdfast.raft.plugins.module_utils._host.writer import is_read_only
+from ansible_collections.holdfast.raft.plugins.module_utils._results import Obstacle
+
+READ = os.R_OK
+WRITE = os.R_OK | os.W_OK
+HOMES = ("/home/", "/root/", "/run/user/")  # hidden by a unit's ProtectHome
+GRANT = "Give its account access"
+
+
+def may(identity: Identity, path: str, mode: int) -> bool:
+    """Return whether the kernel grants the account `mode` on a file, whatever the directories above it permit."""
+    descriptor = os.open(path, os.O_PATH)
+    try:
+        with _real_ids(identity):
+            return os.access(f"/proc/self/fd/{descriptor}", mode)
+    finally:
+        os.close(descriptor)
+
+
+@contextlib.contextmanager
+def _real_ids(identity: Identity) -> t.Iterator[None]:
+    """Change the real IDs, which `os.access` uses. The effective ones remain."""
+    if os.geteuid() == identity.uid:
+        yield
+        return
+    with contextlib.ExitStack() as undo:
+        undo.callback(os.setgroups, os.getgroups())
+        os.setgroups(identity.groups)
+        undo.callback(os.setresgid, *os.getresgid())
+        os.setresgid(identity.gid, -1, -1)
+        undo.callback(os.setresuid, *os.getresuid())
+        os.setresuid(identity.uid, -1, -1)
+        yield
+
+
+def check_parents(launch: Launch, path: str) -> t.Iterator[Obstacle]:
+    """Find the directories above a path that the server may not enter."""
+    target = os.path.realpath(path)
+    if launch.unit.get("ProtectHome") in ("yes", "tmpfs") and target.startswith(HOMES):
+        yield obstacle("host", f"its unit hides {target} with ProtectHome", "Move it to another directory")
+        return
+    parents = {*pathlib.PurePath(path).parents, *pathlib.PurePath(target).parents}
+    for parent in sorted(map(str, parents)):
+        if os.path.isdir(parent) and not may(launch.identity, parent, os.X_OK):
+            cause = f"the account {launch.identity.user} may not enter {parent}"
+            yield obstacle("host", cause, GRANT, _share(launch.identity, parent, "rx"))
+
+
+def is_missing(path: str) -> bool:
+    """Return whether a path certainly leads to nothing."""
+    try:
+        os.stat(path)
+    except (FileNotFoundError, NotADirectoryError):
+        return True
+    except PermissionError:  # `check_parents` names the directory.
+        pass
+    return False
+
+
+def check_readable(launch: Launch, role: str, path: str) -> t.Iterator[Obstacle]:
+    """Find out why the server could not read a file or a directory."""
+    yield from check_parents(launch, path)
+    if is_missing(path):
+        yield obstacle(launch.repair_of(path), f"its {role} {path} is missing", f"Restore {path}")
+    elif not may(launch.identity, path, READ):
+        cause = f"the account {launch.identity.user} may not read its {role} {path}"
+        yield obstacle("host", cause, GRANT, _share(launch.identity, path, "rX"))
+
+
+def _share(identity: Identity, path: str, letters: str) -> str:
+    """Return a command that lets the account use a file, and takes nothing from others."""
+    status = os.stat(path)
+    name = shlex.quote(os.path.realpath(path))
+    if status.st_uid == identity.uid:
+        return f"chmod u+{letters} {name}"
+    if status.st_gid in (identity.gid, *identity.groups):
+        return f"chmod g+{letters} {name}"
+    if status.st_gid == 0 or not status.st_mode & stat.S_IRWXG:
+        return f"chgrp {shlex.quote(identity.group)} {name} && chmod g={letters} {name}"
+    # The group may need its access, and an ACL needs a program that many hosts lack.
+    return f"chown {shlex.quote(identity.user)} {name} && chmod u+{letters} {name}"
+
+
+def hand_over(identity: Identity, paths: t.Sequence[str], *options: str) -> str:
+    """Return the command that makes files the server's own."""
+    chown = shlex.join(["chown", *options, f"{identity.user}:{identity.group}", *paths])
+    chmod = shlex.join(["chmod", *options, "u+rwX", *paths])
+    return f"{chown} && {chmod}"
+
+
+def create_directory(identity: Identity, path: str) -> str:
+    """Return the command that creates a directory for the server."""
+    return shlex.join(["install", "-d", "-m", "700", "-o", identity.user, "-g", identity.group, path])
+
+
+def check_file_system(role: str, path: str) -> t.Iterator[Obstacle]:
+    """Find out why nobody could write to the file system of an existing path."""
+    disk = os.statvfs(path)
+    if disk.f_flag & os.ST_RDONLY:
+        remedy = "Look for disk errors in the kernel's log, and mount the file system for writing"
+        yield obstacle("host", f"its {role} {path} is on a read-only file system", remedy)
+    elif disk.f_files and not disk.f_favail and os.path.isdir(path):
+        remedy = "Delete other files on that file system, but nothing of the server's data"
+        yield obstacle("host", f"the file system of its {role} {path} has no free inodes", remedy)
+
+
+def check_output(launch: Launch, role: str, path: str, mode: int = 0) -> t.Iterator[Obstacle]:
+    """Find out why the server could not write to a file, or create it. It sets the file's `mode`, unless that is 0."""
+    identity = launch.identity
+    target = os.path.realpath(path)
+    yield from check_parents(launch, path)
+    existing = target
+    while is_missing(existing):
+        existing = os.path.dirname(existing)
+    cause = f"it could not write its {role} {path}"
+    if os.path.isdir(target) or target == "/dev/full" or (existing != target and not os.path.isdir(existing)):
+        yield obstacle("host", f"{cause}, because {existing} has the wrong type", f"Make {path} a regular file")
+        return
+    if target.startswith(("/dev/", "/proc/")) and not target.startswith("/dev/shm/"):
+        return
+    status = os.stat(existing)
+    disk = os.statvfs(existing)
+    sets_mode = mode and existing == target and (not launch.is_holdfast or stat.S_IMODE(status.st_mode) != mode)
+    if faults := list(check_file_system(role, existing)):
+        yield from faults
+    elif disk.f_blocks and not (disk.f_bavail if identity.uid else disk.f_bfree):
+        yield obstacle("host", f"{cause}, because its disk is full", "Free some space on that disk")
+    elif not may(identity, existing, os.W_OK) or (sets_mode and identity.uid not in (0, status.st_uid)):
+        commands = _provide(identity, path, existing)
+        yield obstacle("host", f"{cause}, for lack of permission on {existing}", GRANT, *commands)
+    elif _is_protected(launch, target):
+        yield obstacle("host", f"{cause}, which its unit protects", "Add the directory to ReadWritePaths= of the unit")
+
+
+def _provide(identity: Identity, path: str, existing: str) -> list[str]:
+    """Return the commands that give the server a file. An existing directory keeps its owner, as it may be shared."""
+    if os.path.islink(path):  # The server may have made this link, to a file that it must not get.
+        return []
+    target = os.path.realpath(path)
+    if existing == target:
+        return [hand_over(identity, [target])]
+    if existing == os.path.dirname(target):
+        return [f"touch {shlex.quote(target)} && {hand_over(identity, [target])}"]
+    return [create_directory(identity, os.path.dirname(target))]
+
+
+def _is_protected(launch: Launch, path: str) -> bool:
+    """Return whether the unit makes a path read-only for the server."""
+    writable = [os.path.realpath(entry.lstrip("-+")) for entry in launch.unit.get("ReadWritePaths", "").split()]
+    if any(f"{path}/".startswith(f"{entry}/") for entry in writable) or launch.has_changed(*launch.unit_files):
+        return False
+    return bool(launch.server.unit) and is_read_only(path, text_of(f"/proc/{launch.pid}/mountinfo"))

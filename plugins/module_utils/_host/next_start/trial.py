@@ -1,0 +1,97 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""A trial of everything that a server needs for its next start. It changes nothing.
+
+The program is run only if the server is stopped, or if a file has changed since it started.
+"""
+
+from __future__ import annotations
+
+import os
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._host.location import Installation
+from ansible_collections.holdfast.raft.plugins.module_utils._host.next_start import (
+    configuration,
+    data,
+    files,
+    permissions,
+    service,
+)
+from ansible_collections.holdfast.raft.plugins.module_utils._host.next_start.launch import Launch, obstacle
+from ansible_collections.holdfast.raft.plugins.module_utils._host.probing import NotPossible, Probes
+from ansible_collections.holdfast.raft.plugins.module_utils._results import NextStart, Obstacle
+
+
+class Trial:
+    """The obstacles to a server's next start, and the settings that only the cluster can confirm."""
+
+    def __init__(self, server: Installation, probes: Probes) -> None:
+        self.obstacles: list[Obstacle] = []
+        self.next_start = NextStart()
+        self._probes = probes
+        with probes.attempt("the next start"):
+            self._launch = Launch.of(server)
+            self._run()
+
+    def _passes(self, subject: str, check: t.Callable[[Launch], t.Iterable[Obstacle]]) -> bool:
+        """Run one check, and return whether it has ended without finding anything."""
+        with self._probes.attempt(subject):
+            has_passed = True
+            for fault in check(self._launch):
+                has_passed = has_passed and fault["kind"] == "warning"
+                if fault not in self.obstacles:
+                    self.obstacles.append(fault)
+            return has_passed
+        return False
+
+    def _run(self) -> None:
+        launch = self._launch
+        if not self._passes("the service", service.check_unit):
+            return
+        launch.require_same_view()
+        if not self._passes("the next start", _check_account):
+            return
+        self._passes("the service", service.check_directories)
+        can_run = os.path.isdir(launch.absolute(".")) and self._passes("the program", service.check_program)
+        if not self._passes("the configuration", configuration.check_files):
+            return
+        has_inputs = self._passes("the configured files", files.check_inputs)
+        has_changed = launch.is_edited or launch.has_changed(launch.settings.program, *files.inputs(launch))
+        is_valid = True
+        if can_run and has_inputs and has_changed:
+            is_valid = self._passes("the configuration", configuration.validate)
+        if launch.settings.errors and is_valid:
+            raise NotPossible(f"this module cannot read {launch.settings.errors[0]}")
+        if launch.settings.errors:
+            return
+        if launch.is_edited and not self._passes("the configuration", configuration.check_settings):
+            return
+        self._passes("the data files", data.check_data)
+        self._passes("the audit log", files.check_outputs)
+        self._passes("the ports", configuration.check_ports)
+        self.next_start = NextStart(
+            edited=launch.is_edited,
+            listening=[f"[{host}]:{port}" if ":" in host else f"{host}:{port}" for host, port in launch.listening],
+            listeners=configuration.listener_urls(launch),
+            auto_unseal=launch.settings.has_auto_unseal,
+            seal_keys=files.seal_key_checksums(launch),
+            seal_keys_edited=launch.has_changed(*map(launch.absolute, files.seal_key_files(launch))),
+        )
+
+
+def _check_account(launch: Launch) -> t.Iterator[Obstacle]:
+    """Find a missing account. Raises NotPossible if this module cannot act for it."""
+    try:
+        identity = launch.identity
+    except KeyError:
+        cause = f"its account {launch.user}, or a group that its unit names, does not exist"
+        yield obstacle("host", cause, "Create it with the ID that owns the data, or correct the unit")
+        return
+    if os.geteuid() not in (0, identity.uid):
+        raise NotPossible(f"only root and {identity.user} can try the server's permissions")
+    for path in launch.environment_files:
+        if not permissions.is_missing(path) and not os.access(path, os.R_OK):
+            raise NotPossible(f"this account may not read {path}")

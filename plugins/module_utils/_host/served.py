@@ -1,0 +1,30 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""The certificate that a local listener presents."""
+
+from __future__ import annotations
+
+import base64
+import hashlib
+import socket
+
+from ansible_collections.holdfast.raft.plugins.module_utils._address import endpoint
+from ansible_collections.holdfast.raft.plugins.module_utils._api.tls import unverified_context
+
+
+def served(listen: str) -> str:
+    """Return the hash of the certificate that a listener presents, in the format of `config.certificate_digest`, or "".
+
+    The certificate is not verified and no request is sent. This only checks whether the process has loaded the current
+    file.
+    """
+    host, port = endpoint(listen)
+    context = unverified_context()
+    try:
+        address = {"0.0.0.0": "127.0.0.1", "::": "::1", "": "127.0.0.1"}.get(host, host)
+        with socket.create_connection((address, port), timeout=5) as plain, context.wrap_socket(plain) as stream:
+            return hashlib.sha256(base64.b64encode(stream.getpeercert(True) or b"")).hexdigest()
+    except (OSError, ValueError):
+        return ""

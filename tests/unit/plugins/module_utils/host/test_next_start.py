@@ -1,0 +1,197 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Tests of the trial of a server's next start, with real files and a process that holds them open."""
+
+from __future__ import annotations
+
+import datetime
+import os
+import pathlib
+import socket
+import subprocess
+import tempfile
+import time
+import types
+import typing as t
+
+import pytest
+from cryptography import x509
+from cryptography.hazmat.primitives import hashes, serialization
+
+from ansible_collections.holdfast.raft.plugins.module_utils._host import location
+from ansible_collections.holdfast.raft.plugins.module_utils._host.next_start import data
+from ansible_collections.holdfast.raft.plugins.module_utils._host.next_start.trial import Trial
+from ansible_collections.holdfast.raft.plugins.module_utils._host.probing import Probes
+
+UID = os.getuid() or 65534
+CONFIGURATION = """cluster_addr = "https://127.0.0.1:1"
+storage "raft" { path = "data" }
+listener "tcp" {
+  address = "127.0.0.1:PORT"
+  cluster_address = "127.0.0.1:PORT"
+  tls_cert_file = "tls/a.pem"
+  tls_key_file = "tls/a.key"
+}
+seal "static" { current_key = "file://seal.key" }
+audit "file" "log" { options { file_path = "log/audit.log" } }
+"""
+# Like OpenBao, it quotes a value that it rejects, and otherwise complains about its last file.
+PROGRAM = '#!/bin/sh\necho >> runs\ngrep planted server.hcl || echo "$@"\n'
+
+
+class Host:
+    """The files, the unit and the process of a server."""
+
+    def __init__(self, home: pathlib.Path, port: socket.socket) -> None:
+        self.home = home
+        self.port = port
+        self.unit = {
+            "ExecStart": f"{{ path={home}/bao ; argv[]=bao server -config={home}/server.hcl ; }}",
+            "EnvironmentFiles": f"{home}/env (ignore_errors=no)",
+            "FragmentPath": f"{home}/unit",
+            "WorkingDirectory": home,
+            "LoadState": "loaded",
+            "User": UID,
+        }
+
+    def shell(self, command: str) -> None:
+        subprocess.run(command, shell=True, cwd=self.home, check=True)
+
+    def trial(self, not_checked: int = 0) -> Trial:
+        properties = "".join(f"{name}={value}\n" for name, value in self.unit.items())
+        module = types.SimpleNamespace(params={"location": {"service": "bao"}}, run_command=lambda _: (0, properties))
+        probes = Probes()
+        trial = Trial(location.locate(module), probes)
+        assert probes.failed == []
+        assert len(probes.not_checked) == not_checked or (os.getuid() and trial.obstacles), probes.not_checked
+        return trial
+
+
+@pytest.fixture(scope="module")
+def certificates(tmp_path_factory: pytest.TempPathFactory) -> pathlib.Path:
+    directory = tmp_path_factory.mktemp("tls")
+    for name in "ab":
+        command = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=a"
+        subprocess.run([*command.split(), "-keyout", f"{name}.key", "-out", f"{name}.pem"], cwd=directory, check=True)
+    key = serialization.load_pem_private_key((directory / "a.key").read_bytes(), None)
+    subject = x509.Name.from_rfc4514_string("CN=a")
+    past = datetime.datetime.fromisoformat("2001-01-01")
+    expired = x509.CertificateBuilder(subject, subject, key.public_key(), 1, past, past).sign(key, hashes.SHA256())
+    (directory / "expired.pem").write_bytes(expired.public_bytes(serialization.Encoding.PEM))
+    return directory
+
+
+@pytest.fixture
+def host(certificates: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> t.Iterator[Host]:
+    monkeypatch.setattr(data, "REPLACEMENT_S", 0)
+    # Another account cannot enter pytest's directory.
+    with tempfile.TemporaryDirectory(dir="/tmp") as directory, socket.socket() as port:
+        port.bind(("127.0.0.1", 0))
+        home = pathlib.Path(directory)
+        host = Host(home, port)
+        (home / "server.hcl").write_text(CONFIGURATION.replace("PORT", str(port.getsockname()[1])))
+        (home / "bao").write_text(PROGRAM)
+        (home / "seal.key").write_text("ab" * 32)
+        host.shell(
+            f"cp -r '{certificates}' tls; mkdir -p data/raft log; chmod +x bao; "
+            f"echo | tee data/vault.db data/raft/raft.db env unit log/audit.log; chown -R {UID} ."
+        )
+        time.sleep(0.012)  # The kernel records the start of a process in steps of 10 ms.
+        with open(home / "data/vault.db", "ab") as database:
+            process = subprocess.Popen(["cat"], stdin=subprocess.PIPE, stdout=database, stderr=subprocess.DEVNULL)
+        with process:
+            time.sleep(0.012)
+            host.unit["MainPID"] = process.pid
+            yield host
+
+
+def test_the_program_is_run_only_after_a_change(host: Host) -> None:
+    assert host.trial().obstacles == []
+    assert not (host.home / "runs").exists()
+    host.shell("touch server.hcl")
+    assert host.trial().obstacles == []
+    assert (host.home / "runs").stat().st_uid == UID
+
+
+@pytest.mark.parametrize(
+    "change",
+    [
+        "echo 'log_level = \"DEBUG\" # a comment' >> server.hcl; touch bao tls/* seal.key env unit",
+        "touch data/stray data/raft/stray; chmod 0 data/stray data/raft/stray",
+        "cp tls/b.key tls/a.key; cp tls/b.pem tls/a.pem; rm -r log",
+        "mv data moved; ln -s moved data",
+    ],
+)
+def test_a_harmless_change_is_no_obstacle(host: Host, change: str) -> None:
+    host.shell(change)
+    assert host.trial().obstacles == []
+
+
+@pytest.mark.parametrize(
+    ("change", "cause"),
+    [
+        ("echo 'token = \"planted' >> server.hcl", "syntax error"),
+        ("echo 'max_lease_ttl = \"planted\"' >> server.hcl", "rejects its configuration (max_lease_ttl"),
+        ("echo 'log_level = \"loud\"' >> server.hcl", "log_level is none of"),
+        (": > server.hcl", "no storage block"),
+        ("sed -i s/data/other/ server.hcl", "but its data is in"),
+        ("rm server.hcl", "server.hcl is missing"),
+        ("rm env", "environment file"),
+        ("rm unit", "the file of its unit"),
+        ("ln -sf /dev/null unit", "masked"),
+        ("rm bao", "bao is missing"),
+        (": > bao", "does not run"),
+        (": > tls/a.pem", "no valid certificate"),
+        (": > tls/a.key", "no usable key"),
+        ("cp tls/b.key tls/a.key", "does not match"),
+        ("cp tls/expired.pem tls/a.pem", "has expired"),
+        ("rm seal.key", "seal.key is missing"),
+        ("echo planted > seal.key", "32 bytes"),
+        ("cp -a data copy; rm -r data; mv copy data", "removed or replaced"),
+        ("mv data/raft data/old", "removed or replaced"),
+        ("rm -r log; touch log", "audit log"),
+    ],
+)
+def test_a_harmful_change_is_named(host: Host, change: str, cause: str) -> None:
+    host.shell(change)
+    (obstacle,) = host.trial().obstacles
+    assert cause in obstacle["cause"]
+    assert "planted" not in str(obstacle)
+
+
+@pytest.mark.parametrize(
+    "change",
+    [
+        "chmod 0 server.hcl",
+        "chmod 0 tls",
+        "chmod -x bao; chmod 400 data/raft/raft.db log/audit.log",
+        "rm log/audit.log; chmod 500 data",
+        "mv data moved",
+        pytest.param("chown -R 0:0 data tls log", marks=pytest.mark.skipif(os.getuid() != 0, reason="needs root")),
+    ],
+)
+def test_the_commands_repair_the_fault(host: Host, change: str) -> None:
+    host.shell(change)
+    obstacles = host.trial().obstacles
+    assert obstacles
+    for obstacle in obstacles:
+        host.shell(" && ".join(obstacle["commands"]))
+    assert host.trial().obstacles == []
+
+
+def test_the_holder_of_a_port_is_named(host: Host) -> None:
+    host.unit["MainPID"] = 0
+    host.port.listen()
+    assert f"(PID {os.getpid()})" in host.trial().obstacles[0]["cause"]
+
+
+def test_the_checksum_follows_the_seal_key_and_not_its_encoding(host: Host) -> None:
+    checksums = host.trial().next_start["seal_keys"]
+    (host.home / "seal.key").write_bytes(b"\xab" * 32)
+    assert host.trial().next_start["seal_keys"] == checksums
+    (host.home / "seal.key").write_bytes(b"\xac" * 32)
+    assert host.trial().next_start["seal_keys"] != checksums
+
+
+def test_a_server_in_a_container_is_not_checked(host: Host) -> None:
+    host.unit["ExecStart"] = "{ path=/usr/bin/podman ; argv[]=podman run bao server -config=/inside.hcl ; }"
+    assert host.trial(not_checked=1).obstacles == []
