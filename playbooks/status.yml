@@ -21,6 +21,7 @@
     - name: Inspect the hosts
       holdfast.raft.raft_host_info:
         location: "{{ _hf_location }}"
+        connect_to: "{{ holdfast_plan.cluster_urls }}"
       register: _hf_host
       become: "{{ _hf_become }}"
       vars:

@@ -60,6 +60,24 @@
       register: holdfast_plan
       run_once: true
 
+- name: Check that the seal works before a restart
+  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='testing_seal') }}"
+  strategy: linear
+  gather_facts: false
+  any_errors_fatal: true
+  vars_files: [../vars/plan.yml]
+  tasks:
+    - name: Try the seal
+      holdfast.raft.raft_host_info:
+        location: "{{ _hf_location }}"
+      register: _hf_host
+      become: "{{ _hf_become }}"
+
+    - name: Refuse a restart that would leave a server sealed
+      holdfast.raft.cluster_plan:
+        step: check_seals
+      run_once: true
+
 - name: Save a snapshot before the version changes
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='saving_first') }}"
   strategy: linear

@@ -107,6 +107,8 @@ class Preflight(_OptionalPreflight):
     waiting: list[str]
     stuck: list[str]
     failing_seal: list[str]
+    seal_errors: dict[str, str]
+    product: str
     unsealing: list[str]
     joining: list[str]
     fresh: list[str]
@@ -185,6 +187,7 @@ class HostInfo(TaskResult, total=False):
     pid: int
     node_id: str
     data_dir: str
+    seal_error: str | None
     has_data: bool | None
     free_bytes: int | None
     open_files: int

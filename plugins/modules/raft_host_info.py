@@ -87,6 +87,13 @@ open_files_hard_limit:
   returned: unless there is an RV(error)
   type: int
   sample: 524288
+seal_error:
+  description: The reason why the key service of the configured C(transit) or C(awskms) seal would not unseal the
+    server, or an empty string if it works.
+  returned: if that could be tried
+  type: str
+  sample: the key service at https://10.0.0.9:8200 answered 403 (permission denied)
+  version_added: 0.5.0
 certificate:
   description: The certificates in the file of the server's first TLS listener, in PEM.
   returned: unless there is an RV(error)
@@ -223,6 +230,16 @@ def inspect_open_files(pid: int, info: HostInfo) -> None:
         info["open_files_hard_limit"] = int(limits[2])
 
 
+def inspect_seal(server: location.Installation, info: HostInfo) -> None:
+    """Add the result of trying the seal's key service."""
+    if server.settings.seal_type in ("shamir", "static"):
+        return
+    # Other servers need not pay for loading an HTTP client.
+    from ansible_collections.holdfast.raft.plugins.module_utils._recovery import seal  # pylint: disable=import-outside-toplevel
+
+    info["seal_error"] = seal.key_service_error(server.settings, server.data_dir)
+
+
 def inspect_log(module: AnsibleModule, server: location.Installation, info: HostInfo) -> None:
     """Add the end of the server's log, and the errors in it."""
     if server.unit and not module.get_bin_path("journalctl"):
@@ -270,6 +287,8 @@ def inspect(module: AnsibleModule, probes: Probes) -> HostInfo:
         inspect_data(server.data_dir, info)
     with probes.attempt("the open files"):
         inspect_open_files(info["pid"], info)
+    with probes.attempt("the key service"):
+        inspect_seal(server, info)
     with probes.attempt("the log"):
         inspect_log(module, server, info)
     return info

@@ -36,6 +36,7 @@ options:
       - Whether to run the extra checks for RV(findings). They read each listener's certificate, connect to the API
         addresses that the members advertise, and wait up to 5 seconds for a member that lacks the leader's latest log
         entry.
+      - They also let the servers use their auto-unseal, and ask each mount for its help. That stores nothing.
     type: bool
     default: true
     version_added: 0.3.0
@@ -43,10 +44,16 @@ options:
     description:
       - With O(probe), whether to read C(sys/metrics) for the free disk space, the number of leases and frequent
         elections, and C(holdfast/snapshot) for the state of the scheduled snapshots.
-      - It also decides whether C(sys/mounts) is read, to check the CAs and CRLs of PKI mounts.
+      - It also decides whether the CAs and CRLs of PKI mounts are checked.
     type: bool
     default: true
     version_added: 0.3.0
+  read_snapshot:
+    description: Whether to read the start of a snapshot, if the token may, even without keys to verify. A failure is a
+      finding.
+    type: bool
+    default: false
+    version_added: 0.5.0
   shares:
     description: Unseal keys or recovery keys to verify. See RV(stored_keys).
     type: list
@@ -162,8 +169,8 @@ token_known:
   type: bool
   sample: true
 failure_tolerance:
-  description: The number of additional voters that can fail without quorum loss, according to autopilot, or -1 if
-    unknown. Sealed servers do not count as possible leaders.
+  description: The number of additional voters that can fail without quorum loss, or -1 if autopilot reports none. It is
+    autopilot's number, reduced by the faults in RV(findings).
   returned: success
   type: int
   sample: 1
@@ -202,7 +209,7 @@ findings:
       elements: str
       sample: [ansible-playbook -i INVENTORY holdfast.raft.unseal]
 not_checked:
-  description: The checks that were left out because the token lacks a permission, each with the reason.
+  description: The checks that were not possible for lack of a permission, access or a feature, each with the reason.
   returned: success
   type: list
   elements: str
@@ -211,7 +218,7 @@ not_checked:
 stored_keys:
   description: The result of M(holdfast.raft.raft_keys_info) for the given keys. Unlike that module, this one never
     begins a rekey.
-  returned: if keys were given and the membership can be read
+  returned: if keys were given or O(read_snapshot) is set, and the membership can be read
   type: dict
   sample: {shares: {status: proven, reason: ""}, seal_type: shamir}
   version_added: 0.3.0
@@ -248,12 +255,17 @@ from ansible_collections.holdfast.raft.plugins.module_utils import _forecast, _m
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
 from ansible_collections.holdfast.raft.plugins.module_utils._checks import stored_keys
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis import info as raft_info
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError, Untrusted
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import Untrusted
 from ansible_collections.holdfast.raft.plugins.module_utils._results import ClusterInfo
 
 
 def info(module: AnsibleModule) -> ClusterInfo:
     settings = _module.settings_of(module, needs_token=False)
+
+    def verify_keys(leader: Client) -> dict[str, object]:
+        return stored_keys.verify(module, lambda: leader, may_begin_rekey=False, routine=True)
+
+    reads_snapshot = any(module.params[name] for name in ("read_snapshot", *stored_keys.options()))
     result = raft_info.read(
         module.params["url"],
         settings,
@@ -261,15 +273,9 @@ def info(module: AnsibleModule) -> ClusterInfo:
         probe=module.params["probe"],
         read_metrics=module.params["read_metrics"],
         timeout=module.params["status_timeout"] or 0,
+        verify_keys=verify_keys if reads_snapshot else None,
     )
     result["changed"] = False
-    if result["members"] and any(module.params[name] for name in stored_keys.options()):
-        try:
-            result["stored_keys"] = stored_keys.verify(
-                module, lambda: Client(result["leader"], settings), may_begin_rekey=False, routine=True
-            )
-        except RaftError as exc:
-            result["not_checked"].append(f"the stored keys: {exc}")
     waiting = []
     with contextlib.suppress(Untrusted):  # The result reports it.
         waiting = _forecast.Forecast.of(module).waiting(module.params["url"], settings)
@@ -297,6 +303,7 @@ def main() -> None:
             **stored_keys.options(),
             "probe": {"type": "bool", "default": True},
             "read_metrics": {"type": "bool", "default": True},
+            "read_snapshot": {"type": "bool", "default": False},
             "status_timeout": {"type": "float"},
         },
         supports_check_mode=True,

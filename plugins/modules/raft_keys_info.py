@@ -74,6 +74,13 @@ seal_type:
   returned: success
   type: str
   sample: shamir
+snapshot_error:
+  description: The error if the leader failed to send the snapshot on which the keys are tried, or an empty string. A
+    missing permission is not such an error.
+  returned: success
+  type: str
+  sample: ""
+  version_added: 0.5.0
 seal_key_id:
   description: The ID of the seal key that protects the root key. Empty with unseal keys, and when no snapshot can be
     read.

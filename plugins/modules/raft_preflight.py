@@ -138,7 +138,8 @@ options:
     version_added: 0.4.0
   force_seal:
     description: Allow a seal change that looks wrong, unless the cluster itself confirms that it is wrong.
-      Also allow a new audit device while no leader can list the enabled ones.
+      Also allow a new audit device while no leader can list the enabled ones, and a restart while the leader fails to
+      send a snapshot.
     type: bool
     default: false
     version_added: 0.3.0
@@ -274,12 +275,24 @@ waiting:
   elements: str
   sample: []
 failing_seal:
-  description: The hosts that are unsealed but report that their auto-unseal mechanism is failing.
+  description: The hosts that are unsealed but whose auto-unseal does not work. It is tested before a restart.
   returned: success
   type: list
   elements: str
   sample: [n2]
   version_added: 0.3.0
+seal_errors:
+  description: The error for each host in RV(failing_seal).
+  returned: success
+  type: dict
+  sample: {n2: permission denied}
+  version_added: 0.5.0
+product:
+  description: The product that the servers run, or an empty string if none responds.
+  returned: success
+  type: str
+  sample: OpenBao
+  version_added: 0.5.0
 unsealing:
   description: The hosts that are sealed or stopped.
   returned: success
@@ -371,6 +384,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
     Forbidden,
     KeyStoreError,
     MissingLibrary,
+    NotPossible,
     RaftError,
     Refused,
     TimedOut,
@@ -381,6 +395,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._raft.restart_check 
 from ansible_collections.holdfast.raft.plugins.module_utils._results import Preflight
 from ansible_collections.holdfast.raft.plugins.module_utils._seal import blocks, pgp
 from ansible_collections.holdfast.raft.plugins.module_utils._seal import init as seal_init
+from ansible_collections.holdfast.raft.plugins.module_utils._seal.health import seal_errors
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import shares_in, token_in
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_store import CommandKeyStore, FileKeyStore
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.unseal import opens_by_restart
@@ -420,6 +435,7 @@ def preflight(module: AnsibleModule) -> Preflight:
         run.check_shares_available()
         run.read_membership()
         run.check_token()
+        run.test_seal()
         run.check_shares_fit()
         run.check_audit()
         run.check_joins_and_restarts()
@@ -451,6 +467,7 @@ class PlannedRun:
         self.shares_problem = ""
         self.postponed: list[preflight_checks.Host] = []
         self.observed = ClusterObservation(None, {})
+        self.seal_errors: dict[str, str] = {}
 
     def read_servers(self) -> None:
         is_up_to_date = all(host.running and not host.restart for host in self.hosts)
@@ -459,6 +476,8 @@ class PlannedRun:
             self.settings = dataclasses.replace(self.settings, recent={})
         if self.can_query:
             self.nodes = {node.url: node for node in read_nodes(self.urls, self.settings)}
+        unsealed = [node for node in self.nodes.values() if not node.sealed]
+        self.seal_errors = {node.url: node.seal_warning for node in unsealed if node.seal_warning}
 
     def check_installation(self) -> None:
         """Check the product and version to install, and that its addresses are free and can be reached."""
@@ -542,6 +561,23 @@ class PlannedRun:
             problem = f"there is no token in {_key_source(self.module)}"
         preflight_checks.check_token(self.work, self.leave_sealed, problem)
 
+    def test_seal(self) -> None:
+        """Test the auto-unseal before a restart. The leader of OpenBao or Vault stands in for its standbys."""
+        if not self.work.restarting or self.observed.view is None:
+            return
+        unsealed = [node for node in self.nodes.values() if not node.sealed]
+        if all(node.seal_type == preflight_checks.SHAMIR for node in unsealed):
+            return
+        try:
+            self.seal_errors = seal_errors(unsealed, self.settings)
+        except NotPossible as exc:
+            self.module.warn(f"the seal was not tested through the API: {exc}")
+        except RaftError as exc:
+            self.seal_errors = {node.url: f"its test has failed: {exc}" for node in unsealed}
+        leader = preflight_checks.leader_among(unsealed)
+        if leader and leader.product != HOLDFAST.name and leader.url in self.seal_errors:
+            self.seal_errors = {node.url: self.seal_errors[leader.url] for node in unsealed}
+
     def check_shares_fit(self) -> None:
         """Check that the unseal keys belong to this cluster, if the run needs them."""
         if self.shares_problem or self.observed.view is None:
@@ -549,6 +585,12 @@ class PlannedRun:
         if not self.work.threshold or not self.work.needing_shares(self.leave_sealed):
             return
         proofs = share_checks.prove_keys(self._cluster().leader(), self.keys.shares)
+        if proofs.snapshot_error and self.work.restarting and not self.params["force_seal"]:
+            raise Refused(
+                f"the unseal keys cannot be verified before a restart, because the leader sends no snapshot: "
+                f"{proofs.snapshot_error}; {preflight_checks.UNCHANGED}. Run the playbook status. If the restart is "
+                "the repair, set holdfast_force=true"
+            )
         if proofs.shares.status == "wrong":
             problem = f"those in {_key_source(self.module)} do not open the cluster's root key"
             preflight_checks.check_shares(self.work, self.leave_sealed, problem)
@@ -579,7 +621,7 @@ class PlannedRun:
         seal_type = preflight_checks.seal_type(nodes)
         versions = {node.version for node in nodes if node.initialized and node.version}
         stuck_urls = {node.url for node in nodes if node.sealed and opens_by_restart(node)}
-        failing_seal_urls = {node.url for node in nodes if node.seal_warning and not node.sealed}
+        failing_seals = {host.host: self.seal_errors[host.url] for host in self.hosts if host.url in self.seal_errors}
         member_ids = {}
         if not self.params["installs"]:
             member_ids = {host.host: host.node_id for host in self.hosts}
@@ -594,7 +636,9 @@ class PlannedRun:
             "restarting": _names(preflight_checks.leader_last(work.restarting, self.observed)),
             "waiting": _names(preflight_checks.leader_last(self.postponed, self.observed)),
             "stuck": [host.host for host in work.restarting if host.url in stuck_urls],
-            "failing_seal": [host.host for host in self.hosts if host.url in failing_seal_urls],
+            "failing_seal": list(failing_seals),
+            "seal_errors": failing_seals,
+            "product": next((node.product for node in nodes if node.product), ""),
             "unsealing": _names(work.sealed),
             "joining": _names(work.joining),
             "called": member_ids,

@@ -70,7 +70,8 @@ def test_a_server_that_crashed_is_unsealed(victim: Victim) -> None:
     host = victim.follower()
     os.kill(victim.cluster.pid(host), signal.SIGKILL)
     report = victim.operator.repairs(f"{host} at {victim.cluster.url(host)} is sealed")
-    assert "failure tolerance: 0" in report.text
+    if product(victim) != "holdfast":  # A sealed holdfast server still votes.
+        assert "failure tolerance: 0" in report.text
     assert next(line for line in report.text.splitlines() if line.startswith(f"{host} ")).split()[3] == "False"
 
 
@@ -323,7 +324,8 @@ def test_a_token_with_an_older_policy_raises_no_alarm(victim: Victim, tmp_path: 
     report = victim.operator.status("-e", f"holdfast_token_file={tmp_path}/token")
     assert report.healthy, report.text
     assert "may not read sys/metrics" in report.text
-    assert "not checked: the unseal keys" in report.text
+    assert report.text.count("not checked") == 1
+    assert "the unseal keys: the token may not read a snapshot" in report.text
     assert "WARNING: the token of this run expires" in report.text
 
 

@@ -21,9 +21,17 @@ path "sys/metrics" {
   capabilities = ["read"]
 }
 
-# To find the PKI mounts, whose CAs and CRLs are public.
+# To find the mounts. Their help, and the CAs and CRLs of PKI mounts, need no permission.
 path "sys/mounts" {
   capabilities = ["read"]
+}
+
+path "sys/auth" {
+  capabilities = ["read"]
+}
+
+path "sys/namespaces" {
+  capabilities = ["list"]
 }
 
 # The record of the scheduled snapshots.

@@ -60,12 +60,16 @@ class ClusterView:
 
     - `unread`: the error from reading autopilot's state, which says who is healthy.
     - `unlisted`: the error from reading the members' API addresses.
+    - `errors`: the server's own errors from these two requests. The fields above have only denied permissions.
+    - `disconnected`: the pairs of healthy voters that have no connection. Only holdfast reports them.
     """
 
     servers: tuple[Server, ...]
     failure_tolerance: int | None = None
     unread: str = ""
     unlisted: str = ""
+    errors: t.Sequence[str] = ()
+    disconnected: t.Sequence[t.Sequence[str]] = ()
 
     @property
     def leader(self) -> Server | None:
@@ -94,6 +98,21 @@ class ClusterView:
         return sum(1 for server in self.voters if server.healthy) >= self.majority
 
     @property
+    def spare_voters(self) -> int:
+        """Return the number of healthy voters beyond a quorum."""
+        return max(0, sum(1 for server in self.voters if server.healthy) - self.majority)
+
+    @property
+    def has_hidden_fault(self) -> bool:
+        """Return whether autopilot reports a lower failure tolerance than the health of the voters explains."""
+        return self.failure_tolerance is not None and self.failure_tolerance < self.spare_voters
+
+    @property
+    def is_settled(self) -> bool:
+        """Return whether the view has none of the faults that autopilot also reports for a moment after a change."""
+        return not (self.errors or self.disconnected or self.has_hidden_fault)
+
+    @property
     def unknown(self) -> tuple[str, ...]:
         """Return the IDs of the servers whose health is unknown."""
         return tuple(server.node_id for server in self.servers if server.healthy is None)
@@ -116,6 +135,8 @@ class ClusterView:
                 f"{self.unread}: the token needs the capability read on {HEALTH_PATH}, which the policy "
                 "holdfast-status gives it"
             )
+        if self.errors:
+            return self.errors[0]
         return "autopilot does not report it: autopilot may be disabled, or still starting after an election"
 
     def get(self, node_id: str) -> Server | None:
@@ -202,7 +223,11 @@ def parse_view(configuration: Json, autopilot: Json | None, ha_status: Json | No
             )
         )
     servers.sort(key=lambda server: server.node_id)
-    return ClusterView(servers=tuple(servers), failure_tolerance=autopilot.get("failure_tolerance"))
+    return ClusterView(
+        servers=tuple(servers),
+        failure_tolerance=autopilot.get("failure_tolerance"),
+        disconnected=tuple(autopilot.get("disconnected") or ()),
+    )
 
 
 @dataclasses.dataclass(frozen=True)

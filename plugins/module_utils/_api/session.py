@@ -301,9 +301,11 @@ class Cluster:
     def view_at(self, client: Client) -> ClusterView:
         """Read the Raft configuration, autopilot's state and the members' API addresses through `client`."""
         configuration = client.get(f"{RAFT}/configuration").data
-        health, unread = _optional(client, f"{RAFT}/autopilot/state")
-        addresses, unlisted = _optional(client, "sys/ha-status")
-        view = dataclasses.replace(parse_view(configuration, health, addresses), unread=unread, unlisted=unlisted)
+        errors: list[str] = []
+        health, unread = _optional(client, f"{RAFT}/autopilot/state", errors)
+        addresses, unlisted = _optional(client, "sys/ha-status", errors)
+        view = parse_view(configuration, health, addresses)
+        view = dataclasses.replace(view, unread=unread, unlisted=unlisted, errors=tuple(errors))
         self._learn(server.api_address for server in view.servers)
         return view
 
@@ -356,16 +358,18 @@ def _staggered(ask: t.Callable[[str], T], urls: t.Sequence[str]) -> t.Iterator[T
         yield answer
 
 
-def _optional(client: Client, path: str) -> tuple[t.Mapping[str, t.Any] | None, str]:
+def _optional(client: Client, path: str, errors: list[str]) -> tuple[t.Mapping[str, t.Any] | None, str]:
     """Read an optional endpoint. Return its data or None, and the error message if permission was denied.
 
-    Autopilot has no data right after an election, or if it is disabled.
+    Autopilot has no data right after an election, or if it is disabled. An internal error is added to `errors`.
     """
     try:
         return client.get(path).data, ""
     except NotFound:
         return None, ""
     except ApiError as exc:
+        if exc.status == 500:
+            errors.append(str(exc))
         if exc.status in (400, 403, 405, 500):
             return None, str(exc) if exc.status == 403 else ""  # the other errors are transient, or autopilot is off
         raise

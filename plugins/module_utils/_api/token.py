@@ -14,7 +14,13 @@ import time
 import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, Forbidden, Refused, Unreachable
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
+    ApiError,
+    Forbidden,
+    NotFound,
+    Refused,
+    Unreachable,
+)
 
 
 def renew(client: Client) -> None:
@@ -26,8 +32,11 @@ def renew(client: Client) -> None:
 
 
 def time_left(client: Client) -> int | None:
-    """Return the seconds until the token expires, or None if it is periodic, never expires, or cannot be looked up."""
-    token_info = _lookup_self(client)
+    """Return the seconds until the token expires, or None if it is periodic or never expires. Raise RaftError."""
+    try:
+        token_info = client.get("auth/token/lookup-self").data
+    except (Forbidden, NotFound):
+        return None
     if _period(token_info):
         return None
     return _number(token_info, "ttl") or None

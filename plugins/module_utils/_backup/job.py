@@ -31,6 +31,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._backup.schedule imp
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.target import TRANSFER_TIMEOUT_S, Target
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
     ApiError,
+    ArchiveError,
     Forbidden,
     NotFound,
     RaftError,
@@ -208,7 +209,7 @@ class Job:
         self._note(begun=name.time)
         try:
             digest = self._download(path)
-            archive.check(str(path))
+            _verify(path)
             (self._state / UNFINISHED).write_text(name.file, encoding="utf-8")
             self._target.upload(str(path), name.file, digest)
         except OSError as exc:
@@ -331,6 +332,16 @@ def _reason(error: Exception) -> str:
 
 def _interrupt(_number: int, _frame: t.Any) -> None:
     raise RaftError("the job was stopped before it had finished")
+
+
+def _verify(download: pathlib.Path) -> None:
+    try:
+        archive.check(str(download))
+    except ArchiveError:
+        raise ArchiveError(
+            "the server's response is not a complete snapshot, as happens if its seal does not work. Run the playbook "
+            "status"
+        ) from None
 
 
 def main() -> int:

@@ -16,7 +16,6 @@ from ansible_collections.holdfast.raft.plugins.module_utils._api.client import C
 from ansible_collections.holdfast.raft.plugins.module_utils._api.models import (
     NON_VOTER,
     VOTER,
-    ClusterView,
     Node,
     Server,
 )
@@ -445,6 +444,8 @@ def check_restarts(work: Work, hosts: t.Sequence[Host], observed: ClusterObserva
                 remedy = (
                     "All of them run: if the inventory has new addresses for them, change those of one host at a time"
                 )
+            elif predicted.view and predicted.view.has_hidden_fault:
+                remedy = "Let the voters reach each other's cluster port. The playbook status names the connections"
             else:
                 remedy = "Bring the other servers back first, and run again"
             raise Refused(
@@ -491,13 +492,8 @@ def _predicted_state(work: Work, observed: ClusterObservation, leave_sealed: boo
         view = view.having(dataclasses.replace(server, healthy=True))
         serving[host.node_id] = True
     if returning:
-        view = _with_tolerance(view)
+        view = dataclasses.replace(view, failure_tolerance=view.spare_voters)
     return ClusterObservation(view, serving, observed.unknown)
-
-
-def _with_tolerance(view: ClusterView) -> ClusterView:
-    healthy = sum(1 for server in view.voters if server.healthy)
-    return dataclasses.replace(view, failure_tolerance=max(0, healthy - view.majority))
 
 
 def _named(work: Work) -> str:

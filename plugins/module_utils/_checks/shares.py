@@ -9,7 +9,7 @@ from __future__ import annotations
 import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import Forbidden, RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import Forbidden, NotPossible, RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._products import (
     HOLDFAST,
     has_auto_unseal,
@@ -20,7 +20,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._products import (
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import share_bytes
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.rekey import Rekey
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata import SnapshotContents
-from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.present import present_state
+from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.present import read_start
 
 FIRST_WITH_PARTIAL_SNAPSHOTS = (0, 3)
 
@@ -44,6 +44,7 @@ class Proofs(t.NamedTuple):
     seal_type: str
     seal_key_id: str
     seal_key_index: int  # position of the given seal key that protects the root key, or -1
+    snapshot_error: str = ""  # the leader's failure to send a snapshot
 
 
 def prove_keys(
@@ -63,18 +64,22 @@ def prove_keys(
     does without them.
     """
     seal = leader.get("sys/seal-status").body
-    if routine and kind_of(seal) == HOLDFAST and version_numbers(seal["version"]) < FIRST_WITH_PARTIAL_SNAPSHOTS:
-        state = None
-        unreadable = "that needs holdfast 0.3 or later"
-    else:
-        state = present_state(leader)
-        unreadable = "the token may not read a snapshot, or the storage has none"
+    state = None
+    unreadable = ""
+    snapshot_error = ""
+    try:
+        state = _read_state(leader, seal, routine)
+    except NotPossible as exc:
+        unreadable = str(exc)
+    except RaftError as exc:
+        snapshot_error = str(exc)
+        unreadable = f"no snapshot can be read: {exc}"
 
     key_index = -1
     if not seal_keys:
         seal_proof = Proof("unproven", "no seal key was given")
     elif state is None or state.seal_type != "static":
-        seal_proof = Proof("unproven", unreadable)
+        seal_proof = Proof("unproven", unreadable or "the cluster has no static seal")
     else:
         key_index = _seal_key_index(state, seal_keys)
         seal_proof = _proof(key_index >= 0)
@@ -97,7 +102,15 @@ def prove_keys(
 
     seal_type = state.seal_type if state else str(seal.get("type") or "")
     seal_key_id = state.seal_key_id if state else ""
-    return Proofs(shares_proof, seal_proof, seal_type, seal_key_id, key_index)
+    return Proofs(shares_proof, seal_proof, seal_type, seal_key_id, key_index, snapshot_error)
+
+
+def _read_state(leader: Client, seal: t.Mapping[str, t.Any], routine: bool) -> SnapshotContents:
+    if (seal.get("storage_type") or "raft") != "raft":
+        raise NotPossible("the storage has no snapshots")
+    if routine and kind_of(seal) == HOLDFAST and version_numbers(seal["version"]) < FIRST_WITH_PARTIAL_SNAPSHOTS:
+        raise NotPossible("that needs holdfast 0.3 or later")
+    return read_start(leader)
 
 
 def _seal_key_index(state: SnapshotContents, seal_keys: t.Sequence[bytes]) -> int:

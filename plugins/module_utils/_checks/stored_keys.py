@@ -49,6 +49,7 @@ def verify(
         "previous_seal_key_needed": proofs.seal_key_index > 0,
         "seal_type": proofs.seal_type,
         "seal_key_id": proofs.seal_key_id,
+        "snapshot_error": proofs.snapshot_error,
     }
 
 

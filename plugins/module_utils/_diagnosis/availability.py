@@ -330,7 +330,8 @@ def sealed(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
         return None
     if node.seal_type == "shamir" or node.migrates:
         return Diagnosis(server.name, f"{server.label} is sealed", "Unseal it", remedies.unseal(evidence))
-    reason = node.seal_warning or server.report.logged("failed to unseal", "seal does not work")[:MAX_QUOTE]
+    reason = server.report.seal_error or node.seal_warning
+    reason = reason or server.report.logged("failed to unseal", "seal does not work")[:MAX_QUOTE]
     cause = f"{server.label} is sealed, and its seal {node.seal_type} has not unsealed it"
     if reason:
         cause += f" ({reason})"

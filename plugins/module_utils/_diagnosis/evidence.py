@@ -31,6 +31,7 @@ class Probe:
     - `certificate_lifetime`: the seconds for which that certificate was issued.
     - `free_bytes`: the free space for data, from the server's metrics.
     - `behind`: the server responds, and has not applied the leader's latest log entry.
+    - `seal_error`: the error from testing its seal now. `seal_metric_fails`: its own periodic test has failed.
     """
 
     port: Port = "open"
@@ -39,6 +40,8 @@ class Probe:
     certificate_lifetime: float | None = None
     free_bytes: float | None = None
     behind: bool = False
+    seal_error: str | None = None
+    seal_metric_fails: bool = False
 
 
 @dataclasses.dataclass(frozen=True)
@@ -50,6 +53,15 @@ class Validity:
     issuer: str
     start: float
     end: float
+
+
+@dataclasses.dataclass(frozen=True)
+class DeadMount:
+    """A secrets engine or an auth method that is listed and serves nothing. `path` includes its namespace."""
+
+    path: str
+    type: str
+    error: str
 
 
 def lagging(member: Server) -> Server:
@@ -69,7 +81,8 @@ class Observation:
       started.
     - `token_ttl`: seconds until this run's token expires, unless it is periodic or never expires.
     - `snapshots`: the record of the scheduled snapshots, which is empty if the cluster has none. If it was not read, it
-      is None, and `snapshots_error` has the reason for a failure.
+      is None, and `snapshots_error` names the missing permission.
+    - `failed_probes`, `not_checked`: the probes that have failed or were not possible, each as "what: reason".
     - `validities`: of the CAs and CRLs in the PKI mounts.
     """
 
@@ -87,7 +100,14 @@ class Observation:
     snapshots: Record | None = None
     snapshots_error: str = ""
     not_checked: t.Sequence[str] = ()
+    failed_probes: t.Sequence[str] = ()
     validities: t.Sequence[Validity] = ()
+    dead_mounts: t.Sequence[DeadMount] = ()
+
+    def with_probe(self, url: str, **results: t.Any) -> Observation:
+        """Return a copy with more results for one API address."""
+        probe = dataclasses.replace(self.probes[url], **results)
+        return dataclasses.replace(self, probes={**self.probes, url: probe})
 
     @classmethod
     def from_dict(cls, data: t.Mapping[str, t.Any]) -> Observation:
@@ -96,11 +116,14 @@ class Observation:
         if data["view"]:
             view_fields = dict(data["view"])
             view_fields["servers"] = tuple(Server(**row) for row in view_fields["servers"])
+            for name in ("errors", "disconnected"):
+                view_fields[name] = tuple(view_fields[name])
             fields["view"] = ClusterView(**view_fields)
         if data["snapshots"]:
             fields["snapshots"] = Record(**data["snapshots"])
         fields["probes"] = {url: Probe(**probe) for url, probe in data["probes"].items()}
         fields["validities"] = tuple(Validity(**row) for row in data["validities"])
+        fields["dead_mounts"] = tuple(DeadMount(**row) for row in data["dead_mounts"])
         return cls(**fields)
 
 

@@ -21,6 +21,7 @@ class HostReport:
     node_id: str = ""
     data_dir: str = ""
     has_data: bool | None = None
+    seal_error: str | None = None
     free_bytes: int | None = None
     open_files: int = 0
     open_files_limit: int = 0

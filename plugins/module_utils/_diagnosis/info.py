@@ -15,7 +15,7 @@ from concurrent.futures import ThreadPoolExecutor
 from ansible_collections.holdfast.raft.plugins.module_utils._api import token as api_token
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client, Settings
 from ansible_collections.holdfast.raft.plugins.module_utils._api.models import ClusterView, Node, role_of
-from ansible_collections.holdfast.raft.plugins.module_utils._api.session import RAFT, Cluster, read_nodes
+from ansible_collections.holdfast.raft.plugins.module_utils._api.session import RAFT, Cluster, read_nodes, try_node
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis import probes
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.evidence import (
     Evidence,
@@ -25,8 +25,16 @@ from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.evidence 
 )
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.finding import Shell
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.rules import diagnose
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, Forbidden, RaftError, Unreachable
-from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST
+from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.tolerance import failure_tolerance
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
+    ApiError,
+    Forbidden,
+    NotFound,
+    NotPossible,
+    RaftError,
+    Unreachable,
+)
+from ansible_collections.holdfast.raft.plugins.module_utils._host.probing import Probes
 from ansible_collections.holdfast.raft.plugins.module_utils._raft.membership import patient_view
 from ansible_collections.holdfast.raft.plugins.module_utils._results import ClusterInfo, MemberStatus
 from ansible_collections.holdfast.raft.plugins.module_utils._text import aligned
@@ -63,27 +71,6 @@ def member_rows(view: ClusterView, nodes: list[Node]) -> list[MemberStatus]:
     return rows
 
 
-def tolerance_of(view: ClusterView, nodes: list[Node]) -> int:
-    """Return autopilot's failure tolerance, reduced by the faults that autopilot has not noticed.
-
-    A sealed holdfast server votes but cannot lead. A sealed OpenBao or Vault server does neither.
-    """
-    if view.failure_tolerance is None:
-        return -1
-    sealed = {node.url for node in nodes if node.reachable and node.sealed}
-    able = [server for server in view.voters if server.healthy and server.api_address.rstrip("/") not in sealed]
-    # OpenBao and Vault do not report a sealed member's address, so any member without an address may be the sealed one.
-    member_urls = {server.api_address.rstrip("/") for server in view.servers}
-    without_address = [server for server in able if not server.api_address]
-    maybe_sealed = min(len(sealed - member_urls), len(without_address))
-    able_at_least = len(able) - maybe_sealed
-    if any(node.product == HOLDFAST.name for node in nodes):
-        voting = sum(1 for server in view.voters if not server.behind)
-    else:
-        voting = able_at_least
-    return max(0, min(view.failure_tolerance, able_at_least - 1, voting - view.majority))
-
-
 def lines(rows: t.Sequence[t.Mapping[str, object]]) -> list[str]:
     """Format the member rows as a table with aligned columns."""
     heading = ["node_id", "address", "state", "voter", "applied_index", "healthy", "api_address"]
@@ -116,6 +103,7 @@ def read(
     probe: bool = True,
     read_metrics: bool = False,
     timeout: float = 0,
+    verify_keys: t.Callable[[Client], dict[str, t.Any]] | None = None,
 ) -> ClusterInfo:
     """Return the status of each address, the membership and the findings.
 
@@ -123,6 +111,7 @@ def read(
     - `probe`: whether to run the extra checks of a diagnosis. `read_metrics`: whether they include metrics, snapshots
       and CAs.
     - `timeout`: seconds to wait for a server's status, if that is shorter than the timeout of `settings`.
+    - `verify_keys`: returns the entry `stored_keys` for a leader.
     """
     urls = [url.rstrip("/") for url in urls]
     short = dataclasses.replace(settings, timeout=min(settings.timeout, timeout or settings.timeout))
@@ -138,27 +127,35 @@ def read(
         ports = {node.url: probes.from_status(node) for node in nodes}
     if short.timeout < settings.timeout and all(ports[node.url].port == "open" and node.silent for node in nodes):
         # No host is dead, so the network or this machine may just be slow.
-        return read(urls, settings, hint, probe, read_metrics)
+        return read(urls, settings, hint, probe, read_metrics, verify_keys=verify_keys)
     cluster_id = examined_cluster(nodes, settings)
     cluster = _cluster(nodes, cluster_id, settings)
     observed = Observation(time.time(), cluster_id, probes=ports)
-    observed, leader = _read_membership(observed, cluster, nodes, short, hint)
+    outcomes = Probes()
+    observed, leader = _read_membership(observed, cluster, nodes, short, hint, outcomes)
     if probe:
-        observed = probes.examine(observed, cluster, nodes, short.timeout, read_metrics)
+        observed = probes.examine(observed, cluster, nodes, short.timeout, read_metrics, outcomes)
     if probe and settings.use_proxy:
-        not_checked = [*observed.not_checked, "certificates and advertised addresses: use_proxy is set"]
-        observed = dataclasses.replace(observed, not_checked=not_checked)
+        outcomes.not_checked.append("certificates and advertised addresses: use_proxy is set")
+    stored_keys = {}
+    if verify_keys and observed.view:
+        with outcomes.attempt("the stored keys"):
+            stored_keys = verify_keys(_leader_client(leader.url, nodes, observed, settings))
+            if stored_keys["snapshot_error"]:
+                outcomes.failed.append(f"a snapshot: {stored_keys['snapshot_error']}")
+    observed = dataclasses.replace(observed, failed_probes=outcomes.failed, not_checked=outcomes.not_checked)
     evidence = Evidence(observed, nodes, [Expected(node.url) for node in nodes])
     findings = diagnose(evidence)
 
     rows = []
     table = []
-    failure_tolerance = -1
+    tolerance = -1
     if observed.view:
         rows = member_rows(observed.view, nodes)
         table = lines(rows)
-        failure_tolerance = tolerance_of(observed.view, nodes)
-    return {
+        if observed.view.failure_tolerance is not None:
+            tolerance = failure_tolerance(evidence, findings)
+    result: ClusterInfo = {
         "leader": leader.url,
         "autopilot": leader.autopilot,
         "token_known": leader.knows_token,
@@ -168,13 +165,27 @@ def read(
         "not_answering": [node.url for node in nodes if not node.reachable],
         "members": rows,
         "table": table,
-        "failure_tolerance": failure_tolerance,
+        "failure_tolerance": tolerance,
         "membership_error": observed.membership_error,
         "findings": [finding.as_dict(Shell()) for finding in findings],
         "problems": [finding.cause for finding in findings if finding.severity == "problem"],
         "not_checked": list(observed.not_checked),
         "observed": dataclasses.asdict(observed),
     }
+    if stored_keys:
+        result["stored_keys"] = stored_keys
+    return result
+
+
+def _leader_client(url: str, nodes: t.Sequence[Node], observed: Observation, settings: Settings) -> Client:
+    """Return a client for the leader, whose advertised address `url` may not work from here."""
+    for node in nodes:
+        if node.is_leader and node.cluster_id in ("", observed.cluster_id):
+            return Client(node.url, settings)
+    client = Client(url, settings)
+    if not try_node(client).reachable:
+        raise NotPossible("the leader cannot be reached from here")
+    return client
 
 
 def examined_cluster(nodes: t.Sequence[Node], settings: Settings) -> str:
@@ -208,7 +219,7 @@ class _LeaderReport(t.NamedTuple):
 
 
 def _read_membership(
-    observed: Observation, cluster: Cluster, nodes: list[Node], short: Settings, hint: str
+    observed: Observation, cluster: Cluster, nodes: list[Node], short: Settings, hint: str, outcomes: Probes
 ) -> tuple[Observation, _LeaderReport]:
     """Add the leader and the membership, or the reason why they are unknown.
 
@@ -237,6 +248,8 @@ def _read_membership(
 
     try:
         view = patient_view(lambda: cluster.view_at(client), min(AUTOPILOT_TIMEOUT_S, short.timeout))
+        if not view.unknown and not view.is_settled:
+            view = patient_view(lambda: cluster.view_at(client), AUTOPILOT_TIMEOUT_S, settled=True)
     except RaftError as exc:
         error = leader_error or f"{exc}{hint}"
         status = exc.status if isinstance(exc, ApiError) else 0
@@ -253,13 +266,15 @@ def _read_membership(
         return dataclasses.replace(observed, membership_error=leader_error), no_leader
 
     api_token.renew(client)
-    with contextlib.suppress(RaftError):
-        leader.autopilot.update(client.get(f"{RAFT}/autopilot/configuration").data)
-    token_ttl = api_token.time_left(client)
-    observed = dataclasses.replace(
-        observed, leader=leader_url, view=view, token_ttl=token_ttl, not_checked=_denied_parts(view)
-    )
-    return observed, leader
+    # No rule needs these settings, so a missing permission or feature is not worth a note.
+    with outcomes.attempt("autopilot's settings"), contextlib.suppress(Forbidden, NotFound):
+        leader.autopilot.update(client.get(f"{RAFT}/autopilot/configuration", ok=(200, 204)).data)
+    token_ttl = None
+    with outcomes.attempt("the token's lifetime"):
+        token_ttl = api_token.time_left(client)
+    outcomes.not_checked += _denied_parts(view)
+    outcomes.failed += [f"the members: {error}" for error in view.errors]
+    return dataclasses.replace(observed, leader=leader_url, view=view, token_ttl=token_ttl), leader
 
 
 def _denied_parts(view: ClusterView) -> list[str]:

@@ -6,33 +6,35 @@
 
 from __future__ import annotations
 
-import calendar
 import contextlib
 import dataclasses
-import re
 import socket
 import ssl
-import time
 import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._address import endpoint
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client, Settings
 from ansible_collections.holdfast.raft.plugins.module_utils._api.models import ClusterView, Node, Server
-from ansible_collections.holdfast.raft.plugins.module_utils._api.session import Cluster
+from ansible_collections.holdfast.raft.plugins.module_utils._api.session import Cluster, try_node
 from ansible_collections.holdfast.raft.plugins.module_utils._api.tls import unverified_context
 from ansible_collections.holdfast.raft.plugins.module_utils._api.workers import for_each
 from ansible_collections.holdfast.raft.plugins.module_utils._backup import record
-from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis import issuers
-from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.evidence import Observation, Probe, lagging
-from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.risks import RECENT_ELECTION_S
+from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis import issuers, metrics, mounts
+from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.evidence import (
+    DeadMount,
+    Observation,
+    Probe,
+    lagging,
+)
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import Forbidden, NotFound, RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._host.probing import Probes
 from ansible_collections.holdfast.raft.plugins.module_utils._pki import x509
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST
 from ansible_collections.holdfast.raft.plugins.module_utils._raft import replication
+from ansible_collections.holdfast.raft.plugins.module_utils._seal import health as seal_health
 
 LISTENER_TIMEOUT_S = 5.0
-NO_METRICS = "{}: the token may not read sys/metrics. The playbook policies adds that permission to holdfast-status"
-NO_RECORD = f"the token may not read {record.PATH}. The playbook policies adds that permission to holdfast-status"
+NO_RECORD = f"the token may not read {record.PATH}"
 
 
 def listener(url: str, settings: Settings) -> Probe:
@@ -73,7 +75,7 @@ def from_status(node: Node) -> Probe:
 
 
 def examine(
-    observed: Observation, cluster: Cluster, nodes: t.Sequence[Node], timeout: float, read_metrics: bool
+    observed: Observation, cluster: Cluster, nodes: t.Sequence[Node], timeout: float, read_metrics: bool, probes: Probes
 ) -> Observation:
     """Add the results of the checks that need the leader or a token.
 
@@ -90,21 +92,53 @@ def examine(
         advertised = {url: Probe(probe.port) for url, probe in zip(new_urls, listeners)}
         observed = dataclasses.replace(observed, probes={**observed.probes, **advertised})
 
-    leaders = [node for node in nodes if node.is_leader and node.cluster_id in ("", observed.cluster_id)]
-    if not leaders:
+    unsealed = [node for node in nodes if not node.sealed and node.cluster_id in ("", observed.cluster_id)]
+    leader = _leader(observed, unsealed, cluster.settings, timeout)
+    if leader is None:
+        probes.not_checked.append("the log, the seal and the mounts: the leader cannot be reached from here")
         return observed
-    leader = leaders[0]
-    observed = _with_replication(observed, view, cluster, nodes, timeout)
+    if leader not in unsealed:
+        unsealed.append(leader)
+        observed = dataclasses.replace(observed, probes={leader.url: Probe(), **observed.probes})
+    client = Client(leader.url, cluster.settings)
+    with probes.attempt("the replication of the log"):
+        observed = _with_replication(observed, view, cluster, nodes, timeout)
+    with probes.attempt("the seal"):
+        observed = _with_seal(observed, unsealed, cluster.settings)
+    mount_types = mounts.read_types(client, probes)
+    dead_mounts: list[DeadMount] = []
+    with probes.attempt("the mounts"):
+        dead_mounts += mounts.find_dead(client, mount_types)
+        if leader.product != HOLDFAST.name:
+            dead_mounts += mounts.find_dead_in_namespaces(client, probes)
+    observed = dataclasses.replace(observed, dead_mounts=dead_mounts)
     if not read_metrics:
         return observed
-    observed = _with_snapshots(observed, Client(leader.url, cluster.settings))
-    observed = issuers.examine(observed, Client(leader.url, cluster.settings))
-    try:
-        return _with_metrics(observed, cluster.settings, nodes, leader)
-    except Forbidden:
-        what = "free disk space" if leader.product == HOLDFAST.name else "the number of leases"
-        note = NO_METRICS.format(f"{what} and frequent elections")
-        return dataclasses.replace(observed, not_checked=[*observed.not_checked, note])
+
+    with probes.attempt("the scheduled snapshots"):
+        observed = _with_snapshots(observed, client)
+    with probes.attempt("the metrics"):
+        members = [node for node in unsealed if not node.removed and node.leader_address]
+        observed = metrics.examine(observed, cluster.settings, members, leader)
+    pki_mounts = sorted(path for path, mount_type in mount_types.items() if mount_type == "pki")
+    return dataclasses.replace(observed, validities=issuers.examine(client, pki_mounts, probes))
+
+
+def _leader(observed: Observation, unsealed: t.Sequence[Node], settings: Settings, timeout: float) -> Node | None:
+    """Return the leader's status. Its address may not be among the given ones, or it may have just been elected."""
+    for node in unsealed:
+        if node.is_leader:
+            return node
+    if settings.refuses(observed.leader) or observed.probes.get(observed.leader, Probe()).port != "open":
+        return None
+    leader = try_node(Client(observed.leader, dataclasses.replace(settings, timeout=timeout)))
+    return leader if leader.is_leader else None
+
+
+def _with_seal(observed: Observation, unsealed: t.Sequence[Node], settings: Settings) -> Observation:
+    for url, error in seal_health.run_test(unsealed, settings).items():
+        observed = observed.with_probe(url, seal_error=error)
+    return observed
 
 
 def _with_replication(
@@ -120,10 +154,7 @@ def _with_replication(
     queried_urls = {node.url for node in nodes}
     urls.update(open_urls - queried_urls)
     addresses = ClusterView(tuple(Server(url, "", voter=True, api_address=url) for url in urls))
-    try:
-        tested = replication.proven(cluster, addresses, write=False, timeout=timeout)
-    except RaftError:  # The leader has just changed.
-        return observed
+    tested = replication.proven(cluster, addresses, write=False, timeout=timeout)
 
     behind = {server.api_address for server in tested.servers if server.behind}
     for member in view.servers:
@@ -134,63 +165,10 @@ def _with_replication(
 
 
 def _with_snapshots(observed: Observation, leader: Client) -> Observation:
-    """Add the record of the scheduled snapshots, or the reason why it cannot be read."""
+    """Add the record of the scheduled snapshots, or note that the token may not read it."""
     try:
         return dataclasses.replace(observed, snapshots=record.Record.parse(leader.get(record.PATH).data))
     except NotFound:
         return dataclasses.replace(observed, snapshots=record.Record())
-    except RaftError as exc:
-        return dataclasses.replace(observed, snapshots_error=NO_RECORD if isinstance(exc, Forbidden) else str(exc))
-
-
-def _with_metrics(observed: Observation, settings: Settings, nodes: t.Sequence[Node], leader: Node) -> Observation:
-    """Add the values from the servers' metrics. Raises Forbidden if the token may not read them."""
-    client = Client(leader.url, settings)
-    age = _age(leader, observed.time)
-    if age is not None and age < RECENT_ELECTION_S:
-        observed = dataclasses.replace(observed, leader_age=age, lost_elections=_lost_elections(client))
-    if leader.product != HOLDFAST.name:
-        return dataclasses.replace(observed, leases=int(_gauge(client, "expire.num_leases") or 0))
-    urls = [node.url for node in nodes if node.reachable and not node.sealed and node.cluster_id == leader.cluster_id]
-    free = for_each(urls, lambda url: _gauge(Client(url, settings.reading(url)), "storage.free_bytes"))
-    probes = {url: dataclasses.replace(observed.probes[url], free_bytes=number) for url, number in zip(urls, free)}
-    return dataclasses.replace(observed, probes={**observed.probes, **probes})
-
-
-def _age(leader: Node, now: float) -> float | None:
-    """Return the seconds since the leader's election, by its own clock."""
-    try:
-        elected_at = calendar.timegm(time.strptime(leader.active_time[:19], "%Y-%m-%dT%H:%M:%S"))
-    except ValueError:
-        return None
-    leader_time = now + (leader.clock_offset or 0)
-    return max(0.0, leader_time - elected_at)
-
-
-def _gauge(client: Client, ending: str) -> float | None:
-    """Return a gauge by the end of its name, which has a configurable prefix.
-
-    Raises Forbidden; other errors give None.
-    """
-    try:
-        gauges = client.get("sys/metrics").data.get("Gauges") or ()
     except Forbidden:
-        raise
-    except RaftError:
-        return None
-    for gauge in gauges:
-        if gauge["Name"].endswith(f".{ending}"):
-            return float(gauge["Value"])
-    return None
-
-
-def _lost_elections(client: Client) -> int:
-    """Return how often a server has lost leadership.
-
-    Only the Prometheus format counts from the start, and it may be disabled.
-    """
-    chunks: list[bytes] = []
-    with contextlib.suppress(RaftError):
-        client.download("sys/metrics?format=prometheus", chunks.append)
-    match = re.search(rb"(?m)^\w+_core_leadership_lost_count(?:\{.*\})? (\d+)", b"".join(chunks))
-    return int(match.group(1)) if match else 0
+        return dataclasses.replace(observed, snapshots_error=NO_RECORD)

@@ -47,17 +47,25 @@ def _date(moment: float) -> str:
     return time.strftime("%Y-%m-%d %H:%M UTC", time.gmtime(moment))
 
 
-def seal_failing(_evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
-    """Find an unsealed server whose auto-unseal no longer works. It would stay sealed after a restart."""
-    if not server.unsealed or not server.node.seal_warning:
-        return None
-    return Diagnosis(
-        server.name,
-        f"{server.label}: {server.node.seal_warning}",
-        "Repair the key service or its credentials before any server restarts. New credentials in the configuration "
-        "need a restart",
-        [playbook("rolling_restart", "only after the configuration has new credentials", force="true")],
-    )
+def dead_mount(evidence: Evidence) -> t.Iterator[Diagnosis]:
+    """Find mounts that the leader lists and cannot serve."""
+    for mount in evidence.observed.dead_mounts:
+        yield Diagnosis(
+            "",
+            f"the mount {mount.path} of the type {mount.type} serves nothing: {mount.error}",
+            "Install its plugin on every server, and restart them (docs/releases.md). If nobody needs the mount, "
+            "disable it, which deletes its data",
+        )
+
+
+def probe_failed(evidence: Evidence) -> t.Iterator[Diagnosis]:
+    """Find the errors that no other rule knows."""
+    remedy = "Run status again. If the error stays, correct its cause"
+    for failure in evidence.observed.failed_probes:
+        yield Diagnosis("", f"a check has failed: {failure}", f"{remedy}, which the leader's log may give")
+    for server in evidence.servers:
+        for failure in server.report.failed_probes:
+            yield Diagnosis(server.name, f"a check on {server.name} has failed: {failure}", remedy)
 
 
 def wrong_keys(evidence: Evidence) -> t.Iterator[Diagnosis]:

@@ -12,7 +12,14 @@ from __future__ import annotations
 
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis import availability, membership, risks, startup
+from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis import (
+    availability,
+    connections,
+    membership,
+    risks,
+    seal,
+    startup,
+)
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.evidence import Evidence, ServerFacts
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.finding import Diagnosis, Finding, Severity
 
@@ -43,6 +50,7 @@ OUT_OF_SERVICE = (
     "out_of_memory",
     "damaged_data",
     "cannot_start",
+    "seal_prevents_start",
     "stopped",
     "unreachable",
     "not_responding",
@@ -82,11 +90,12 @@ RULES = (
         (*_NO_DATA, "other_cluster", "removed", "empty_member", "certificate_rejected"),
     ),
     Rule("damaged_data", "problem", _each(availability.damaged_data), ("quorum_lost", *_OUTSIDE, "disk_full")),
+    Rule("seal_prevents_start", "problem", _each(seal.prevents_start), ("quorum_lost", *_OUTSIDE)),
     Rule(
         "stopped",
         "problem",
         _each(availability.stopped),
-        ("quorum_lost", "cannot_start", "damaged_data", *_OUTSIDE, *_EXHAUSTED, "disk_full"),
+        ("quorum_lost", "cannot_start", "seal_prevents_start", "damaged_data", *_OUTSIDE, *_EXHAUSTED, "disk_full"),
     ),
     Rule("unreachable", "problem", _each(availability.unreachable), ("quorum_lost", "not_joined")),
     Rule(
@@ -110,10 +119,18 @@ RULES = (
     Rule("locked_out", "problem", _each(membership.locked_out), _FAILING),
     Rule("old_address", "problem", _each(membership.old_address), (*_FAILING, "locked_out")),
     Rule("no_log", "problem", _each(membership.no_log), (*_FAILING, "locked_out", "old_address")),
-    Rule("unhealthy", "problem", _each(membership.unhealthy), (*_FAILING, "locked_out", "old_address", "no_log")),
+    Rule("no_connection", "problem", connections.no_connection, (*_FAILING, "locked_out", "old_address", "no_log")),
+    Rule(
+        "unhealthy",
+        "problem",
+        _each(membership.unhealthy),
+        (*_FAILING, "locked_out", "old_address", "no_log", "no_connection"),
+    ),
+    Rule("low_tolerance", "problem", connections.low_tolerance, (*OUT_OF_SERVICE, "no_connection", "unhealthy")),
     Rule("health_unknown", "problem", membership.health_unknown),
     Rule("needed_vote", "problem", _each(membership.needed_vote), OUT_OF_SERVICE),
-    Rule("seal_failing", "problem", _each(risks.seal_failing)),
+    Rule("seal_failing", "problem", _each(seal.seal_failing)),
+    Rule("dead_mount", "problem", risks.dead_mount),
     Rule(
         "certificate_expiring",
         "problem",
@@ -124,6 +141,9 @@ RULES = (
     Rule("clock_skew", "problem", _each(risks.clock_skew)),
     Rule("mixed_versions", "problem", risks.mixed_versions),
     Rule("snapshot_overdue", "problem", risks.snapshot_overdue),
+    Rule(
+        "probe_failed", "problem", risks.probe_failed, (*OUT_OF_SERVICE, "audit_blocked", "seal_failing", "unhealthy")
+    ),
     Rule("snapshot_failing", "warning", risks.snapshot_failing, ("snapshot_overdue",)),
     Rule("restart_in_doubt", "warning", _each(startup.restart_in_doubt), ("restart_would_fail",)),
     Rule("no_vote", "warning", _each(membership.no_vote), (*OUT_OF_SERVICE, "needed_vote")),
@@ -161,32 +181,3 @@ def diagnose(evidence: Evidence) -> list[Finding]:
 def _hides(cause: Finding, symptom: Finding) -> bool:
     """Return whether both findings are about the same server, or either is about the whole cluster."""
     return cause.server == symptom.server or not cause.server or not symptom.server
-
-
-def failure_tolerance(evidence: Evidence, findings: t.Sequence[Finding]) -> int:
-    """Return how many more voters may fail, or -1 if that is unknown.
-
-    Autopilot needs some seconds to notice a fault, and may report nothing. A voter that was seen here counts by its
-    findings.
-    """
-    view = evidence.observed.view
-    if view is None:
-        return -1
-    health = [is_healthy(evidence, findings, voter.node_id) for voter in view.voters]
-    return -1 if None in health else max(0, health.count(True) - view.majority)
-
-
-def is_healthy(evidence: Evidence, findings: t.Sequence[Finding], node_id: str) -> bool | None:
-    """Return whether a member is in service, or None if that is unknown."""
-    member = evidence.observed.view.get(node_id) if evidence.observed.view else None
-    if member is None:
-        return None
-    servers = [server for server in evidence.servers if server.member and server.member.node_id == node_id]
-    if not servers:
-        return member.healthy
-    server = servers[0]
-    if any(finding.server == server.name and finding.rule in OUT_OF_SERVICE for finding in findings):
-        return False
-    if member.healthy is None and server.unsealed:
-        return True
-    return member.healthy

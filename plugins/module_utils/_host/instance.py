@@ -140,7 +140,7 @@ class Node:
         start, texts = self._wanted()
         inspection["previous_version"] = self._previous_version()
         configuration = texts[self.paths.configuration]
-        inspection["seal"] = self._seal(configuration)
+        inspection["seal"] = self._seal(configuration, texts.get(self.paths.environment, ""))
         old_configuration = facts.text_of(self.paths.configuration)
         added_devices = audit.added(old_configuration, configuration)
         inspection["audit_blocks"] = {
@@ -243,16 +243,19 @@ class Node:
         difference = [sorted(old_lines - new_lines), sorted(new_lines - old_lines)]
         return _sha256(repr(difference))[:12]
 
-    def _seal(self, configuration: str) -> blocks.HostSeal:
+    def _seal(self, configuration: str, environment: str) -> blocks.HostSeal:
         """Return the seal blocks of the current configuration and of the new `configuration`, without secrets."""
         variables = config.variables(self.options)
         elsewhere = blocks.is_set_elsewhere(self.options["settings"], variables)
         missing = blocks.missing_settings(json.loads(self.options["seal"] or "{}"), variables, self.kind == HOLDFAST)
         if missing and self._service.altered:
             missing = []  # A drop-in file of the unit may set the variables.
-        configured = blocks.describe(facts.text_of(self.paths.configuration))
+        old_configuration = facts.text_of(self.paths.configuration)
+        old_settings = blocks.settings_in(old_configuration, facts.text_of(self.paths.environment))
+        changes = old_settings != blocks.settings_in(configuration, environment)
+        configured = blocks.describe(old_configuration)
         wanted = None if elsewhere else blocks.describe(configuration)
-        return blocks.HostSeal(configured=configured, wanted=wanted, missing=missing)
+        return blocks.HostSeal(configured=configured, wanted=wanted, missing=missing, changes=changes)
 
     def renewed(self) -> Inspection:
         """Replace the certificates of an installed node, and let a running one load them.

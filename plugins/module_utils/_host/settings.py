@@ -116,12 +116,15 @@ class Settings:
         return ""
 
     @property
+    def seal_type(self) -> str:
+        """Return the type of the seal that is not disabled."""
+        enabled = [block.kind for block in self.blocks("seal") if not block.is_true("disabled")]
+        automatic = (kind for kind in enabled if kind != "shamir")
+        return self.variable("SEAL_TYPE") or next(automatic, "shamir")
+
+    @property
     def has_auto_unseal(self) -> bool:
-        """Return whether the server has a seal, other than Shamir, that is not disabled."""
-        if seal_type := self.variable("SEAL_TYPE"):
-            return seal_type != "shamir"
-        enabled = [block for block in self.blocks("seal") if not block.is_true("disabled")]
-        return any(block.kind != "shamir" for block in enabled)
+        return self.seal_type != "shamir"
 
     @property
     def initializes_itself(self) -> bool:

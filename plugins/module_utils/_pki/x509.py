@@ -14,7 +14,7 @@ import re
 import traceback
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import MissingLibrary, RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import MissingLibrary, NotPossible, RaftError
 
 OLDEST = "3.4"
 
@@ -30,14 +30,14 @@ except ImportError:
 
 
 def require_library() -> None:
-    """Raise MissingLibrary if cryptography is missing, or RaftError if it is too old.
+    """Raise MissingLibrary if cryptography is missing, or NotPossible if it is too old.
 
     Call this before writing anything.
     """
     if IMPORT_ERROR:
         raise MissingLibrary("cryptography", IMPORT_ERROR)
     if _numbers(cryptography.__version__) < _numbers(OLDEST):
-        raise RaftError(
+        raise NotPossible(
             f"the Python library cryptography is too old ({cryptography.__version__} in {cryptography.__path__[0]}); "
             f"nothing was changed. Install {OLDEST} or later for the Python that runs this: pip install "
             f"'cryptography>={OLDEST}'"

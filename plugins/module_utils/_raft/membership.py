@@ -208,9 +208,10 @@ def informed_view(cluster: Cluster, waiter: Waiter) -> ClusterView:
     return patient_view(cluster.view, waiter.left())
 
 
-def patient_view(read: t.Callable[[], ClusterView], seconds: float) -> ClusterView:
+def patient_view(read: t.Callable[[], ClusterView], seconds: float, settled: bool = False) -> ClusterView:
     """Poll the membership with `read` until it shows the health of all voters, or that the token may not read it.
 
+    With `settled`, also wait until autopilot has caught up with the last change.
     On timeout, return the last membership that was read.
     """
     views: list[ClusterView] = []
@@ -220,6 +221,8 @@ def patient_view(read: t.Callable[[], ClusterView], seconds: float) -> ClusterVi
         return views[-1]
 
     def is_conclusive(view: ClusterView) -> bool:
+        if settled and not view.is_settled:
+            return False
         return bool(view.unread) or all(server.healthy is not None for server in view.voters)
 
     try:

@@ -132,7 +132,8 @@ def check_restart(
             f"and {needed} are needed ({', '.join(unable)}){health_note}"
         )
     if len(view.voters) > 2 and server.healthy and (view.failure_tolerance or 0) < 1:
-        raise Refused(f"{node_id} is not restarted: autopilot does not report a failure tolerance of at least 1")
+        pairs = "".join(f"; {one} and {other} are not connected" for one, other in view.disconnected)
+        raise Refused(f"{node_id} is not restarted: autopilot does not report a failure tolerance of at least 1{pairs}")
 
 
 def describe_unknown(view: ClusterView, node_ids: t.Sequence[str]) -> str:

@@ -13,6 +13,7 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
+import http
 import typing as t
 
 from ansible.module_utils.common.warnings import warn
@@ -25,6 +26,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._api.workers import 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, Forbidden, TimedOut, Unreachable
 
 ENTRY = "cubbyhole/holdfast-check"  # private to the token, and allowed by the default policy
+NOTHING_APPLIED = -1  # the index of a server that fails to report one
 REPLICATION_TIMEOUT_S = 5.0  # seconds for the entry to reach every voter
 
 
@@ -36,7 +38,7 @@ def proven(
     Reachable voters that fail the test are marked `behind` and unhealthy. The test writes a log entry that changes
     nothing. Without `write`, the latest existing entry is used. That also happens, with a warning, if the token may not
     write. `urls` overrides the members' API addresses, by node ID. `timeout` shortens the wait, in seconds. Raises
-    Unreachable or ApiError if the write fails.
+    Unreachable or ApiError if the leader fails.
     """
     leader = cluster.leader(confirm=False)
     if write:
@@ -53,6 +55,8 @@ def proven(
         nonlocal newest
         node_ids = list(pending)
         indexes = for_each([leader, *pending.values()], _applied)
+        if not newest and indexes[0] in (None, NOTHING_APPLIED):
+            raise Unreachable(f"the leader, {leader.url}, does not report its log index")
         newest = newest or max(index or 0 for index in indexes)
         for node_id, index in zip(node_ids, indexes[1:]):
             if index is None or index >= newest:
@@ -89,5 +93,7 @@ def _applied(client: Client) -> int | None:
     """Return a server's applied index, or None if it is sealed or unreachable. Other checks handle those cases."""
     try:
         return int(client.get("sys/leader").body.get("raft_applied_index") or 0)
-    except (ApiError, Unreachable):
+    except ApiError as exc:
+        return NOTHING_APPLIED if exc.status == http.HTTPStatus.INTERNAL_SERVER_ERROR else None
+    except Unreachable:
         return None

@@ -83,8 +83,6 @@ def observe(
         for server in view.servers:
             if server.api_address:
                 member_urls.setdefault(server.node_id, server.api_address)
-    settings = within(cluster.settings, waiter) if waiter else cluster.settings
-    nodes = read_nodes(list(member_urls.values()), settings)
     if prove and view is not None:
         try:
             view = proven(cluster, view, member_urls, write)
@@ -92,6 +90,9 @@ def observe(
             view = None
             error = f"no entry can be written to the log: {exc}"
 
+    # This comes last, because the test of the log leaves out a server that has just failed.
+    settings = within(cluster.settings, waiter) if waiter else cluster.settings
+    nodes = read_nodes(list(member_urls.values()), settings)
     serving = {}
     versions = {}
     for node_id, node in zip(member_urls, nodes):

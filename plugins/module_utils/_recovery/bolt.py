@@ -63,11 +63,19 @@ class Database:
 
     def bucket(self, name: bytes) -> Items:
         """Yield the keys and values of a top-level bucket, from the highest key down."""
+        return self._items(self._bucket_page(name))
+
+    def get(self, bucket: bytes, key: bytes) -> bytes:
+        """Return one value of a top-level bucket, or b"" if there is none."""
+        first_key, value = next(self._items(self._bucket_page(bucket), highest=key), (b"", b""))
+        return value if first_key == key else b""
+
+    def _bucket_page(self, name: bytes) -> bytes:
         value = dict(self._items(self._page(self._root))).get(name)
         if value is None:
             raise ValueError(f"it has no bucket {name.decode()}")
         root, _sequence = BUCKET.unpack_from(value)
-        return self._items(self._page(root) if root else value[BUCKET.size :])
+        return self._page(root) if root else value[BUCKET.size :]
 
     def _page(self, number: int) -> bytes:
         offset = min(number, self._page_count) * self._page_size
@@ -76,18 +84,22 @@ class Database:
             raise ValueError(f"page {number} is invalid")
         return os.pread(self._file, (overflow + 1) * self._page_size, offset)
 
-    def _items(self, page: bytes, depth: int = 0) -> Items:
+    def _items(self, page: bytes, depth: int = 0, highest: bytes = b"") -> Items:
+        """Yield the items below a page in descending order, from the key `highest` if it is given."""
         number, kind, count, _overflow = PAGE.unpack_from(page)
         if kind not in (BRANCH, LEAF) or depth > MAX_DEPTH:
             raise ValueError(f"page {number} is invalid")
         for element in reversed(range(PAGE.size, PAGE.size + count * LEAF_ELEMENT.size, LEAF_ELEMENT.size)):
             if kind == BRANCH:
-                _offset, _key_size, child = BRANCH_ELEMENT.unpack_from(page, element)
-                yield from self._items(self._page(child), depth + 1)
+                offset, key_size, child = BRANCH_ELEMENT.unpack_from(page, element)
+                (lowest_key,) = struct.unpack_from(f"{key_size}s", page, element + offset)
+                if not highest or lowest_key <= highest:
+                    yield from self._items(self._page(child), depth + 1, highest)
             else:
                 _flags, offset, key_size, value_size = LEAF_ELEMENT.unpack_from(page, element)
                 key, value = struct.unpack_from(f"{key_size}s{value_size}s", page, element + offset)
-                yield key, value
+                if not highest or key <= highest:
+                    yield key, value
 
 
 def _fnv(data: bytes) -> int:

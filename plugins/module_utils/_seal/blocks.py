@@ -22,6 +22,11 @@ NEEDED = {"transit": ("mount_path", "key_name"), "awskms": ("kms_key_id",), "sta
 HOLDFAST_NEEDS = {"transit": ("address",)}
 # Others end with the name of their setting.
 VARIABLE_ENDINGS = {"address": ("_ADDR",), "kms_key_id": ("_SEAL_KEY_ID", "_WRAPPER_KEY_ID")}
+# The parts of the names of environment variables that the seals read.
+VARIABLE_NAMES = re.compile(
+    r"SEAL|TOKEN|KEY|CERT|CAPATH|TLS|VERIFY|PROXY|NAMESPACE|HSM|KMS|KMIP|^(VAULT|BAO)_ADDR|^(AWS|AZURE|GOOGLE|ALICLOUD)_",
+    re.IGNORECASE,
+)
 FORCE = "If you are sure that the new seal opens the data, set holdfast_force=true"
 
 
@@ -42,12 +47,14 @@ Blocks = t.Dict[str, Block]  # by type of seal
 class HostSeal(t.TypedDict):
     """A host's current and desired seal blocks. `wanted` is None if the seal is configured by other means.
 
-    `missing` lists the settings that the desired seal needs and does not have.
+    `missing` lists the settings that the desired seal needs and does not have. `changes` is true if a restart
+    would give the seal other settings or credentials.
     """
 
     configured: Blocks
     wanted: Blocks | None
     missing: list[str]
+    changes: bool
 
 
 class Protection(t.NamedTuple):
@@ -83,6 +90,13 @@ def describe(configuration: str) -> Blocks:
 def _fingerprint(text: str) -> str:
     key = b"" if "://" in text else seal_key_in(text.encode())
     return hashlib.sha256(b"fingerprint" + key).hexdigest()[:8] if key else ""
+
+
+def settings_in(configuration: str, environment: str) -> list[str]:
+    """Return the parts of a configuration and of an environment file that affect the seal. They include secrets."""
+    seal_blocks = re.findall(r'^[ \t]*"?seal\b.*?\}[ \t]*$', configuration, re.DOTALL | re.MULTILINE)
+    variables = [line for line in environment.splitlines() if VARIABLE_NAMES.search(line.partition("=")[0])]
+    return [*seal_blocks, *variables]
 
 
 def for_rollback(old: str, new: str) -> str:

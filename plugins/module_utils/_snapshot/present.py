@@ -7,19 +7,46 @@
 from __future__ import annotations
 
 import contextlib
+import time
 
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
 from ansible_collections.holdfast.raft.plugins.module_utils._api.session import RAFT
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import ArchiveError, RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
+    ArchiveError,
+    Forbidden,
+    NotFound,
+    NotPossible,
+    RaftError,
+)
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.archive import StateScanner, StopReading
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata import SnapshotContents
 
+RETRY_DELAY_S = 1.0  # A leader takes no snapshot while it applies a change of the membership.
+
 
 def present_state(leader: Client) -> SnapshotContents | None:
+    """Return the result of `read_start`, or None if there is none. The caller must be safe without it."""
+    try:
+        return _download_start(leader)
+    except RaftError:
+        return None
+
+
+def read_start(leader: Client) -> SnapshotContents:
     """Download the start of a snapshot from the leader, and return its seal configuration and encrypted root key.
 
-    Return None if they cannot be read.
+    Raise NotPossible if the permission or the feature is missing, and RaftError if the leader fails twice.
     """
+    try:
+        return _download_start(leader)
+    except NotPossible:
+        raise
+    except RaftError:
+        time.sleep(RETRY_DELAY_S)
+    return _download_start(leader)
+
+
+def _download_start(leader: Client) -> SnapshotContents:
     contents = SnapshotContents(leader.url)
 
     def collect(piece: bytes) -> None:
@@ -27,9 +54,19 @@ def present_state(leader: Client) -> SnapshotContents | None:
         if contents.provable:  # Records are sorted by name, so all seal records have arrived by now.
             raise StopReading
 
-    with contextlib.suppress(StopReading, RaftError):
-        leader.download(f"{RAFT}/snapshot", StateScanner(collect).feed, only_start=True)
-    return contents if contents.provable else None
+    scanner = StateScanner(collect)
+    try:
+        with contextlib.suppress(StopReading):
+            leader.download(f"{RAFT}/snapshot", scanner.feed, only_start=True)
+    except Forbidden:
+        raise NotPossible("the token may not read a snapshot") from None
+    except NotFound:
+        raise NotPossible("the server offers no snapshots") from None
+    if contents.provable:
+        return contents
+    if scanner.is_complete:
+        raise NotPossible("the snapshot has no encrypted root key")
+    raise ArchiveError(f"the snapshot of {leader.url} ended early")
 
 
 def read_whole(leader: Client, contents: SnapshotContents) -> None:

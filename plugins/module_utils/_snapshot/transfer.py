@@ -40,6 +40,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
 )
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, KINDS, OPENBAO, VAULT, Product
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.blocks import PREVIOUS_KEY_FILE
+from ansible_collections.holdfast.raft.plugins.module_utils._seal.health import seal_errors
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import (
     from_file,
     saved_key_files,
@@ -138,9 +139,11 @@ def save(cluster: Cluster, path: str, force: bool = False) -> tuple[bool, archiv
     old = described(path, old_contents)
     with temporary_file_for(path) as partial:
         try:
-            with partial:
-                cluster.leader().download(f"{RAFT}/snapshot", partial.write)
-            new = archive.check(partial.name, new_contents.glance)
+            leader = cluster.leader()
+            with _naming_a_failing_seal(leader):
+                with partial:
+                    leader.download(f"{RAFT}/snapshot", partial.write)
+                new = archive.check(partial.name, new_contents.glance)
         except OSError as exc:
             raise ArchiveError(f"{path} could not be written: {exc.strerror}") from exc
         if old is not None and old.state_sha256 == new.state_sha256:
@@ -149,6 +152,23 @@ def save(cluster: Cluster, path: str, force: bool = False) -> tuple[bool, archiv
             check_origin(path, old_contents, new_contents)
         publish(partial.name, path)
     return True, new
+
+
+@contextlib.contextmanager
+def _naming_a_failing_seal(leader: Client) -> t.Iterator[None]:
+    """Replace the error of a download if the seal has caused it. OpenBao and Vault then only end the snapshot early."""
+    try:
+        yield
+    except RaftError as exc:
+        errors = {}
+        with contextlib.suppress(RaftError):
+            errors = seal_errors([try_node(leader)], leader.settings)
+        if not errors:
+            raise
+        raise ArchiveError(
+            f"no snapshot was saved, because the seal of {leader.url} does not work ({errors[leader.url]}). Restart no "
+            "server, and repair the key service or the seal's credentials"
+        ) from exc
 
 
 def unused(directory: str, ending: str) -> str:

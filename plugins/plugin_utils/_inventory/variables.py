@@ -256,7 +256,7 @@ SETTINGS = {
         "one that lacks the current token. snapshot: overwrite another cluster's snapshot. rotate_certificates: "
         "replace certificates younger than a day. build: accept external certificates that are older than the "
         "installed ones, and a changed seal that cannot be verified. rekey: cancel another rekey that is in progress. "
-        "rolling_restart: restart servers whose seal does not work. build, grow, recover_quorum: go on although a "
+        "Any restart: go on although the seal does not work. build, grow, recover_quorum: go on although a "
         "port between two hosts is closed.",
         default="false",
     ),

@@ -12,6 +12,7 @@ import os
 import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._api.models import Node
+from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.connections import can_test, cluster_url
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.evidence import (
     Controller,
     Evidence,
@@ -88,10 +89,18 @@ def _report(plan: Plan, host: str) -> HostInfo:
     return plan.registered(host).host_info if plan.playbook.diagnoses else {}
 
 
-def uninspected(plan: Plan) -> list[str]:
-    """Return the hosts that could not be inspected, each with the reason."""
-    errors = {host: _report(plan, host).get("error") for host in plan.wanted}
-    return [f"the disk, log and limits of {host}: {error}" for host, error in errors.items() if error]
+def uninspected(plan: Plan, evidence: Evidence) -> list[str]:
+    """Return the checks on the hosts that were not possible, each with the reason."""
+    if not plan.variables.flag("holdfast_status_hosts", True):
+        return ["the hosts and their connections: holdfast_status_hosts is false"]
+    checks = []
+    for server in evidence.servers:
+        checks += [check.replace(": ", f" of {server.name}: ", 1) for check in server.report.not_checked]
+        if server.name not in plan.play_hosts:
+            checks.append(f"the host of {server.name}: not in this run")
+        elif cluster_url(server) in server.report.connections and not can_test(server):
+            checks.append(f"the connections of {server.name}: the server was not found in the network of its host")
+    return checks
 
 
 def unread_snapshots(evidence: Evidence) -> list[str]:

@@ -116,6 +116,10 @@ class PlanResult(t.TypedDict, total=False):
     scheduled: list[str]  # the wanted hosts, if they should have a snapshot job
     schedule: str  # the state for snapshot_job, or empty to leave the jobs as they are
 
+    # The seal before a restart
+    testing_seal: list[str]  # the hosts that try their key service
+    seal_errors: dict[str, str]  # the errors that the API has reported, by host
+
     # A change of the version
     versions: list[str]  # the servers' versions before the run
     rollback_snapshot: RollbackSnapshot
@@ -162,6 +166,7 @@ class PlanResult(t.TypedDict, total=False):
 
     # status
     inspecting: list[str]
+    cluster_urls: list[str]  # the addresses that each of those hosts connects to
     wrong_keys: list[str]  # descriptions of the stored keys that the cluster does not accept
     unproven_keys: list[str]  # those that could not be tried, each with the reason
 

@@ -12,11 +12,13 @@ import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.evidence import Evidence
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.finding import Finding, Shell
-from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.rules import failure_tolerance, is_healthy
+from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.tolerance import failure_tolerance, is_healthy
 from ansible_collections.holdfast.raft.plugins.module_utils._results import ClusterInfo
 from ansible_collections.holdfast.raft.plugins.module_utils._text import aligned
 
 COLUMNS = ("node_id", "state", "voter", "healthy", "version", "api_address")
+# The paths that the policy holdfast-status of earlier releases lacks.
+NEWER_PERMISSIONS = ("sys/metrics", "sys/mounts", "sys/auth", "sys/namespaces", "holdfast/snapshot")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -128,8 +130,22 @@ def lines(info: ClusterInfo, run: Run, evidence: Evidence, findings: t.Sequence[
         summary += [f"{label}: {finding.cause}", f"  remedy: {finding.remedy}"]
     if run.waiting:
         summary.append(f"to be restarted, with the playbook rolling_restart: {', '.join(run.waiting)}")
-    summary += [f"not checked: {text}" for text in run.not_checked]
+    if run.not_checked:
+        summary.append(_not_checked_line(run.not_checked))
     return [*summary, *run.keys]
+
+
+def _not_checked_line(checks: t.Sequence[str]) -> str:
+    """Return one line for the checks that were not possible. Each reason stands once."""
+    subjects_by_reason: dict[str, list[str]] = {}
+    for check in dict.fromkeys(checks):
+        subject, _separator, reason = check.partition(": ")
+        subjects_by_reason.setdefault(reason, []).append(subject)
+    parts = [f"{', '.join(subjects)}: {reason}" for reason, subjects in subjects_by_reason.items()]
+    line = f"not checked: {'; '.join(parts)}"
+    if any(check.endswith(NEWER_PERMISSIONS) and "/: " not in check for check in checks):  # not in a namespace
+        line += ". The playbook policies updates holdfast-status"
+    return line
 
 
 def next_steps(info: ClusterInfo, run: Run, findings: t.Sequence[Finding], shell: Shell) -> list[str]:

@@ -26,7 +26,13 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import (
 )
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, Options, PlanResult
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import check_new_mounts
-from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import firewall, ports, restarts, version_change
+from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import (
+    firewall,
+    ports,
+    restarts,
+    seal_check,
+    version_change,
+)
 
 # Variables of the holdfast_pki role that the playbooks also read.
 PKI = ("ca_common_name", "ca_valid_days", "valid_days", "renew_before_days")
@@ -60,6 +66,7 @@ def build(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResult
     stopped = [host for host in plan.play_hosts if not plan.registered(host).inspection.get("running")]
     return {
         **_restart_entries(plan, preflight),
+        **seal_check.plan_test(plan, preflight),
         **version_change.plan_safeguards(plan, run_module, preflight, [*stopped, *fresh], restarting),
         **restarts.hand_over(plan, restarting),
         "fresh": fresh,
@@ -197,12 +204,6 @@ def rolling_restart(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> 
             f"{', '.join(sealed_hosts)}: sealed or stopped. Nothing was restarted; start {units} there and unseal the "
             "server first."
         )
-    if preflight["failing_seal"] and not plan.variables.flag("holdfast_force"):
-        raise RaftError(
-            f"{', '.join(preflight['failing_seal'])}: the seal does not work, so a restart would leave the server "
-            "sealed. Nothing was restarted; its log says why. If the restart brings the repair, such as a new token, "
-            "set holdfast_force=true."
-        )
     if installs:
         _seal_key_due(plan, preflight)
     if preflight["joining"]:
@@ -213,6 +214,7 @@ def rolling_restart(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> 
     reinstallable = [host for host in preflight["restarting"] if plan.registered(host).inspection.get("storage")]
     return {
         **_restart_entries(plan, preflight),
+        **seal_check.plan_test(plan, preflight),
         **version_change.plan_safeguards(plan, run_module, preflight, [], updating or reinstallable),
         **restarts.hand_over(plan, updating),
         "restart_tasks": "restart_service" if service else "restart",

@@ -18,7 +18,13 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Pl
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.playbook import Lock, Playbook, Step
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import PlanResult
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import first_error
-from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import failure, ports, show, version_change
+from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import (
+    failure,
+    ports,
+    seal_check,
+    show,
+    version_change,
+)
 
 
 def _add_nothing(_plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> PlanResult:
@@ -29,6 +35,7 @@ def _add_nothing(_plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> P
 SHARED_STEPS: dict[str, Step[Plan]] = {
     "read": _add_nothing,
     "check_ports": ports.check_ports,
+    "check_seals": seal_check.check_seals,
     "report_rollback_snapshot": version_change.report_rollback_snapshot,
     "show": show.show,
     "find_logs": failure.find_logs,

@@ -19,6 +19,7 @@ from ansible import constants
 from ansible.errors import AnsibleError
 
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.availability import outage
+from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.connections import cluster_url
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.finding import Shell
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.rules import diagnose
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import KeyStoreError, RaftError
@@ -47,14 +48,14 @@ NO_TOKEN: Options = {"token": "", "token_file": "", "token_command": []}
 def status(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResult:
     """Read the cluster's state, try the stored keys, and choose the hosts to inspect.
 
-    Hosts are inspected only after a problem, because a monitoring job may have no access to them. OpenBao and Vault are
-    an exception, since their API does not reveal a full disk. A host that has not responded would only cause another
-    wait.
+    A host that has not responded is left out, because it would only cause another wait.
     """
     has_own_timeout = any(plan.environment.get(f"{prefix}_CLIENT_TIMEOUT") for prefix in ("BAO", "VAULT"))
     stored = _keys_without_prompt(plan)
     keys = {"shares_file": stored.shares or None, **_seal_key_options(stored)}
-    info = _read(plan, run_module, status_timeout=None if has_own_timeout else STATUS_TIMEOUT_S, **keys)
+    info = _read(
+        plan, run_module, status_timeout=None if has_own_timeout else STATUS_TIMEOUT_S, read_snapshot=True, **keys
+    )
     entries: PlanResult = {"info": info, "settled": True}
     if proofs := info.get("stored_keys"):
         entries["wrong_keys"] = key_summary.wrong_keys(stored, proofs, plan.leave_sealed)
@@ -65,12 +66,11 @@ def status(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResul
             f"the seal key: {plan.seal_key} is not on this controller",
         ]
     evidence = gather(plan, info, {**plan.described(), **entries})
-    problems = summary.problems(diagnose(evidence))
-    is_unexplained = any(problem.rule not in ("unreachable", "snapshot_overdue") for problem in problems)
-    needs_hosts = is_unexplained or evidence.product != HOLDFAST.name
     exists = summary.is_built(info, _run_facts(plan, plan.described(), has_shell=False))
+    urls = [url for url in map(cluster_url, evidence.servers) if url]
+    entries["cluster_urls"] = urls if len(urls) > 1 else []
     entries["inspecting"] = []
-    if exists and needs_hosts and plan.variables.flag("holdfast_status_hosts", True):
+    if exists and plan.variables.flag("holdfast_status_hosts", True):
         entries["inspecting"] = [server.name for server in evidence.servers if server.probe.port != "silent"]
     return entries
 
@@ -92,7 +92,7 @@ def show(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult
             *info["not_checked"],
             *unread_snapshots(evidence),
             *earlier.get("unproven_keys", ()),
-            *uninspected(plan),
+            *uninspected(plan, evidence),
         ]
         keys, run = [], dataclasses.replace(run, environment="")  # It asks for nothing but the remedies of faults.
     run = dataclasses.replace(

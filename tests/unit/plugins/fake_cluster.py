@@ -370,9 +370,7 @@ class FakeNode:
         if path == "auth/token/renew-self" and update:
             cluster.about_token["ttl"] = cluster.about_token["period"]
             return 200, {"auth": {}}
-        if path == "sys/audit":
-            return 200, {"data": {}}
-        if path == "sys/mounts":
+        if path in ("sys/audit", "sys/auth", "sys/metrics", "sys/mounts"):
             return 200, {"data": {}}
         if path == f"{RAFT}/autopilot/configuration":
             if not update:

@@ -146,6 +146,8 @@ async def _state(core: HoldfastCore, _: Request) -> Response | None:
     non_voters = [server.node_id for server in state.servers if server.node_type == "non-voter"]
     if non_voters:
         data["non_voters"] = non_voters
+    if state.disconnected:
+        data["disconnected"] = [list(pair) for pair in state.disconnected]
     return Response(data)
 
 

@@ -35,7 +35,9 @@ async def _init(core: HoldfastCore, request: Request) -> Response:
         raise
 
 
-async def _seal_status(core: HoldfastCore, _: Request) -> Response:
+async def _seal_status(core: HoldfastCore, request: Request) -> Response:
+    if request.query_values().get("test_seal") == ["true"]:
+        await core.seal_health.check_now()
     await core.seal_config_cache.refresh()
     return Response(seal_status(core))
 

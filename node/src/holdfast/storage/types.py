@@ -226,6 +226,7 @@ class AutopilotState:
     failure_tolerance: int
     leader: str
     servers: tuple[ServerHealth, ...]
+    disconnected: tuple[tuple[str, str], ...] = ()  # The pairs of healthy voters that have no connection.
 
 
 @dataclass(frozen=True, slots=True)

@@ -14,6 +14,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._api import client
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Settings
 from ansible_collections.holdfast.raft.plugins.module_utils._api.session import Cluster
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis import info as raft_info_module
+from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import present
 from ansible_collections.holdfast.raft.plugins.modules import acl_policy, raft_info
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import RAFT, Lab, Member
@@ -348,3 +349,52 @@ def test_a_cluster_that_is_slow_throughout_is_waited_for(lab: Lab, monkeypatch: 
     status = node.seal_status
     monkeypatch.setattr(node, "seal_status", lambda: time.sleep(1.2) or status())
     assert run(lab.params(cluster, status_timeout=1, timeout=60))["problems"] == []
+
+
+def respond(monkeypatch, node, responses):
+    answer = node.answer
+    monkeypatch.setattr(node, "answer", lambda method, path, *rest: responses.get(path) or answer(method, path, *rest))
+
+
+@pytest.mark.parametrize(
+    "path",
+    [
+        "sys/metrics",
+        "sys/mounts",
+        "sys/auth",
+        "sys/namespaces",
+        "sys/ha-status",
+        "holdfast/snapshot",
+        "auth/token/lookup-self",
+        f"{RAFT}/autopilot/configuration",
+        f"{RAFT}/autopilot/state",
+        f"{RAFT}/snapshot",
+    ],
+)
+def test_any_error_but_a_missing_permission_is_a_finding(lab, monkeypatch, path):
+    monkeypatch.setattr(raft_info_module, "AUTOPILOT_TIMEOUT_S", 0.01)
+    monkeypatch.setattr(present, "RETRY_DELAY_S", 0)
+    options = lab.params(lab.cluster("n1"), read_snapshot=True)
+    respond(monkeypatch, lab.nodes["n1"], {path: (403, ["permission denied"])})
+    assert run(options)["findings"] == []
+    respond(monkeypatch, lab.nodes["n1"], {path: (500, ["something new"])})
+    (finding,) = run(options)["findings"]
+    assert finding["rule"] == "probe_failed"
+    assert "something new" in finding["cause"]
+
+
+@pytest.mark.parametrize(
+    ("response", "is_dead"),
+    [
+        ((404, ["1 error occurred:\n\t* unsupported path\n\n"]), False),
+        ((404, ['no handler for route "auth/staff/holdfast-check". route entry not found.']), False),
+        ((404, ['no handler for route "auth/staff/holdfast-check". route entry found, but backend is nil.']), True),
+        ((500, ["plugin is shut down"]), True),
+    ],
+)
+def test_a_mount_that_serves_nothing_is_named(lab, monkeypatch, response, is_dead):
+    cluster = lab.cluster("n1", "n2")
+    responses = {"sys/auth": (200, {"staff/": {"type": "ldap"}}), "auth/staff/holdfast-check": response}
+    respond(monkeypatch, lab.nodes["n1"], responses)
+    problems = run(lab.params(cluster, url=[lab.nodes["n2"].url]))["problems"]
+    assert ["auth/staff/ of the type ldap" in problem for problem in problems] == [True] * is_dead

@@ -16,6 +16,8 @@ HOME = "/home/ada"
 URLS = [f"https://n{number}:8200" for number in (1, 2, 3)]
 # The result of raft_preflight for a running cluster.
 JUDGED: ModuleResult = {
+    "seal_errors": {},
+    "product": "holdfast",
     "initialized": True,
     "automatic": False,
     "seal_type": "",

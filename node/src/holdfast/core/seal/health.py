@@ -7,6 +7,7 @@ Without it, a broken seal would be noticed only at the next restart.
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import logging
 import time
 
@@ -16,10 +17,10 @@ from holdfast.seals.registry import SHAMIR
 from holdfast.seals.types import SEAL_CONFIG_KEY, UNSEAL_KEYS_KEY, SealConfig, SealError
 from holdfast.storage.types import Storage, StorageError
 
-_HEALTHY_INTERVAL_S, _FAILING_INTERVAL_S = (
-    30.0,
-    5.0,
-)  # Seconds between checks while the seal is healthy, and while it is failing.
+# The seconds between two checks: while the seal works, while it fails, and when clients ask for them.
+_HEALTHY_INTERVAL_S = 30.0
+_FAILING_INTERVAL_S = 5.0
+_MIN_INTERVAL_S = 1.0
 
 
 class SealHealth:
@@ -32,6 +33,8 @@ class SealHealth:
         self._task: asyncio.Task[None] | None = None
         self._since: float | None = None
         self._reason = ""
+        self._requested = asyncio.Event()
+        self._next_result = asyncio.Event()
 
     @property
     def failing_for(self) -> float | None:
@@ -50,21 +53,43 @@ class SealHealth:
         """Stop the seal's health checks and clear any recorded failure."""
         if self._task is not None:
             self._task.cancel()
+        self._next_result.set()
+        self._next_result = asyncio.Event()
         self._task, self._since, self._reason = None, None, ""
+
+    async def check_now(self) -> None:
+        """Wait for a new check. Callers need no token, so they share one, and cannot flood the key service."""
+        if self._task is not None and not self._task.done():
+            self._requested.set()
+            await self._next_result.wait()
 
     async def _run(self) -> None:
         while True:
-            await asyncio.sleep(_HEALTHY_INTERVAL_S if self._since is None else _FAILING_INTERVAL_S)
+            interval = _HEALTHY_INTERVAL_S if self._since is None else _FAILING_INTERVAL_S
+            pause = min(interval, _MIN_INTERVAL_S)
+            await asyncio.sleep(pause)
+            with contextlib.suppress(TimeoutError):
+                async with asyncio.timeout(interval - pause):
+                    await self._requested.wait()
+            self._requested.clear()
+            result = self._next_result
+            self._next_result = asyncio.Event()
             try:
-                await self._test()
-            except StorageError:
-                continue
-            except SealError as error:
-                self._failed(str(error))
-            else:
-                if self._since is not None:
-                    self._logger.info("the seal works again")
-                self._since, self._reason = None, ""
+                await self._check()
+            finally:
+                result.set()
+
+    async def _check(self) -> None:
+        try:
+            await self._test()
+        except StorageError:
+            return
+        except SealError as error:
+            self._failed(str(error))
+        else:
+            if self._since is not None:
+                self._logger.info("the seal works again")
+            self._since, self._reason = None, ""
 
     async def _test(self) -> None:
         """Try the seal operations that a restart and a snapshot need. Raises SealError and StorageError."""

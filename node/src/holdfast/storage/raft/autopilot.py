@@ -218,9 +218,11 @@ class Autopilot:
                 )
             )
         voters = sorted(watch.configuration.voters)
-        healthy = all(well.values()) and all(watch.linked(*pair) for pair in combinations(voters, 2))
+        unlinked = [pair for pair in combinations(voters, 2) if not watch.linked(*pair)]
+        healthy = all(well.values()) and not unlinked
+        disconnected = tuple((one, other) for one, other in unlinked if well.get(one) and well.get(other))
         tolerance = pure.failure_tolerance(watch.configuration, well, watch.linked)
-        return AutopilotState(healthy, tolerance, self._node_id, tuple(rows))
+        return AutopilotState(healthy, tolerance, self._node_id, tuple(rows), disconnected)
 
 
 def _with_promotion(configuration: Configuration, node_id: str) -> Configuration:

@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import logging
 from collections.abc import AsyncIterator
 from typing import Any
@@ -68,3 +69,27 @@ async def test_a_server_without_the_new_seal_block_warns(leader: Any, monkeypatc
     leader.core.seal_health.start()
     await leader.storage.transaction({}, {SEAL_CONFIG_KEY: SealConfig(1, 1, "pocket").to_bytes()})
     await eventually(lambda: "warnings" in health_status(leader.core))
+
+
+async def test_clients_share_a_test_that_they_ask_for(node: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    attempts = []
+
+    async def fail(*_: Any) -> None:
+        attempts.append("unwrap")
+        raise SealUnavailable("away")
+
+    monkeypatch.setattr(seal_health_module, "_HEALTHY_INTERVAL_S", 3600)
+    monkeypatch.setattr(seal_health_module, "_FAILING_INTERVAL_S", 3600)
+    monkeypatch.setattr(seal_health_module, "_MIN_INTERVAL_S", 0.01)
+    node.core.seal_health.start()
+    monkeypatch.setattr(Pocket, "unwrap", fail)
+    await asyncio.gather(*(node.core.seal_health.check_now() for _ in range(10)))
+    assert attempts == ["unwrap"]
+    assert "warnings" in seal_status(node.core)
+
+
+async def test_sealing_ends_the_wait_for_a_test(node: Any) -> None:
+    waiting = asyncio.create_task(node.core.seal_health.check_now())
+    await asyncio.sleep(0)
+    node.core.seal_health.stop()
+    await asyncio.wait_for(waiting, 10)

@@ -11,10 +11,17 @@ import shlex
 import pytest
 from framework import ROOT
 
+from ansible_collections.holdfast.raft.plugins.module_utils._api.models import Server
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.record import Record
-from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.evidence import Observation, Probe, Validity
+from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.evidence import (
+    DeadMount,
+    Observation,
+    Probe,
+    Validity,
+)
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.finding import Shell, playbook
-from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.rules import RULES, diagnose, failure_tolerance
+from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.rules import RULES, diagnose
+from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.tolerance import failure_tolerance
 from ansible_collections.holdfast.raft.tests.unit.plugins.clusters import (
     DAY,
     DEAD,
@@ -41,6 +48,7 @@ SOON = {"probe": {"certificate_expiry": NOW + 3 * DAY}}
 MOVED = {"member": {**DEAD, "address": "10.9.9.9:8201"}}
 LEAVE, MOVE = "shrink -e holdfast_remove=n3 -e holdfast_wipe=false", "(cd DATA_DIR && mkdir before-rejoin-"
 REJOIN = [LEAVE, "systemctl stop holdfast", MOVE, "build"]
+SEAL_TEST = "[WARN] core.autoseal: failed to decrypt seal health test value"
 RECOVER = "recover_quorum -e holdfast_confirm=prod"
 
 
@@ -58,6 +66,15 @@ def scheduled(record: Record | None, has_schedule: bool = True) -> dict[str, obj
 
 def stored(age: int, error: str = "") -> Record:
     return Record(every=3600, stored=int(NOW) - age, error=error)
+
+
+def cannot_reach(*names: str) -> dict[str, object]:
+    connections = {url.replace("8200", "8201"): "timed out" if name in names else "" for name, url in URL.items()}
+    return {"report": {"pid": 1, "connections": connections}}
+
+
+def autopilot(**state: object) -> dict[str, object]:
+    return {"observed": {"view": dataclasses.replace(evidence().observed.view, **state)}}
 
 
 def valid(**days: tuple[float, float]) -> dict[str, object]:
@@ -445,8 +462,37 @@ CASES = {
     "the seal fails": (
         {"n3": {"node": {"seal_warning": "403"}}},
         ["seal_failing n3"],
-        ["rolling_restart -e holdfast_force=true"],
+        ["build   # only if holdfast_seal has new credentials"],
     ),
+    "the seal works again": ({"n3": {"node": {"seal_warning": "403"}, "probe": {"seal_error": ""}}}, [], []),
+    "the leader's seal fails, and so does a snapshot": (
+        {**VAULT, "n1": {"probe": {"seal_error": "403"}}, "observed": {"failed_probes": ["a snapshot: it ended"]}},
+        ["seal_failing n1"],
+        ["rolling_restart   # only if"],
+    ),
+    "the seal fails on one host": ({"n3": {"report": {"seal_error": "403"}}}, ["seal_failing n3"], ["build"]),
+    "the seal fails in the metrics": ({"n1": {"probe": {"seal_metric_fails": True}}}, ["seal_failing n1"], ["build"]),
+    "the seal fails in the log": ({"n1": {"report": {"log": [SEAL_TEST]}}}, ["seal_failing n1"], ["build"]),
+    "the seal has recovered in the log": ({"n1": {"report": {"log": [SEAL_TEST, "is now healthy again"]}}}, [], []),
+    "the seal has recovered on the host": ({"n1": {"report": {"log": [SEAL_TEST], "seal_error": ""}}}, [], []),
+    "the seal keeps a server from starting": (
+        {"n3": {**STOPPED, "report": {"errors": ['Error configuring seal "gcpckms": denied']}}},
+        ["seal_prevents_start n3"],
+        ["build   # only if the seal is repaired"],
+    ),
+    "the seal has kept a server from starting": (
+        {"n3": {**STOPPED, "report": {"errors": ['Error configuring seal "transit": 403'], "seal_error": ""}}},
+        ["stopped n3"],
+        ["build"],
+    ),
+    "a mount serves nothing": ({"observed": {"dead_mounts": [DeadMount("auth/a/", "ldap", "x")]}}, ["dead_mount "], []),
+    "an unknown error": ({"observed": {"failed_probes": ["the metrics: 502"]}}, ["probe_failed "], []),
+    "an unknown error on a host": ({"n2": {"report": {"failed_probes": ["the log: EIO"]}}}, ["probe_failed n2"], []),
+    "the followers are apart": ({"n2": cannot_reach("n3")}, ["no_connection n3"], []),
+    "the host is outside its server's network": ({"n2": cannot_reach("n1", "n2", "n3")}, [], []),
+    "a sealed server has no cluster port": ({"n2": cannot_reach("n3"), "n3": SEALED}, ["sealed n3"], ["unseal"]),
+    "autopilot names a pair": (autopilot(failure_tolerance=0, disconnected=[["n2", "n3"]]), ["no_connection n3"], []),
+    "autopilot names no pair": (autopilot(failure_tolerance=0), ["low_tolerance "], []),
     "the token expires": ({"observed": {"token_ttl": DAY}}, ["token_expiring "], []),
     "audit is blocked": (
         {**VAULT, "observed": {"view": None, "membership_status": 500}},
@@ -526,7 +572,12 @@ def test_a_rule_is_hidden_only_by_earlier_ones() -> None:
     ("facts", "tolerance"),
     [
         ({}, 1),
-        ({"n3": SEALED}, 0),
+        ({**VAULT, "n3": SEALED}, 0),
+        ({"n3": SEALED}, 1),  # A sealed holdfast server votes.
+        ({"n2": SEALED, "n3": SEALED}, 0),
+        ({"n2": cannot_reach("n3")}, 0),
+        (autopilot(failure_tolerance=0), 0),
+        (autopilot(failure_tolerance=2), 1),
         ({"n3": {**STOPPED, "member": {}}}, 0),
         ({"n3": SOON}, 1),
         ({"n3": {"member": {"healthy": None}}}, 1),
@@ -537,6 +588,12 @@ def test_a_rule_is_hidden_only_by_earlier_ones() -> None:
 def test_the_failure_tolerance_counts_what_autopilot_has_not_noticed(facts: dict[str, object], tolerance: int) -> None:
     found = evidence(**facts)
     assert failure_tolerance(found, diagnose(found)) == tolerance
+
+
+@pytest.mark.parametrize(("pairs", "tolerance"), [([], 2), (["ab"], 2), (["ab", "ac"], 1), (["ab", "cd"], 2)])
+def test_five_voters_may_survive_a_broken_connection(pairs, tolerance):
+    voters = tuple(Server(name, "", voter=True, healthy=True) for name in "abcde")
+    assert failure_tolerance(evidence(hosts=[], **autopilot(servers=voters, disconnected=pairs)), []) == tolerance
 
 
 def test_an_observation_survives_json() -> None:

@@ -134,8 +134,12 @@ OTHERS: dict[str, dict[str, t.Any]] = {"n1": UNIT, "n2": UNIT}
             "start bao there and unseal the server first",
         ),
         ({"unsealing": ["n2"]}, {"holdfast_service": "bao", "hosts": OTHERS, "holdfast_leave_sealed": "yes"}, ""),
-        ({"failing_seal": ["n2"]}, {}, "n2: the seal does not work, so a restart would leave the server sealed"),
-        ({"failing_seal": ["n2"]}, {"holdfast_force": "yes"}, ""),
+        (
+            {"restarting": ["n2"], "seal_errors": {"n2": "403"}},
+            {},
+            "n2: the seal does not work, so a restart would leave the server sealed",
+        ),
+        ({"restarting": ["n2"], "seal_errors": {"n2": "403"}}, {"holdfast_force": "yes"}, ""),
         ({}, {"holdfast_service": "bao", "hosts": {"n1": UNIT, "n2": {}}}, "n2: the service bao cannot be inspected"),
     ],
 )

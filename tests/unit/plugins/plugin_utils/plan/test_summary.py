@@ -74,7 +74,7 @@ ROWS: dict[str, tuple[dict[str, t.Any], dict[str, t.Any], list[str], list[str]]]
     "one sealed": (
         {"n3": SEALED},
         {"environment": "/env"},
-        ["prod, failure tolerance: 0", "follower  True   False"],
+        ["prod, failure tolerance: 1", "follower  True   False"],
         ["play unseal"],
     ),
     "no token here": (
@@ -100,6 +100,12 @@ ROWS: dict[str, tuple[dict[str, t.Any], dict[str, t.Any], list[str], list[str]]]
         {"hosts": ["n1", "n2"]},
         {},
         ["is healthy", "WARNING: members that the inventory does not name: n3"],
+        [],
+    ),
+    "several checks were left out": (
+        {},
+        {"not_checked": ["a: no login", "b: the token may not read sys/auth", "c: no login"]},
+        ["not checked: a, c: no login; b: the token may not read sys/auth. The playbook policies"],
         [],
     ),
     "a check was left out": ({}, {"not_checked": ["disks: denied"]}, ["is healthy", "not checked: disks: denied"], []),
