@@ -175,7 +175,7 @@ class NextStart(t.TypedDict, total=False):
     edited: bool
     listening: list[str]
     listeners: list[str]
-    auto_unseal: bool
+    seals: list[str]
     seal_keys: list[str]
     seal_keys_edited: bool
 

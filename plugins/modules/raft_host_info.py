@@ -157,9 +157,10 @@ next_start:
       description: The URLs on which it would listen. Cluster addresses have the scheme C(tcp).
       type: list
       elements: str
-    auto_unseal:
-      description: Whether a seal other than Shamir is enabled.
-      type: bool
+    seals:
+      description: The types of the enabled seals, other than Shamir.
+      type: list
+      elements: str
     seal_keys:
       description: A checksum of 24 bits for each key of a static seal.
       type: list

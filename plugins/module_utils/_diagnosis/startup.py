@@ -23,6 +23,8 @@ from ansible_collections.holdfast.raft.plugins.module_utils._products import VAU
 from ansible_collections.holdfast.raft.plugins.module_utils._results import Obstacle
 
 REBUILD_FILES = "Let the playbook build restore its files"
+# A server reports these seals under the name of their block.
+PLAIN_SEAL_TYPES = ("static", "transit", "awskms", "azurekeyvault", "gcpckms")
 # These versions of Vault may report the type shamir for any seal.
 HIDES_SEAL_TYPE = re.compile(r"1\.(\d|1[0-5])\.")
 
@@ -132,11 +134,12 @@ def _changed_identity(server: ServerFacts) -> t.Iterator[str]:
         yield f"its configuration names {node_id}, but it is the member {server.member.node_id}"
     if node.migrates:
         return
-    has_seal = report.next_start["auto_unseal"]
-    if node.seal_type != "shamir" and not has_seal:
+    seals = report.next_start["seals"]
+    is_replaced = node.seal_type in PLAIN_SEAL_TYPES and node.seal_type not in seals
+    if is_replaced or (node.seal_type != "shamir" and not seals):
         yield f"its configuration no longer enables the seal {node.seal_type}"
     hides_type = node.product == VAULT.name and HIDES_SEAL_TYPE.match(node.version)
-    if node.seal_type == "shamir" and has_seal and not hides_type:
+    if node.seal_type == "shamir" and seals and not hides_type:
         yield "its configuration has a new seal, so it would wait for a seal migration"
 
 

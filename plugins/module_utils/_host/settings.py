@@ -118,13 +118,19 @@ class Settings:
     @property
     def seal_type(self) -> str:
         """Return the type of the seal that is not disabled."""
+        return next(iter(self.auto_seals), "shamir")
+
+    @property
+    def auto_seals(self) -> list[str]:
+        """Return the types of the server's seals, other than Shamir, that are not disabled."""
         enabled = [block.kind for block in self.blocks("seal") if not block.is_true("disabled")]
-        automatic = (kind for kind in enabled if kind != "shamir")
-        return self.variable("SEAL_TYPE") or next(automatic, "shamir")
+        if seal_type := self.variable("SEAL_TYPE"):
+            enabled = [seal_type]
+        return [kind for kind in enabled if kind != "shamir"]
 
     @property
     def has_auto_unseal(self) -> bool:
-        return self.seal_type != "shamir"
+        return bool(self.auto_seals)
 
     @property
     def initializes_itself(self) -> bool:

@@ -40,7 +40,8 @@ def check_files(launch: Launch) -> t.Iterator[Obstacle]:
     for path in launch.settings.files:
         for fault in permissions.check_readable(launch, "configuration", path):
             if fault["kind"] == "installed":  # Without this file, build takes the data for that of another server.
-                fault["commands"] = [f"mkdir -p {shlex.quote(os.path.dirname(path))} && touch {shlex.quote(path)}"]
+                directory = shlex.quote(os.path.dirname(path))
+                fault["commands"] = [f"mkdir -p {directory} && {permissions.create_file(path)}"]
             yield fault
 
 

@@ -13,7 +13,7 @@ import shlex
 import stat
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import text_of
+from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import LOST_AND_FOUND, text_of
 from ansible_collections.holdfast.raft.plugins.module_utils._host.next_start.launch import Identity, Launch, obstacle
 from ansible_collections.holdfast.raft.plugins.module_utils._host.writer import is_read_only
 from ansible_collections.holdfast.raft.plugins.module_utils._results import Obstacle
@@ -82,6 +82,9 @@ def check_readable(launch: Launch, role: str, path: str) -> t.Iterator[Obstacle]
     elif not may(launch.identity, path, READ):
         cause = f"the account {launch.identity.user} may not read its {role} {path}"
         yield obstacle("host", cause, GRANT, _share(launch.identity, path, "rX"))
+    elif os.path.isfile(path):
+        with open(path, "rb") as stream:  # A disk error fails the probe.
+            stream.read(1)
 
 
 def _share(identity: Identity, path: str, letters: str) -> str:
@@ -105,6 +108,11 @@ def hand_over(identity: Identity, paths: t.Sequence[str], *options: str) -> str:
     return f"{chown} && {chmod}"
 
 
+def create_file(path: str) -> str:
+    """Return the command that creates an empty, private file, unless it exists."""
+    return f"(umask 077 && touch {shlex.quote(path)})"
+
+
 def create_directory(identity: Identity, path: str) -> str:
     """Return the command that creates a directory for the server."""
     return shlex.join(["install", "-d", "-m", "700", "-o", identity.user, "-g", identity.group, path])
@@ -123,6 +131,20 @@ def check_file_system(role: str, path: str) -> t.Iterator[Obstacle]:
 
 def check_output(launch: Launch, role: str, path: str, mode: int = 0) -> t.Iterator[Obstacle]:
     """Find out why the server could not write to a file, or create it. It sets the file's `mode`, unless that is 0."""
+    faults = list(_check_output(launch, role, path, mode))
+    directory = os.path.realpath(os.path.dirname(path))
+    if faults and faults[-1]["commands"] and _holds_only(directory, os.path.basename(path)):
+        faults[-1]["commands"].append(hand_over(launch.identity, [directory]))  # Rotation needs the directory too.
+    yield from faults
+
+
+def _holds_only(directory: str, name: str) -> bool:
+    """Return whether a directory holds a log or its rotated copies, and nothing else."""
+    entries = set(os.listdir(directory)) - {LOST_AND_FOUND} if os.path.isdir(directory) else set()
+    return bool(entries) and all(entry.startswith(name) for entry in entries)
+
+
+def _check_output(launch: Launch, role: str, path: str, mode: int) -> t.Iterator[Obstacle]:
     identity = launch.identity
     target = os.path.realpath(path)
     yield from check_parents(launch, path)
@@ -157,7 +179,7 @@ def _provide(identity: Identity, path: str, existing: str) -> list[str]:
     if existing == target:
         return [hand_over(identity, [target])]
     if existing == os.path.dirname(target):
-        return [f"touch {shlex.quote(target)} && {hand_over(identity, [target])}"]
+        return [f"{create_file(target)} && {hand_over(identity, [target])}"]
     return [create_directory(identity, os.path.dirname(target))]
 
 

@@ -76,7 +76,7 @@ class Trial:
             edited=launch.is_edited,
             listening=[f"[{host}]:{port}" if ":" in host else f"{host}:{port}" for host, port in launch.listening],
             listeners=configuration.listener_urls(launch),
-            auto_unseal=launch.settings.has_auto_unseal,
+            seals=launch.settings.auto_seals,
             seal_keys=files.seal_key_checksums(launch),
             seal_keys_edited=launch.has_changed(*map(launch.absolute, files.seal_key_files(launch))),
         )

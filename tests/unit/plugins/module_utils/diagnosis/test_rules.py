@@ -92,7 +92,7 @@ def edited(node_id: str = "n3", **changes: object) -> dict[str, object]:
         "edited": True,
         "listening": ["[::]:8200", "[::]:8201"],
         "listeners": ["https://0.0.0.0:8200", "tcp://:8201"],
-        "auto_unseal": False,
+        "seals": [],
         "seal_keys_edited": False,
     }
     return {"report": {"pid": 7, "node_id": node_id, "data_dir": "/data", "next_start": next_start | changes}}
@@ -145,7 +145,8 @@ CASES = {
     "only loopback": ({"n3": edited(listeners=["https://127.0.0.1:8200", "tcp://:8201"])}, NO_RESTART, ["build"]),
     "behind a proxy": ({"n3": edited(listening=["127.0.0.1:8200"], listeners=["http://127.0.0.1:8200"])}, [], []),
     "seal removed": ({"n3": {**edited(), "node": {"seal_type": "static"}}}, NO_RESTART, ["build"]),
-    "seal added": ({"n3": edited(auto_unseal=True)}, NO_RESTART, ["build"]),
+    "seal mistyped": ({"n3": {**edited(seals=["statik"]), "node": {"seal_type": "static"}}}, NO_RESTART, ["build"]),
+    "seal added": ({"n3": edited(seals=["static"])}, NO_RESTART, ["build"]),
     "seal key replaced": ({"n1": OLD_KEY, "n3": edited(seal_keys=["new"], seal_keys_edited=True)}, NO_RESTART, []),
     "seal key rotated": ({"n1": OLD_KEY, "n3": edited(seal_keys=["new", "old"], seal_keys_edited=True)}, [], []),
     "seal key unconfirmed": ({"n3": edited(seal_keys=["new"], seal_keys_edited=True)}, ["restart_in_doubt n3"], []),

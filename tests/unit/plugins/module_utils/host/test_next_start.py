@@ -175,6 +175,7 @@ def test_the_commands_repair_the_fault(host: Host, change: str) -> None:
     assert obstacles
     for obstacle in obstacles:
         host.shell(" && ".join(obstacle["commands"]))
+    assert (host.home / "log").stat().st_uid == UID
     assert host.trial().obstacles == []
 
 
