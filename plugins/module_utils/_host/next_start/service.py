@@ -40,9 +40,8 @@ def check_unit(launch: Launch) -> t.Iterator[Obstacle]:
     elif permissions.is_missing(file):
         yield obstacle(kind, f"the file of its unit {name} is missing", "Restore it, and run systemctl daemon-reload")
     elif unit.get("LoadState") != "loaded":
-        yield obstacle(
-            kind, f"systemd rejects its unit {name}", f"Correct the error that systemctl status {name} shows"
-        )
+        remedy = f"Correct the error that systemctl status {name} shows"
+        yield obstacle(kind, f"systemd rejects its unit {name}", remedy, "systemctl daemon-reload")
     elif state in ("disabled", "enabled-runtime"):
         cause = f"its unit {name} is disabled, so it does not start with the host"
         yield obstacle("warning", cause, "Enable it", f"systemctl enable {name}")
