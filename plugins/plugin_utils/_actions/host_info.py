@@ -10,7 +10,14 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import V
 
 MAX_ERROR_LENGTH = 200
 TRACEBACK = "Traceback (most recent call last)"
-HOST_FAULTS = (TRACEBACK, "No space left on device", "Input/output error", "Cannot allocate memory")
+CRASHES = (
+    TRACEBACK,
+    "Unable to compile",
+    "Could not find imported module",
+    "No space left on device",
+    "Input/output error",
+    "Cannot allocate memory",
+)
 KILLED = (*range(-64, 0), *range(129, 193))  # the exit statuses after a signal, without and with a shell
 
 
@@ -25,7 +32,7 @@ def without_failure(inspection: Values) -> Values:
         or "no reason was given"
     )
     output = " ".join(str(inspection.get(name)) for name in ("module_stderr", "module_stdout", "msg"))
-    has_crashed = inspection.get("rc") in KILLED or any(fault in output for fault in HOST_FAULTS)
+    has_crashed = inspection.get("rc") in KILLED or any(phrase in output for phrase in CRASHES)
     if TRACEBACK in reason:
         reason = reason.strip().splitlines()[-1]
     error = " ".join(reason.split())[:MAX_ERROR_LENGTH]

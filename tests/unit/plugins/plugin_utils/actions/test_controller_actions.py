@@ -65,7 +65,14 @@ def test_a_failed_inspection_returns_its_cause(result, error):
     }
 
 
-@pytest.mark.parametrize("result", [{"rc": 137, "msg": "a"}, {"module_stderr": f"{host_info.TRACEBACK}:\n b\na\n"}])
+@pytest.mark.parametrize(
+    "result",
+    [
+        {"rc": 137, "msg": "a"},
+        {"module_stderr": "a", "msg": "Unable to compile b"},
+        {"module_stderr": f"{host_info.TRACEBACK}:\n b\na\n"},
+    ],
+)
 def test_a_crashed_inspection_is_a_failed_probe(result):
     inspection = host_info.without_failure({**result, "failed": True})
     assert (inspection["failed_probes"], inspection["not_checked"]) == (["the host: a"], [])
