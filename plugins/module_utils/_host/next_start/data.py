@@ -35,8 +35,9 @@ WRITTEN = (
 )
 IDENTITY = ("identity/identity.json", "identity/node.crt", "identity/node.key")
 READ = ("node-id", "identity", *IDENTITY, "raft/*.state")
-# The files that a running server keeps open. The first group is its data directory.
-OPEN_DATA = re.compile(r"(/.*)/(vault\.db|raft/raft\.db|raft/newest|raft/wal-\d+\.seg)( \(deleted\))?")
+# The files that a running server keeps open. The first group is its data directory. That is empty if the
+# unit's mount of it has been detached, because the directory was deleted.
+OPEN_DATA = re.compile(r"(.*)/(vault\.db|raft/raft\.db|raft/newest|raft/wal-\d+\.seg)( \(deleted\))?")
 REPLACEMENT_S = 0.3  # A server closes a file within this time after it has replaced it itself.
 
 
@@ -60,6 +61,8 @@ def check_data(launch: Launch) -> t.Iterator[Obstacle]:
         faults = list(permissions.check_file_system("data directory", directory))
         yield from faults or _check_permissions(launch, directory)
     if launch.pid and not launch.open_files:
+        if launch.unit.get("ActiveState", "active") == "active" and not glob.glob(f"{glob.escape(directory)}/*"):
+            yield obstacle("host", f"its storage path {path} is missing or empty", "Restore the path or the data")
         raise NotPossible("this account may not see which files the server has open")
 
 
@@ -85,8 +88,8 @@ def _check_open_files(launch: Launch, directory: str) -> t.Iterator[Obstacle]:
         time.sleep(REPLACEMENT_S)
         if not _is_displaced(link, target, path):
             continue
-        if deleted:
-            yield _lost(launch, directory, f"{current}/{name}")
+        if deleted or not current:
+            yield _lost(launch, directory, f"{current or directory}/{name}")
         elif current == directory:
             yield obstacle("host", f"a mount hides its data in {directory}", "Restore the mounts that it started with")
         else:

@@ -196,3 +196,16 @@ def test_the_checksum_follows_the_seal_key_and_not_its_encoding(host: Host) -> N
 def test_a_server_in_a_container_is_not_checked(host: Host) -> None:
     host.unit["ExecStart"] = "{ path=/usr/bin/podman ; argv[]=podman run bao server -config=/inside.hcl ; }"
     assert host.trial(not_checked=1).obstacles == []
+
+
+def test_deleted_data_is_found_below_a_detached_mount(host: Host, monkeypatch: pytest.MonkeyPatch) -> None:
+    host.shell("rm -r data")
+    readlink = os.readlink
+    monkeypatch.setattr(os, "readlink", lambda link: readlink(link).replace(f"{host.home}/data", ""))
+    assert [obstacle["kind"] for obstacle in host.trial().obstacles] == ["data"]
+
+
+def test_deleted_data_is_found_without_the_open_files(host: Host, monkeypatch: pytest.MonkeyPatch) -> None:
+    host.shell("rm -r data/*")
+    monkeypatch.setattr(data.Launch, "open_files", {})
+    assert "missing or empty" in host.trial(not_checked=2).obstacles[0]["cause"]
