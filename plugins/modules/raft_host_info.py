@@ -128,18 +128,23 @@ obstacles:
   contains:
     kind:
       description: V(installed) if the playbook C(build) restores the file, V(data) for lost data, V(port) for a port
-        that is taken, V(warning) if a restart would still work, and otherwise V(host).
+        that is taken, V(stale) if only a restart repairs it, V(warning) if a restart would still work, and
+        otherwise V(host).
       type: str
+      sample: host
     cause:
       description: The fault.
       type: str
+      sample: its unit vault is masked
     remedy:
       description: The repair on the host. It is empty for lost data.
       type: str
+      sample: Unmask it
     commands:
       description: The shell commands with which root makes or prepares the repair.
       type: list
       elements: str
+      sample: [systemctl unmask vault]
 next_start:
   description: The settings of the next start, to compare with the running cluster. Empty if they cannot be read.
   returned: unless there is an RV(error)
@@ -149,25 +154,31 @@ next_start:
     edited:
       description: Whether a file with settings has changed since the server started.
       type: bool
+      sample: false
     listening:
       description: The addresses on which the server listens now.
       type: list
       elements: str
+      sample: ["[::]:8200", "[::]:8201"]
     listeners:
       description: The URLs on which it would listen. Cluster addresses have the scheme C(tcp).
       type: list
       elements: str
+      sample: ["https://0.0.0.0:8200", "tcp://0.0.0.0:8201"]
     seals:
       description: The types of the enabled seals, other than Shamir.
       type: list
       elements: str
+      sample: [static]
     seal_keys:
       description: A checksum of 24 bits for each key of a static seal.
       type: list
       elements: str
+      sample: [a41f0c]
     seal_keys_edited:
       description: Whether a file with such a key has changed since the server started.
       type: bool
+      sample: false
 connections:
   description: For each URL in O(connect_to), the reason why two connections have failed, or an empty string.
   returned: unless there is an RV(error)

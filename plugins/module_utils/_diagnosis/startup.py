@@ -48,6 +48,10 @@ def restart_would_fail(evidence: Evidence, server: ServerFacts) -> Diagnosis | N
     obstacles = _host_obstacles(server) + _changed_settings(evidence, server)
     if not obstacles:
         return None
+    if all(fault["kind"] == "stale" for fault in obstacles):
+        cause = f"{server.label} needs a restart: {obstacles[0]['cause']}"
+        return Diagnosis(server.name, cause, "Restart the servers", [playbook("rolling_restart")])
+    obstacles = [fault for fault in obstacles if fault["kind"] != "stale"]
     cause, remedy, commands = _repair(server, obstacles)
     kinds = {fault["kind"] for fault in obstacles}
     if "data" in kinds and _is_dispensable(evidence, server):

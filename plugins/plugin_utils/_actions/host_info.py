@@ -21,18 +21,18 @@ CRASHES = (
 KILLED = (*range(-64, 0), *range(129, 193))  # the exit statuses after a signal, without and with a shell
 
 
-def without_failure(inspection: Values) -> Values:
+def without_failure(module_result: Values) -> Values:
     """Return the module's result, with a failure turned into the return value `error`."""
-    if not inspection.get("failed"):
-        return inspection
+    if not module_result.get("failed"):
+        return module_result
     reason = str(
-        inspection.get("module_stderr")
-        or inspection.get("module_stdout")
-        or inspection.get("msg")
+        module_result.get("module_stderr")
+        or module_result.get("module_stdout")
+        or module_result.get("msg")
         or "no reason was given"
     )
-    output = " ".join(str(inspection.get(name)) for name in ("module_stderr", "module_stdout", "msg"))
-    has_crashed = inspection.get("rc") in KILLED or any(phrase in output for phrase in CRASHES)
+    output = " ".join(str(module_result.get(name)) for name in ("module_stderr", "module_stdout", "msg"))
+    has_crashed = module_result.get("rc") in KILLED or any(phrase in output for phrase in CRASHES)
     if TRACEBACK in reason:
         reason = reason.strip().splitlines()[-1]
     error = " ".join(reason.split())[:MAX_ERROR_LENGTH]

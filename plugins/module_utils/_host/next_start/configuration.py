@@ -57,7 +57,7 @@ def run_program(launch: Launch, *arguments: str) -> tuple[int, str]:
 
     inherited = {"PATH": os.environ.get("PATH", os.defpath), "HOME": "/dev/null"} if launch.server.unit else os.environ
     try:
-        result = subprocess.run(
+        result = subprocess.run(  # pylint: disable=ansible-bad-function
             [launch.settings.program, *arguments],
             env={**inherited, **launch.settings.environment, "PYTHONDONTWRITEBYTECODE": "1"},
             cwd=launch.absolute("."),

@@ -227,6 +227,8 @@ def _open_logs(launch: Launch) -> t.Iterator[str]:
         is_inherited = int(os.path.basename(link)) <= 2
         if is_inherited or not re.fullmatch(r"/.*(\.log|\.json|audit)", path) or not os.path.isfile(link):
             continue
-        flags = re.search(r"flags:\s*(\d+)", text_of(link.replace("/fd/", "/fdinfo/")))
-        if flags and int(flags[1], 8) & os.O_APPEND:
+        details = dict(re.findall(r"(\w+):\s*(\d+)", text_of(link.replace("/fd/", "/fdinfo/"))))
+        mounts = re.findall(r"(?m)^\d+", text_of(f"/proc/{launch.pid}/mountinfo"))
+        has_full_path = details.get("mnt_id") in mounts  # Below a detached mount, the directory is left out.
+        if has_full_path and int(details["flags"], 8) & os.O_APPEND:
             yield path

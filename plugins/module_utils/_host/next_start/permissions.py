@@ -168,7 +168,10 @@ def _check_output(launch: Launch, role: str, path: str, mode: int) -> t.Iterator
         commands = _provide(identity, path, existing)
         yield obstacle("host", f"{cause}, for lack of permission on {existing}", GRANT, *commands)
     elif _is_protected(launch, target):
-        yield obstacle("host", f"{cause}, which its unit protects", "Add the directory to ReadWritePaths= of the unit")
+        if _is_declared_writable(launch, target):  # The unit's mount has disappeared with the old directory.
+            yield obstacle("stale", f"{cause}, because the directory was replaced after its start", "Restart it")
+        else:
+            yield obstacle("host", f"{cause}, which its unit protects", "Add the directory to its ReadWritePaths=")
 
 
 def _provide(identity: Identity, path: str, existing: str) -> list[str]:
@@ -184,8 +187,12 @@ def _provide(identity: Identity, path: str, existing: str) -> list[str]:
 
 
 def _is_protected(launch: Launch, path: str) -> bool:
-    """Return whether the unit makes a path read-only for the server."""
-    writable = [os.path.realpath(entry.lstrip("-+")) for entry in launch.unit.get("ReadWritePaths", "").split()]
-    if any(f"{path}/".startswith(f"{entry}/") for entry in writable) or launch.has_changed(*launch.unit_files):
+    """Return whether the current unit has made a path read-only for the running server."""
+    if not launch.server.unit or launch.has_changed(*launch.unit_files):
         return False
-    return bool(launch.server.unit) and is_read_only(path, text_of(f"/proc/{launch.pid}/mountinfo"))
+    return is_read_only(path, text_of(f"/proc/{launch.pid}/mountinfo"))
+
+
+def _is_declared_writable(launch: Launch, path: str) -> bool:
+    writable = [os.path.realpath(entry.lstrip("-+")) for entry in launch.unit.get("ReadWritePaths", "").split()]
+    return any(f"{path}/".startswith(f"{entry}/") for entry in writable)

@@ -137,6 +137,7 @@ CASES = {
         ["restart_would_fail n2", *NO_RESTART],
         ["snapshot"],
     ),
+    "audit directory replaced": ({"n3": hindered("stale")}, NO_RESTART, ["rolling_restart"]),
     "disabled unit": ({"n3": hindered("warning", "enable")}, ["restart_in_doubt n3"], ["enable"]),
     "harmless edit": ({"n3": edited()}, [], []),
     "edited node ID": ({"n3": edited("other"), **VAULT}, NO_RESTART, []),

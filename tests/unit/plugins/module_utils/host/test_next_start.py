@@ -18,7 +18,7 @@ from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 
 from ansible_collections.holdfast.raft.plugins.module_utils._host import location
-from ansible_collections.holdfast.raft.plugins.module_utils._host.next_start import data
+from ansible_collections.holdfast.raft.plugins.module_utils._host.next_start import data, files, permissions
 from ansible_collections.holdfast.raft.plugins.module_utils._host.next_start.trial import Trial
 from ansible_collections.holdfast.raft.plugins.module_utils._host.probing import Probes
 
@@ -209,3 +209,22 @@ def test_deleted_data_is_found_without_the_open_files(host: Host, monkeypatch: p
     host.shell("rm -r data/*")
     monkeypatch.setattr(data.Launch, "open_files", {})
     assert "missing or empty" in host.trial(not_checked=2).obstacles[0]["cause"]
+
+
+def test_a_log_that_is_read_only_inside_the_unit_is_found(host: Host, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(permissions, "text_of", lambda _path: "1 0 8:1 / / ro,relatime")
+    assert "its unit protects" in host.trial().obstacles[0]["cause"]
+    host.unit["ReadWritePaths"] = host.home / "log"
+    assert host.trial().obstacles[0]["kind"] == "stale"
+
+
+def test_an_open_log_is_tried_if_its_path_is_known(host: Host, monkeypatch: pytest.MonkeyPatch) -> None:
+    with open(host.home / "api.log", "ab") as log:
+        process = subprocess.Popen(["cat"], stdin=subprocess.PIPE, pass_fds=[log.fileno()])
+    with process:
+        host.unit["MainPID"] = process.pid
+        host.shell("chmod 400 api.log")
+        assert "api.log" in host.trial().obstacles[0]["cause"]
+        text_of = files.text_of
+        monkeypatch.setattr(files, "text_of", lambda path: "" if path.endswith("mountinfo") else text_of(path))
+        assert host.trial().obstacles == []
