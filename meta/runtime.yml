@@ -12,6 +12,7 @@ action_groups:
     - migration_convert
     - migration_proof
     - migration_target
+    - mount_info
     - raft_autopilot
     - raft_bootstrap
     - raft_dump
@@ -81,6 +82,8 @@ plugin_routing:
     migration_proof:
       action_plugin: holdfast.raft.api_action
     migration_target:
+      action_plugin: holdfast.raft.api_action
+    mount_info:
       action_plugin: holdfast.raft.api_action
     raft_autopilot:
       action_plugin: holdfast.raft.api_action

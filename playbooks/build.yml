@@ -135,6 +135,17 @@
           ansible.builtin.import_tasks: tasks/fail.yml
 
 # A cluster that was sealed has a leader only now.
+- name: Check the new version
+  hosts: >-
+    {{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='checking_after_unseal') }}
+  strategy: linear
+  gather_facts: false
+  any_errors_fatal: true
+  vars_files: [vars/plan.yml]
+  tasks:
+    - name: Check the types of the mounts and the seal
+      ansible.builtin.include_tasks: tasks/check_types.yml
+
 - name: Save a snapshot before the version changes
   hosts: >-
     {{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='saving_after_unseal') }}

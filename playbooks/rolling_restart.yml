@@ -13,6 +13,17 @@
   vars:
     _hf_playbook: rolling_restart
 
+- name: Check the programs of unmanaged servers
+  hosts: >-
+    {{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='checking_programs') }}
+  strategy: linear
+  gather_facts: false
+  any_errors_fatal: true
+  vars_files: [vars/plan.yml]
+  tasks:
+    - name: Check the types of the mounts and the seal
+      ansible.builtin.include_tasks: tasks/check_program.yml
+
 - name: Restart the servers, one at a time
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='restarting') }}"
   strategy: linear
@@ -51,6 +62,12 @@
       vars: &hook_variables
         holdfast_api: false  # Modules in the user's tasks keep their normal target.
       when: holdfast_before_host | default('', true) | length > 0
+
+    - name: Check a program that these tasks have replaced
+      ansible.builtin.include_tasks: tasks/check_program.yml
+      when:
+        - holdfast_before_host | default('', true) | length > 0
+        - inventory_hostname in holdfast_plan.checking_programs
 
     # A system update takes minutes, during which another server may have failed.
     - name: Repeat the restart check

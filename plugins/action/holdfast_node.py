@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import copy
 import os
 
 from ansible.plugins.action import ActionBase
@@ -13,7 +14,12 @@ from ansible.plugins.action import ActionBase
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.modules.holdfast_node import SPEC
 from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.node import NodeTask
-from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import Values, is_controller
+from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import (
+    Values,
+    is_controller,
+    run_module,
+    use_controller,
+)
 from ansible_collections.holdfast.raft.plugins.plugin_utils._forked import fork_modules
 from ansible_collections.holdfast.raft.plugins.plugin_utils._packages import (
     check_offered,
@@ -58,6 +64,10 @@ class ActionModule(ActionBase):  # type: ignore[misc]
 
     def execute(self, arguments: Values) -> Values:
         return dict(self._execute_module(MODULE, arguments, task_vars=self._task_vars))
+
+    def read_mounts(self, arguments: Values) -> Values:
+        action = copy.copy(self)  # This action keeps its connection to the host.
+        return run_module(action, use_controller(action, self._task_vars), "mount_info", optional=True, **arguments)
 
     def offers(self, package: str) -> bool:
         return bool(package_offered(self, package))

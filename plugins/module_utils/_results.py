@@ -152,6 +152,7 @@ class Inspection(TaskResult, total=False):
     new_defaults: bool
     kept: str
     lacks_rclone: bool
+    needs_mounts: bool
     planned: list[str]
     done: list[str]
     network: NetworkFacts

@@ -533,6 +533,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._host.instance impor
 from ansible_collections.holdfast.raft.plugins.module_utils._lists import tidy
 from ansible_collections.holdfast.raft.plugins.module_utils._network import rules
 from ansible_collections.holdfast.raft.plugins.module_utils._results import Inspection, NetworkFacts
+from ansible_collections.holdfast.raft.plugins.module_utils._upgrade.managed import check_types
 
 TEXT = {"type": "str"}
 SWITCH = {"type": "bool", "default": False}
@@ -601,6 +602,8 @@ SPEC = {
     # - tls, ca: whether these files will exist. A dry run may not be able to read them yet.
     # - looks: the run only inspects the host, so no new server can conflict with other software.
     # - gets_python: in a dry run, the real run would install a Python first.
+    # - mounts: the result of mount_info. With it, the wanted version must have their types and that of the seal.
+    # - asks_for_mounts: return only `needs_mounts` instead of starting another version without that check.
     "_given": {"type": "dict"},
 }
 
@@ -624,8 +627,14 @@ def run(module: AnsibleModule) -> Inspection:
     else:
         if not module.params["_given"]:
             raise RaftError("this module needs its action plugin: call it as holdfast.raft.holdfast_node")
+        controller_inputs = module.params["_given"]
+        restarts = module.params["restart"] or state == "restarted"
+        if "mounts" in controller_inputs:
+            check_types(node, controller_inputs["mounts"])
+        elif controller_inputs.get("asks_for_mounts") and node.starts_another_version(restarts):
+            return {"changed": False, "needs_mounts": True}
         inspection = node.present(
-            switch=module.params["restart"] or state == "restarted",
+            switch=restarts,
             always=state == "restarted",
             starts=state != "configured",
         )

@@ -45,6 +45,11 @@ options:
     type: bool
     default: true
     version_added: 0.4.0
+  types:
+    description: The plugins of a new OpenBao cluster, as lists below C(auth), C(secret) and C(database). The default is
+      those of OpenBao 2.6.
+    type: dict
+    version_added: 0.5.0
 seealso:
   - module: holdfast.raft.migration_proof
 """
@@ -152,7 +157,8 @@ from ansible_collections.holdfast.raft.plugins.module_utils._migration.tables im
 
 def run(module: AnsibleModule) -> dict[str, t.Any]:
     with Reader(_module.cluster_of(module).leader()) as reader:
-        check = Check(reader, module.params["to"], module.params["leave_behind"] or (), module.params["settings"])
+        params = module.params
+        check = Check(reader, params["to"], params["leave_behind"] or (), params["settings"], params["types"])
         return {"changed": False, **check.report()}
 
 
@@ -164,6 +170,7 @@ def main() -> None:
             "to": {"type": "str", "required": True, "choices": list(PRODUCTS)},
             "leave_behind": {"type": "list", "elements": "str", "default": []},
             "settings": {"type": "bool", "default": True},
+            "types": {"type": "dict"},
         },
         supports_check_mode=True,
     )

@@ -75,6 +75,12 @@ declared:
   type: dict
   sample: {"totp/keys/{}": [account_name, algorithm]}
   version_added: 0.4.0
+types:
+  description: The plugins in the cluster's catalog, by kind. Empty if it has none, or if the token may not read it.
+  returned: success
+  type: dict
+  sample: {auth: [approle], secret: [pki], database: [mysql-database-plugin]}
+  version_added: 0.5.0
 rotations:
   description: The time at which the password of each static role was last changed.
   returned: success
@@ -107,6 +113,7 @@ def run(module: AnsibleModule) -> dict[str, object]:
             "changed": bool(removed or revoked),
             "contents": target.contents(reader, removed),
             "declared": target.declared(reader, params["declare"]),
+            "types": target.plugin_types(reader),
             "rotations": target.rotations(reader),
         }
 

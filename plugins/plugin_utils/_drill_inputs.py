@@ -15,6 +15,8 @@ import typing as t
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.names import CHECKSUM
 from ansible_collections.holdfast.raft.plugins.module_utils._drill.selection import Selection
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import KeyStoreError, RaftError, Refused
+from ansible_collections.holdfast.raft.plugins.module_utils._host import config
+from ansible_collections.holdfast.raft.plugins.module_utils._host.plugins import PluginSetup
 from ansible_collections.holdfast.raft.plugins.module_utils._module import read_shares
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import seal_key_in, share_bytes
@@ -129,3 +131,10 @@ def new_version(options: Values, server: Values, variables: RunVariables) -> tup
     if options["package_checksum"] and options["package"] != "auto":
         verify(path, options["package_checksum"])
     return packages.built(server["target"]).path, []
+
+
+def new_plugins(variables: RunVariables) -> Values:
+    """Return the fields of the inventory's PluginSetup, or nothing if it has no plugin directory."""
+    options = {"settings": variables.value("holdfast_node_settings") or {}, "hcl": variables.text("holdfast_node_hcl")}
+    plugins = PluginSetup.of(config.added_items(options))
+    return vars(plugins) if plugins.directory else {}

@@ -1,6 +1,23 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-# To finish an upgrade: the playbook upgrade, together with members and snapshot.
+# To check and finish an upgrade: the playbook upgrade, together with members and snapshot.
 
 path "sys/storage/raft/upgrade" {
   capabilities = ["read", "update"]
+}
+
+# The mounts and their plugins, to refuse a version that lacks one of their types.
+path "sys/mounts" {
+  capabilities = ["read"]
+}
+
+path "sys/auth" {
+  capabilities = ["read"]
+}
+
+path "sys/plugins/catalog" {
+  capabilities = ["read"]
+}
+
+path "sys/namespaces" {
+  capabilities = ["list"]
 }

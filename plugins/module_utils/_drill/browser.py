@@ -15,6 +15,8 @@ from ansible_collections.holdfast.raft.plugins.module_utils import _kv
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.api import Api, Body
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, NotFound
 
+OPTIONAL_LISTS = ("sys/namespaces/", "sys/quotas/rate-limit/")  # Not every product has these features.
+
 
 class Browser:
     """A reader with a root token. Its errors name the path that cannot be read."""
@@ -34,6 +36,7 @@ class Browser:
         self._remove("sys/audit/", lambda path: self.get(path.rstrip("/")))
 
     def _remove(self, folder: str, list_names: t.Callable[[str], t.Iterable[str]]) -> None:
+        """Remove what can be removed. This proves nothing: if a remaining entry hinders the reading, that fails."""
         with contextlib.suppress(ApiError):
             for name in list_names(folder):
                 with contextlib.suppress(ApiError):
@@ -69,7 +72,7 @@ class Browser:
         try:
             return list(self.get(path, "?list=true").get("keys") or ())
         except NotFound as exc:
-            if exc.errors and "sys/" not in path:  # An empty folder comes without a message.
+            if exc.errors and not path.endswith(OPTIONAL_LISTS):  # An empty folder comes without a message.
                 raise
             return []
 

@@ -13,7 +13,7 @@ import json
 import time
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _kv
+from ansible_collections.holdfast.raft.plugins.module_utils import _catalog, _kv
 from ansible_collections.holdfast.raft.plugins.module_utils._backup import record
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.api import Api
 from ansible_collections.holdfast.raft.plugins.module_utils._drill.browser import Browser
@@ -22,6 +22,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiEr
 from ansible_collections.holdfast.raft.plugins.module_utils._text import shortened
 
 MAX_NAMES = 5  # In a message.
+PLUGIN_ADVICE = "Give the servers their plugins (docs/releases.md), or disable them"
 OBJECTS = {"mounts": "mount", "auth_methods": "auth method", "policies": "policy"}
 
 
@@ -75,7 +76,13 @@ class Contents:
         if missing := [*self.missing_in(later), *sorted(self.keys - later.keys)]:
             raise RaftError(f"these are missing: {shortened(missing, MAX_NAMES)}")
         if broken := sorted(later.broken - self.broken):
-            raise RaftError(f"these no longer serve requests: {shortened(broken, MAX_NAMES)}")
+            raise RaftError(f"these no longer serve requests: {shortened(broken, MAX_NAMES)}. {PLUGIN_ADVICE}")
+
+    def check_serving(self) -> None:
+        """Raise RaftError if a mount serves nothing."""
+        if self.broken:
+            names = shortened(sorted(self.broken), MAX_NAMES)
+            raise RaftError(f"these mounts are in the snapshot, but serve nothing: {names}. {PLUGIN_ADVICE}")
 
 
 class Reader:
@@ -103,15 +110,20 @@ class Reader:
         paths += [f"{prefix}auth/{name}" for name in auth_methods]
         self._contents.broken.update(path for path in paths if is_broken(self._api, path))
         for path, mount in mounts.items():
+            if prefix + path in self._contents.broken:
+                continue
             if mount["type"] in _kv.ENGINES:
                 self._engine(prefix + path, versioned=_kv.version(mount) == 2)
             else:
                 self._trial.run(prefix + path, mount["type"])
         for child in self._browser.keys(f"{prefix}sys/namespaces/"):
             try:
-                self._namespace(prefix + child)
+                self._browser.get(f"{prefix}{child}sys/mounts")
             except Sealed:
+                self._browser.get(f"{prefix}sys/mounts")  # This fails if more than the child is sealed.
                 self._contents.sealed.append(prefix + child)
+            else:
+                self._namespace(prefix + child)
 
     def _engine(self, mount: str, versioned: bool) -> None:
         for path in self._browser.secrets(mount, versioned):
@@ -141,11 +153,14 @@ def _hash(data: t.Any) -> bytes:
 def is_broken(api: Api, mount: str) -> bool:
     """Return whether a mount fails to show its help.
 
-    A server keeps a mount whose type it no longer knows, and fails there.
+    A server keeps a mount whose type it no longer knows, and fails there. Raise ApiError for any other error, unless
+    it says that the mount has no help.
     """
     try:
-        help_path = f"{_kv.quoted(mount)}?help=1"
-        _kv.retry(lambda: api.request("GET", help_path), statuses=[http.HTTPStatus.TOO_MANY_REQUESTS])
+        Browser(api).get(mount, "?help=1")
     except ApiError as exc:
-        return exc.says("backend is nil") or exc.status == http.HTTPStatus.INTERNAL_SERVER_ERROR
+        if exc.says(_catalog.NO_BACKEND) or exc.status == http.HTTPStatus.INTERNAL_SERVER_ERROR:
+            return True
+        if exc.status not in (http.HTTPStatus.NOT_FOUND, http.HTTPStatus.METHOD_NOT_ALLOWED):
+            raise
     return False

@@ -27,10 +27,11 @@ from ansible_collections.holdfast.raft.plugins.module_utils._backup import recor
 from ansible_collections.holdfast.raft.plugins.module_utils._drill import limits, relay
 from ansible_collections.holdfast.raft.plugins.module_utils._drill.contents import Contents, Reader
 from ansible_collections.holdfast.raft.plugins.module_utils._drill.order import Order
-from ansible_collections.holdfast.raft.plugins.module_utils._drill.sandbox import SERVER, SNAPSHOT
+from ansible_collections.holdfast.raft.plugins.module_utils._drill.sandbox import PLUGINS, SERVER, SNAPSHOT
 from ansible_collections.holdfast.raft.plugins.module_utils._drill.server import LOG, Server
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import NotFound, RaftError, Refused
 from ansible_collections.holdfast.raft.plugins.module_utils._host import release
+from ansible_collections.holdfast.raft.plugins.module_utils._host.plugins import PluginSetup
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST
 
 # Vault logs only a stack trace if it cannot audit the request for a root token.
@@ -63,21 +64,37 @@ def drill(order: Order, findings: dict[str, t.Any]) -> None:
     findings.update(counts=contents.counts, sealed=contents.sealed)
     with contextlib.suppress(NotFound):
         findings["begun"] = record.Record.parse(server.api.request("GET", record.PATH).get("data") or {}).begun
-    if order.package:
+    if not order.package:
+        contents.check_serving()
+    else:
         try:
-            findings["upgrade"] = _rehearse(order, server, contents)
+            upgraded = _rehearse(order, server, contents)
         except Refused as exc:
             raise Refused(
                 f"the snapshot is good, but the upgrade to {order.package} could not be rehearsed: {exc}"
             ) from None
         except RaftError as exc:
+            _check_downloaded(order, exc)
             raise RaftError(
                 f"the snapshot is good, but the upgrade to {order.package} failed on it: {exc}. Do not upgrade"
             ) from None
+        upgraded.check_serving()  # A mount that the upgrade repairs must not stop that upgrade.
+        findings["upgrade"] = {"version": server.status["version"], "added": upgraded.missing_in(contents)}
+        findings["repaired"] = sorted(contents.broken)
 
 
-def _rehearse(order: Order, server: Server, before: Contents) -> dict[str, t.Any]:
-    """Start the new version on the restored data, and return its version and its additions.
+def _check_downloaded(order: Order, error: RaftError) -> None:
+    """Raise RaftError if the rehearsal may have failed only because the sandbox cannot download a plugin."""
+    plugins = PluginSetup.load(order.new_plugins)
+    if names := [plugin.name for plugin in plugins.declarations if plugins.awaits_download(plugin)]:
+        raise RaftError(
+            f"the upgrade to {order.package} failed without the plugins {', '.join(names)}, which this host has not "
+            f"downloaded yet: {error}. First run build with these plugins and the old version"
+        )
+
+
+def _rehearse(order: Order, server: Server, before: Contents) -> Contents:
+    """Start the new version on the restored data, and return its contents.
 
     Raise RaftError if it loses anything.
     """
@@ -86,7 +103,7 @@ def _rehearse(order: Order, server: Server, before: Contents) -> dict[str, t.Any
     before.check_kept_in(after)
     for proof in before.proofs:
         proof.check(server.api)
-    return {"version": server.status["version"], "added": after.missing_in(before)}
+    return after
 
 
 def _install(order: Order) -> str:
@@ -128,6 +145,9 @@ def main(work: t.Callable[[Order, dict[str, t.Any]], None] = drill) -> None:
     _discard_syslog()
     if os.path.exists(SERVER):
         os.chmod(SERVER, 0o700)
+    for plugin in pathlib.Path(PLUGINS).glob("*/*"):
+        if not os.access(plugin, os.X_OK):
+            plugin.chmod(0o700)
     if order.relay:
         relay.listen(order.relay)
     findings: dict[str, t.Any] = {}

@@ -35,6 +35,7 @@ class Order:
       relay's channel.
     - `unit`, `files`: the server's systemd unit, if it has one, and its configuration files. Their seal counts before
       that in `seal`.
+    - `plugins`, `new_plugins`: the fields of the `PluginSetup` of the host's server, and of the one for `package`.
     - `key_error`: the reason why the controller could not read the keys, if it could not.
     - `inside`: the module below module_utils whose `main` runs in the sandbox. `task` has its own arguments.
     """
@@ -56,6 +57,8 @@ class Order:
     key_error: str = ""
     inside: str = DRILL
     task: t.Mapping[str, t.Any] = dataclasses.field(default_factory=dict, repr=False)
+    plugins: t.Mapping[str, t.Any] = dataclasses.field(default_factory=dict, repr=False)
+    new_plugins: t.Mapping[str, t.Any] = dataclasses.field(default_factory=dict, repr=False)
     schedule: t.Mapping[str, t.Any] | None = dataclasses.field(default=None, repr=False)
     shares: t.Sequence[str] = dataclasses.field(default=(), repr=False)
     seal_keys: t.Mapping[str, str] = dataclasses.field(default_factory=dict, repr=False)

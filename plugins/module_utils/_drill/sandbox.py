@@ -9,6 +9,7 @@ It has no network, its files are in memory, and it sees only the host's programs
 
 from __future__ import annotations
 
+import dataclasses
 import json
 import os
 import pathlib
@@ -21,11 +22,15 @@ import typing as t
 from ansible_collections.holdfast.raft.plugins.module_utils._drill import limits, memory
 from ansible_collections.holdfast.raft.plugins.module_utils._drill.order import Order
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError, Refused
+from ansible_collections.holdfast.raft.plugins.module_utils._host.plugins import PluginSetup
+from ansible_collections.holdfast.raft.plugins.module_utils._host.settings import Settings
+from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST
 
 HOME = "/.drill"
 PROGRAM = "drill.pyz"
 SNAPSHOT = "snapshot"
 SERVER = "server"
+PLUGINS = "plugins"
 # Not all of /usr, because software in /usr/local may keep its data and sockets there.
 SYSTEM = (
     "/bin",
@@ -81,8 +86,40 @@ def can_execute(program: str) -> bool:
     return True
 
 
+def with_plugins(order: Order) -> tuple[Order, list[str], dict[str, t.BinaryIO]]:
+    """Return the order with the host's plugins, bubblewrap's options for them, and those that must be copied.
+
+    The sandbox gets only the executables of a plugin directory, which may hold other data too.
+    """
+    if order.product == HOLDFAST.name:
+        return dataclasses.replace(order, new_plugins={}), [], {}
+    current = PluginSetup.of(Settings.of_files(order.program, order.files, {}).items)
+    new = PluginSetup.load(order.new_plugins) if order.new_plugins else current
+    options = []
+    copies: dict[str, t.BinaryIO] = {}
+    directories = {"": ""}
+    for setup in (current, new):
+        if setup.directory in directories:
+            continue
+        folder = f"{PLUGINS}/{len(directories)}"
+        directories[setup.directory] = f"{HOME}/{folder}"
+        options += ["--dir", f"{HOME}/{folder}"]
+        for path in setup.executables():
+            name = f"{folder}/{os.path.basename(path)}"
+            source = os.path.realpath(path)
+            if can_execute(source):
+                options += ["--ro-bind", source, f"{HOME}/{name}"]
+            else:
+                copies[name] = os.fdopen(os.open(source, os.O_RDONLY), "rb")
+    plugins = {**vars(current), "directory": directories[current.directory]}
+    new_plugins = {**vars(new), "directory": directories[new.directory]}
+    return dataclasses.replace(order, plugins=plugins, new_plugins=new_plugins), options, copies
+
+
 def run(order: Order, files: t.Mapping[str, t.BinaryIO]) -> dict[str, t.Any]:
     """Run the order's program in the sandbox, and return its findings. `files` are moved there, and closed."""
+    order, plugin_options, plugin_files = with_plugins(order)
+    files = {**files, **plugin_files}
     for file in files.values():
         file.seek(0)
     descriptors = {name: file.fileno() for name, file in files.items()}
@@ -91,7 +128,7 @@ def run(order: Order, files: t.Mapping[str, t.BinaryIO]) -> dict[str, t.Any]:
         inherited.append(order.relay)
     python = [os.path.realpath(sys.executable), "-I", "-S", "-c", START % order.inside, f"{HOME}/{PROGRAM}"]
     with subprocess.Popen(
-        [*command(order.places, descriptors), *python],
+        [*command(order.places, descriptors), *plugin_options, *python],
         stdin=subprocess.PIPE,
         stdout=subprocess.PIPE,
         stderr=subprocess.PIPE,

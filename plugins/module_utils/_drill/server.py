@@ -30,6 +30,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
     Unreachable,
 )
 from ansible_collections.holdfast.raft.plugins.module_utils._host.log import errors_in
+from ansible_collections.holdfast.raft.plugins.module_utils._host.plugins import PluginSetup
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, VAULT
 
 ADDRESS = "127.0.0.1:8200"  # The sandbox has a loopback interface of its own.
@@ -46,7 +47,7 @@ KEY_ADVICE = (
 
 
 def configuration(order: Order) -> dict[str, t.Any]:
-    """Return the configuration of a single server that generates a root token without a token. It holds no secret."""
+    """Return the configuration of a single server that generates a root token without a token. It holds no key."""
     limit = f"{order.timeout}s"
     listener = {"address": ADDRESS, "tls_disable": True, "max_request_duration": limit, "http_read_timeout": limit}
     settings: dict[str, t.Any] = {
@@ -55,6 +56,7 @@ def configuration(order: Order) -> dict[str, t.Any]:
         "api_addr": f"http://{ADDRESS}",
         "cluster_addr": "https://127.0.0.1:8201",
         "disable_mlock": True,
+        **PluginSetup.load(order.plugins).configuration(),
     }
     if order.product == VAULT.name:
         settings["enable_unauthenticated_access"] = ["generate-root"]
@@ -84,7 +86,6 @@ class Server:
         self._audit_files: set[str] = set()
         self.api = Api(f"http://{ADDRESS}", timeout=self._wait_seconds)
         os.mkdir(DATA)
-        pathlib.Path(CONFIGURATION).write_text(json.dumps(configuration(order)), encoding="utf-8")
 
     @property
     def status(self) -> Body:
@@ -97,8 +98,8 @@ class Server:
             self._start(self._order.program)
             keys = self.api.request("PUT", "sys/init", {f"{kind}_shares": 1, f"{kind}_threshold": 1})
         except RaftError as exc:
-            if self._order.relay:  # The seal may need a plugin, for example.
-                raise Refused(f"an empty server does not work with that seal in the sandbox: {exc}") from None
+            if self._order.relay and not isinstance(exc, Refused):
+                raise RaftError(f"an empty server does not work with that seal in the sandbox: {exc}") from None
             raise
         self._unseal(keys.get("keys") or ())
         temporary = dataclasses.replace(self.api, token=keys["root_token"])
@@ -136,6 +137,10 @@ class Server:
         return set(AUDIT_FILE.findall(log)) - self._audit_files
 
     def _start(self, program: str) -> None:
+        order = self._order
+        if program != order.program:
+            order = dataclasses.replace(order, plugins=order.new_plugins)
+        pathlib.Path(CONFIGURATION).write_text(json.dumps(configuration(order)), encoding="utf-8")
         keys = dict(zip(("CURRENT_KEY", "PREVIOUS_KEY"), self._order.seal_keys.values()))
         try:
             with open(LOG, "wb") as log:

@@ -258,7 +258,8 @@ def _labelled(value: t.Any, names: tuple[str, ...]) -> list[tuple[tuple[str, ...
 def added_items(options: Options) -> tuple[hcl.Item, ...]:
     """Return the labelled blocks and plugin settings of the option `settings`, then all items of the option `hcl`."""
     assigned, blocks = _split(options["settings"])
-    plugins = _keys({name: assigned.get(name) for name in ("plugin_directory", "plugin_auto_download")})
+    names = ("plugin_directory", "plugin_auto_download", "plugin_auto_register")
+    plugins = _keys({name: assigned.get(name) for name in names})
     try:
         items = hcl.parse("\n".join([*plugins, *blocks]))
     except RaftError:

@@ -63,16 +63,17 @@ class Program:
         return os.access(f"{home}/bin/{self._kind.program}", os.X_OK)
 
     def install(self, archive: str, home: str) -> None:
-        with open(f"{self._prefix}/.lock", "w", encoding="utf-8") as lock:
+        prefix = os.path.dirname(home)
+        with open(f"{prefix}/.lock", "w", encoding="utf-8") as lock:
             fcntl.flock(lock, fcntl.LOCK_EX)  # several instances of one host may install at the same time
             if not os.path.exists(f"{home}/{MARK}"):
                 self._fill(archive, home)
-            before = Installed.below(self._prefix)
+            before = Installed.below(prefix)
             if before.current != os.path.basename(home):
-                _point(f"{self._prefix}/current", os.path.basename(home))
+                _point(f"{prefix}/current", os.path.basename(home))
                 for name in before.complete:
-                    if name not in (os.path.basename(home), before.current) and not in_use(f"{self._prefix}/{name}"):
-                        shutil.rmtree(f"{self._prefix}/{name}")
+                    if name not in (os.path.basename(home), before.current) and not in_use(f"{prefix}/{name}"):
+                        shutil.rmtree(f"{prefix}/{name}")
 
     def _fill(self, archive: str, home: str) -> None:
         shutil.rmtree(home, ignore_errors=True)  # left over from an interrupted run

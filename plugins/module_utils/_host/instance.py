@@ -22,6 +22,7 @@ import os
 import pwd
 import re
 import shutil
+import tempfile
 import time
 import typing as t
 
@@ -36,6 +37,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._host import (
     conflicts,
     facts,
     hardening,
+    hcl,
     logrotate,
 )
 from ansible_collections.holdfast.raft.plugins.module_utils._host.access import access_error
@@ -59,6 +61,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._host.product import
 from ansible_collections.holdfast.raft.plugins.module_utils._host.removal import drop, is_orphaned, removable, remove
 from ansible_collections.holdfast.raft.plugins.module_utils._host.served import served
 from ansible_collections.holdfast.raft.plugins.module_utils._host.service import Process, Service, Start, Systemd
+from ansible_collections.holdfast.raft.plugins.module_utils._host.settings import Settings
 from ansible_collections.holdfast.raft.plugins.module_utils._host.startup import startup_error
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, KINDS, OPENBAO
 from ansible_collections.holdfast.raft.plugins.module_utils._results import Inspection
@@ -189,6 +192,39 @@ class Node:
         lacks_only_defaults = _digest_without_joins(running_digest) == self._digest_without_new_defaults
         inspection["new_defaults"] = restart_pending and lacks_only_defaults
         return inspection
+
+    def starts_another_version(self, restarts: bool) -> bool:
+        """Return whether `present` would start another version on the server's data."""
+        inspection = self.inspect()
+        if not inspection["has_data"] or (inspection["running"] and not restarts):
+            return False
+        self._check_request(inspection)
+        start, _texts = self._wanted()
+        return self._previous_version() not in ("", os.path.basename(start.home))
+
+    def wanted_settings(self, program: str) -> Settings:
+        """Return the settings with which `program` would start."""
+        items = hcl.parse(config.configuration(self.options, self.paths, []))
+        return Settings(program, (), config.variables(self.options), items, ())
+
+    @contextlib.contextmanager
+    def wanted_program(self) -> t.Iterator[str]:
+        """Provide the wanted version's executable, from a temporary installation if needed. May raise ArchiveNeeded."""
+        start, _texts = self._wanted()
+        if self._is_installed(start.home):
+            yield f"{start.home}/bin/{self.kind.program}"
+            return
+        archive = self.options["_given"]["path"]
+        if not archive:
+            raise ArchiveNeeded(self._server.target)
+        parent = self.prefix  # /tmp may forbid execution.
+        while not os.path.isdir(parent):
+            parent = os.path.dirname(os.path.abspath(parent))
+        with tempfile.TemporaryDirectory(dir=parent, prefix=".trial-") as prefix:
+            os.chmod(prefix, 0o755)
+            home = f"{prefix}/{self._server.name}"
+            self._server.install(archive, home)
+            yield f"{home}/bin/{self.kind.program}"
 
     def _update_files(self, start: Start, texts: t.Mapping[str, str], running: bool, reload_owed: bool) -> None:
         """Write the files of a server that needs no restart, and reload it if they affect it."""

@@ -10,7 +10,7 @@ import re
 import secrets
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _kv
+from ansible_collections.holdfast.raft.plugins.module_utils import _catalog, _kv
 from ansible_collections.holdfast.raft.plugins.module_utils._api import capabilities
 from ansible_collections.holdfast.raft.plugins.module_utils._audit import masked
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import Forbidden
@@ -85,10 +85,13 @@ def token_refusal(reader: Reader) -> str:
 class Check:
     """The report on moving one cluster to the product `to`.
 
-    With `settings`, it also names those that OpenBao 2.6 does not declare.
+    With `settings`, it also names those that OpenBao 2.6 does not declare. `types` has the new cluster's plugins.
     """
 
-    def __init__(self, reader: Reader, to: str, leave_behind: t.Collection[str], settings: bool = True) -> None:
+    def __init__(
+        self, reader: Reader, to: str, leave_behind: t.Collection[str], settings: bool = True, types: Json | None = None
+    ) -> None:
+        self._types = types
         self._reader = reader
         self._to = to
         self._compares_settings = settings
@@ -115,6 +118,8 @@ class Check:
             self._templates(texts, templates.Values(reader, mounts))
             self._mounts(mounts)
             self._settings()
+        elif self._types and self._to == "openbao" == reader.product:
+            self._mounts(mounts)
         if reader.product != self._to:
             self._lockouts()
         self._issuers()
@@ -238,12 +243,12 @@ class Check:
             family, noun = ("auth", "auth method") if path.startswith("auth/") else ("secret", "secrets engine")
             if mount["type"] in tables.OWN_MOUNTS:
                 self._unused.append(path)
-            elif mount["type"] not in tables.OPENBAO_TYPES[family]:
+            elif self._lacks(family, _catalog.plugin_name(mount), mount):
                 what = f"OpenBao has no {noun} of the type {mount['type']}."
                 self._left_behind.append({"name": path, "what": what, "accepted": path.strip("/") in self._accepted})
             elif mount["type"] == "database":
                 self._connections(path)
-            elif mount["type"] == "transit":
+            elif mount["type"] == "transit" and self._reader.product != self._to:
                 self._transit_keys(path)
         if names := [entry["name"] for entry in self._left_behind if not entry["accepted"]]:
             self._refusals.append(f"OpenBao cannot serve {', '.join(names)}{findings.ACCEPT}.")
@@ -252,10 +257,24 @@ class Check:
                 f"leave_behind has no effect on {', '.join(unused)}: only what OpenBao cannot serve stays behind."
             )
 
+    def _lacks(self, kind: str, name: str, mount: Json) -> bool:
+        """Return whether the new cluster lacks the plugin of a mount or a database connection."""
+        if name in ("", "database"):  # No catalog lists the database engine.
+            return False
+        if name in (self._types or tables.DEFAULT_TYPES).get(kind, ()):
+            return False
+        if self._reader.product != self._to:
+            return True
+        # The registration of an external plugin moves with the data, and the trial shows whether it runs.
+        plugins = self._reader.get(_catalog.PATH).get("detailed") or ()
+        external = {"detailed": [plugin for plugin in plugins if not plugin["builtin"]]}
+        return not _catalog.pinned_version(mount) and name not in _catalog.names(external, kind)
+
     def _connections(self, mount: str) -> None:
         for name in self._reader.keys(f"{mount}config/"):
-            plugin = self._reader.get(f"{mount}config/{name}").get("plugin_name")
-            if plugin not in tables.OPENBAO_TYPES["database"]:
+            connection = self._reader.get(f"{mount}config/{name}")
+            plugin = connection["plugin_name"]
+            if self._lacks("database", plugin, connection):
                 self._refusals.append(
                     f"The connection {mount}config/{name} uses {plugin}, which OpenBao lacks. Delete the connection "
                     "first."
@@ -264,7 +283,7 @@ class Check:
     def _transit_keys(self, mount: str) -> None:
         paths = [f"{mount}keys/{name}" for name in self._reader.keys(f"{mount}keys/")]
         for path, key in zip(paths, self._reader.each(self._reader.get, paths)):
-            if key["type"] not in tables.OPENBAO_TYPES["transit"]:
+            if key["type"] not in tables.TRANSIT_KEY_TYPES:
                 item = Item("key", path, {}, route="transit/keys/{}")
                 self._findings.append(findings.changed(item, "type", self._to))
 

@@ -13,7 +13,7 @@ import base64
 import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._migration.source import Json, Source, Unreadable
-from ansible_collections.holdfast.raft.plugins.module_utils._migration.tables import OPENBAO_TYPES
+from ansible_collections.holdfast.raft.plugins.module_utils._migration.tables import TRANSIT_KEY_TYPES
 
 Samples = t.Mapping[str, t.Sequence[t.Sequence[str]]]  # The kind and the text of each sample, by the path of its key.
 MESSAGE = {"input": base64.b64encode(b"holdfast migration").decode()}
@@ -29,7 +29,7 @@ MAKERS = {
 def make(reader: Source, mount: str, name: str, key: Json) -> list[t.Sequence[str]]:
     """Return samples of the first and the last version that may make them. `key` has the key's settings."""
     samples: list[t.Sequence[str]] = []
-    if key["type"] not in OPENBAO_TYPES["transit"] or any(map(key.get, ("derived", "imported_key", "soft_deleted"))):
+    if key["type"] not in TRANSIT_KEY_TYPES or any(map(key.get, ("derived", "imported_key", "soft_deleted"))):
         return samples  # Its mount cannot move.
     first_version = max(key["min_decryption_version"], key["min_encryption_version"])
     for version in sorted({first_version, key["latest_version"]}):

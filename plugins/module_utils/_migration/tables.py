@@ -13,8 +13,6 @@ from __future__ import annotations
 import dataclasses
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _kv
-
 NAMES = {"holdfast": "holdfast", "openbao": "OpenBao", "vault": "Vault"}
 PRODUCTS = tuple(NAMES)
 CANARY_PREFIX = "holdfast-canary-"
@@ -178,13 +176,9 @@ PROBES = {"database/config/{}": "reset/{}"}
 # Errors that only say that the sandbox has no network.
 NO_CONNECTION = ("dial ", "error verifying connection", "connection refused", "network is unreachable", "no such host")
 
-# The types that are built into OpenBao 2.6.
-OPENBAO_TYPES: t.Mapping[str, t.Collection[str]] = {
+# The plugins of OpenBao 2.6, for a check that has no new cluster to ask.
+DEFAULT_TYPES: t.Mapping[str, t.Collection[str]] = {
     "secret": (
-        "system",
-        "identity",
-        *_kv.TYPES,
-        "database",
         "kubernetes",
         "ldap",
         "openldap",
@@ -194,12 +188,7 @@ OPENBAO_TYPES: t.Mapping[str, t.Collection[str]] = {
         "totp",
         "transit",
     ),
-    "auth": ("token", "approle", "cert", "jwt", "kerberos", "kubernetes", "ldap", "oidc", "radius", "userpass"),
-    # OpenBao stores the other types of transit keys under different numbers than Vault.
-    "transit": (
-        *("aes128-gcm96", "aes256-gcm96", "chacha20-poly1305", "ed25519"),
-        *("ecdsa-p256", "ecdsa-p384", "ecdsa-p521", "rsa-2048", "rsa-3072", "rsa-4096"),
-    ),
+    "auth": ("approle", "cert", "jwt", "kerberos", "kubernetes", "ldap", "oidc", "radius", "userpass"),
     "database": tuple(
         f"{name}-database-plugin"
         for name in (
@@ -215,6 +204,11 @@ OPENBAO_TYPES: t.Mapping[str, t.Collection[str]] = {
         )
     ),
 }
+# OpenBao stores the other types of transit keys under different numbers than Vault.
+TRANSIT_KEY_TYPES = (
+    *("aes128-gcm96", "aes256-gcm96", "chacha20-poly1305", "ed25519"),
+    *("ecdsa-p256", "ecdsa-p384", "ecdsa-p521", "rsa-2048", "rsa-3072", "rsa-4096"),
+)
 # Words in a policy of Vault that OpenBao cannot parse.
 OPENBAO_UNKNOWN_KEYS = ("subscribe_event_types",)
 OPENBAO_UNKNOWN_CAPABILITIES = ("subscribe", "recover")

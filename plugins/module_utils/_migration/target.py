@@ -9,7 +9,8 @@ from __future__ import annotations
 import re
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError
+from ansible_collections.holdfast.raft.plugins.module_utils import _catalog
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, Forbidden, NotFound
 from ansible_collections.holdfast.raft.plugins.module_utils._migration import schema
 from ansible_collections.holdfast.raft.plugins.module_utils._migration.inventory import GONE, mounts_of
 from ansible_collections.holdfast.raft.plugins.module_utils._migration.reader import Reader
@@ -39,6 +40,15 @@ def contents(reader: Reader, without: t.Collection[str]) -> list[str]:
             policies.append(f"policy {name}")
     mounts = [path for path in mounts_of(reader) if path not in (*BUILT_IN_MOUNTS, *without)]
     return mounts + policies
+
+
+def plugin_types(reader: Reader) -> dict[str, list[str]]:
+    """Return the plugins that serve a mount without a pinned version, by kind, or nothing without the permission."""
+    try:
+        catalog = reader.leader.get(_catalog.PATH).data
+    except (Forbidden, NotFound):  # holdfast has no catalog.
+        return {}
+    return {kind: _catalog.names(catalog, kind) for kind in ("auth", "secret", "database")}
 
 
 def table_entry(mount: str) -> str:

@@ -73,6 +73,7 @@ def _drill(options: Values, host: SandboxHost, report: Report, variables: RunVar
             timeout=options["timeout"],
             running=options["cluster_id"],
             package=os.path.basename(package),
+            new_plugins=inputs.new_plugins(variables) if package else {},
             schedule=dataclasses.asdict(schedule) if schedule else None,
             seal={kind: block for kind, block in options["seal"].items() if kind != "static"},
             **inputs.keys(loader, options),

@@ -61,6 +61,9 @@ class Host(t.Protocol):
     def upload(self, archive: str) -> str:
         """Copy a file to the host, and return its path there."""
 
+    def read_mounts(self, arguments: Values) -> Values:
+        """Run the module mount_info on the controller, and return its result."""
+
     def processor(self) -> str:
         """Return the kernel's name for the processor."""
 
@@ -145,20 +148,52 @@ class NodeTask:
         settled = inspection.get("running") and not inspection.get("planned") and not inspection.get("restart")
         if inspection.get("digest") == digest and settled and options["state"] == "present":
             return {**inspection, "changed": False, "done": []}
+        if not boolean(self._variable("holdfast_force") or False, strict=False):
+            controller_inputs.update(self._type_check(options))
         # If the inspection has shown that the archive is needed, the host is not asked again.
         if inspection.get("archive_for") and not dry_run:
             result = inspection
         else:
             result = self._call(arguments)
-        if "archive_for" in result and not dry_run:  # It is empty for a release file, which has one platform.
-            controller_inputs["path"] = self.host.upload(packages.built(result["archive_for"]).path)
-            controller_inputs["supervisor"] = self.host.upload(SUPERVISOR) if package.release else ""
+        while True:
+            # A dry run that needs no archive names the platform too, in a complete result.
+            needs_archive = "archive_for" in result and not (dry_run and "running" in result)
+            if result.get("needs_mounts") and "mounts" not in controller_inputs:
+                controller_inputs["mounts"] = self._read_mounts(options)
+            elif needs_archive and not controller_inputs["path"] and (not dry_run or "mounts" in controller_inputs):
+                controller_inputs["path"] = self.host.upload(packages.built(result["archive_for"]).path)
+                controller_inputs["supervisor"] = self.host.upload(SUPERVISOR) if package.release else ""
+            else:
+                break
             result = self._call(arguments)
         plan = self.task_vars.get("holdfast_plan") or {}
         if result.get("lacks_rclone") and plan.get("schedule") == "present" and PLAYBOOKS[plan["playbook"]].builds:
             self.host.check_offered("rclone")
         self._announce(options, result)
         return {**result, "digest": digest, "processor": processor}
+
+    def _type_check(self, options: Values) -> Values:
+        """Return the inputs with which the module checks a new version's types. The playbooks have a task for that."""
+        mounts = self._variable("_hf_mounts_to_serve")
+        if mounts is not None:
+            return {"mounts": mounts}
+        if _forecast.is_users_play(self.task_vars) and options["state"] in ("present", "restarted"):
+            return {"asks_for_mounts": True}
+        return {}
+
+    def _read_mounts(self, options: Values) -> list[Values]:
+        """Return the cluster's mounts for a user's play, which may have no token and no access to the API."""
+        variables = RunVariables(Templated(self.task_vars, self.templar.template))
+        arguments = {
+            "url": url(options["api_addr"]),
+            "ca_cert": variables.path("holdfast_ca_cert") or options["tls_ca_src"],
+            "token": variables.text("holdfast_token"),
+            "token_file": variables.path("holdfast_token_file"),
+        }
+        result = self.host.read_mounts({name: value for name, value in arguments.items() if value})
+        for note in result["notes"]:
+            self.warn(note)
+        return list(result["mounts"])
 
     def _variable(self, name: str) -> t.Any:
         return self.templar.template(self.task_vars.get(name))

@@ -124,6 +124,10 @@ class PlanResult(t.TypedDict, total=False):
     versions: list[str]  # the servers' versions before the run
     rollback_snapshot: RollbackSnapshot
     saving_first: list[str]  # one host, if that snapshot is saved before the first change
+    checking_types: list[str]  # the hosts that ask the new version for its types
+    checking_after_unseal: list[str]  # the same, if the cluster must be unsealed for that
+    checking_programs: list[str]  # the unmanaged hosts, whose program may have been replaced
+    mounts_optional: bool  # whether the run goes on if it has no access to the mounts
     saving_after_unseal: list[str]  # one host, if the cluster must be unsealed for that
     checks_policies: bool
 
@@ -207,6 +211,7 @@ class PlanResult(t.TypedDict, total=False):
     old_home: str
     summary: list[str]  # the lines to show
     audit_devices: Options  # those that the new cluster's hosts must be able to use
+    target_types: dict[str, list[str]]  # the new cluster's plugins, by kind
     findings: list[Options]  # the differences that the trial has found
     refusal: str  # the reasons against the move, or empty
     keys_due: bool  # The restore has finished, and the stored keys must be replaced.

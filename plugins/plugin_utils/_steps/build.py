@@ -217,6 +217,7 @@ def rolling_restart(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> 
         **seal_check.plan_test(plan, preflight),
         **version_change.plan_safeguards(plan, run_module, preflight, [], updating or reinstallable),
         **restarts.hand_over(plan, updating),
+        "checking_programs": preflight["restarting"] if service and not plan.variables.flag("holdfast_force") else [],
         "restart_tasks": "restart_service" if service else "restart",
     }
 

@@ -53,10 +53,12 @@ class Examination:
         clusters = self._clusters
         old = self._clusters.old
         new = self._clusters.new
-        facts = self._facts()
+        target = clusters.on_new("migration_target", **self._token)
+        types = target.get("types", {})
+        facts = self._facts(target["contents"])
         key_errors = rules.key_errors(old, new, facts)
         self._refusals = [*rules.target_errors(new, facts), *key_errors]
-        report = clusters.check(self._target)
+        report = clusters.check(self._target, types)
         if key_errors:
             self._notes.append("note: the data can be examined only when the new cluster can open it")
         else:
@@ -77,12 +79,13 @@ class Examination:
                 "stop all writers first: a write between the last snapshot and the stop of the old cluster does not "
                 "move",
             ],
+            "target_types": types,
             "audit_devices": audit.arriving(),
             "findings": report["findings"],
             "refusal": ". ".join(reasons),
         }
 
-    def _facts(self) -> rules.Facts:
+    def _facts(self, contents: list[str]) -> rules.Facts:
         clusters = self._clusters
         seal_key = self._clusters.new.seal_key or None
         stored = raft_info(
@@ -91,7 +94,7 @@ class Examination:
         return rules.Facts(
             old_proofs=clusters.on_old("raft_keys_info", shares_file=clusters.keys, seal_key_file=seal_key),
             new_proofs=clusters.on_new("raft_keys_info", seal_key_file=seal_key, **self._token),
-            contents=clusters.on_new("migration_target", **self._token)["contents"],
+            contents=contents,
             keeps_token=bool(stored.get("members")) or token_of(clusters.old) == token_of(clusters.new),
         )
 

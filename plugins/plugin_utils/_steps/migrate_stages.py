@@ -116,7 +116,7 @@ class Migration:
         target = clusters.nodes(self._new)[self._new.wanted[0]]
         progress.source = source["product"]
         progress.target = target["product"]
-        progress.report = clusters.check(progress.target)
+        progress.report = clusters.check(progress.target, examined.get("target_types", {}))
         _refuse(conversion.refusal(progress.report))
         progress.report.update(findings=examined.get("findings", []), empty_cluster_id=target["cluster_id"])
         self._advance("begun")

@@ -5,7 +5,8 @@
 """The safeguards of every run that starts a server with another version.
 
 Such a run first saves a snapshot, because OpenBao and Vault have no other rollback. If it cannot, it only warns,
-because the run may be the repair that the cluster needs.
+because the run may be the repair that the cluster needs. It refuses a version that lacks the type of a mount or of
+the seal.
 """
 
 from __future__ import annotations
@@ -70,15 +71,18 @@ def plan_safeguards(
     The hosts `starting` start their servers at once. The hosts `restarting` follow when the cluster has a leader.
     """
     change = detect(plan, [*starting, *restarting], preflight["versions"])
-    if not change.hosts or not preflight["initialized"] or plan.playbook.upgrades:
+    if not change.hosts or not preflight["initialized"]:
         return {}
+    unseals_first = plan.playbook.builds and set(change.hosts) <= set(restarting)
+    type_check = _plan_type_check(plan, change, preflight, unseals_first)
+    if plan.playbook.upgrades:  # It has saved a snapshot already.
+        return type_check
     path = snapshot.rollback_path(plan, run_module)
     can_save_now = preflight["has_leader"] or plan.in_database
-    can_save_later = plan.playbook.builds and set(change.hosts) <= set(restarting)
     obstacle = ""
     if installed.write_error(plan, [path]):
         obstacle = f"{plan.paths.snapshots} is inside an installed collection. Set holdfast_snapshot_dir"
-    elif not can_save_now and not can_save_later:
+    elif not can_save_now and not unseals_first:
         obstacle = "no leader responds"
 
     safeguards = plan_report(plan, change, preflight["versions"])
@@ -87,7 +91,19 @@ def plan_safeguards(
         safeguards["saving_first"] = change.hosts[:1]
     else:
         safeguards["saving_after_unseal"] = change.hosts[:1]
-    return safeguards
+    return {**safeguards, **type_check}
+
+
+def _plan_type_check(plan: Plan, change: VersionChange, preflight: Preflight, unseals_first: bool) -> PlanResult:
+    """Plan where and when the new version is asked for the types of the mounts and the seal."""
+    if plan.variables.flag("holdfast_force") or plan.reboots:  # A reboot starts the old version.
+        return {}
+    hosts = change.hosts
+    if plan.registered(hosts[0]).inspection["server"] == HOLDFAST.name and len(change.new_builds) == 1:
+        hosts = hosts[:1]  # It has no plugins that could differ between hosts.
+    if not preflight["has_leader"] and unseals_first and not (plan.check_mode or plan.leave_sealed):
+        return {"checking_after_unseal": hosts, "mounts_optional": False}
+    return {"checking_types": hosts, "mounts_optional": not (preflight["has_leader"] and preflight["token"])}
 
 
 def plan_report(plan: Plan, change: VersionChange, running_versions: t.Sequence[str] = ()) -> PlanResult:

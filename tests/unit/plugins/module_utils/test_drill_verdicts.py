@@ -366,3 +366,35 @@ def test_asking_for_the_version_leaves_no_temporary_directory(tmp_path):
 
     assert program.product(types.SimpleNamespace(run_command=vault), "vault")[1] == "2.0.1"
     assert not list(tmp_path.iterdir())
+
+
+DEAD = {"sys/auth": {"staff/": {}}, "auth/staff/": NotFound("", 404, "", ["backend is nil"])}
+
+
+@pytest.mark.parametrize("package", ["", "bao.zip"])
+def test_a_mount_that_serves_nothing_fails_the_drill(restored, package):
+    restored.api = restored.upgraded = Api(DEAD)
+    with pytest.raises(RaftError, match="serve nothing: auth/staff/"):
+        inside.drill(dataclasses.replace(ORDER, package=package), {})
+
+
+def test_an_upgrade_may_repair_a_mount(restored):
+    restored.api = Api(DEAD)
+    restored.upgraded = Api({**DEAD, "auth/staff/": {}})
+    findings = {}
+    inside.drill(dataclasses.replace(ORDER, package="bao.zip"), findings)
+    assert findings["repaired"] == ["auth/staff/"]
+
+
+@pytest.mark.parametrize(
+    "changes",
+    [
+        {"auth/token/": ApiError("", 502, "")},
+        {"sys/policies/acl/": NotFound("", 404, "", ["no handler"])},
+        {"kv/metadata/": {"keys": ["sys/"]}, "kv/metadata/sys/": NotFound("", 404, "", ["no handler"])},
+        {"sys/namespaces/": {"keys": ["team/"]}, "team/sys/mounts": {}, "team/sys/auth": Sealed("", 503, "")},
+    ],
+)
+def test_an_unexpected_error_is_not_excused(changes):
+    with pytest.raises(RaftError, match="cannot be read"):
+        Reader(Api(changes)).read()

@@ -192,3 +192,13 @@ def test_only_check_mode_predicts_a_start(monkeypatch, has_data, empty):
     for check_mode in (False, True):
         run(new_task({"done": ["start"], "has_data": has_data}, check_mode), api_addr="https://n1:8200")
     assert predictions == [{"started": ["https://n1:8200"], "empty": empty}]
+
+
+@pytest.mark.parametrize("check_mode", [False, True])
+def test_a_new_version_gets_the_mounts_and_the_archive_for_its_check(check_mode):
+    task = new_task(check_mode=check_mode)
+    task.host.execute.side_effect = [{"needs_mounts": True}, NEEDS_ARCHIVE, {}]
+    task.host.read_mounts.return_value = {"mounts": [{"name": "ldap"}], "notes": []}
+    run(task, state="restarted", api_addr="https://127.0.0.1:8200")
+    assert calls(task) == "execute read_mounts execute upload execute"
+    assert task.host.execute.call_args.args[0]["_given"]["mounts"] == [{"name": "ldap"}]

@@ -130,3 +130,19 @@ def test_the_report_names_the_file_or_warns(path, obstacle, arguments, line, cau
     assert "1 -> 2" in report["line"]
     assert line in report["line"]
     assert [cause in warning for warning in report.get("warnings", ())] == ([True] if cause else [])
+
+
+@pytest.mark.parametrize(
+    ("arguments", "first", "after_unseal"),
+    [
+        *(({"playbook": name}, ALL, None) for name in ("build", "grow", "upgrade", "rolling_restart")),
+        ({"preflight": {"has_leader": False}}, None, ALL),
+        ({"preflight": {"has_leader": False}, "check_mode": True}, ALL, None),
+        ({"hosts": dict.fromkeys(ALL, host("0.3.0-aa", "0.4.0-bb", server="holdfast"))}, ["n1"], None),
+        ({"hosts": dict.fromkeys(ALL, host(version=OLD))}, None, None),
+        ({"holdfast_force": True}, None, None),
+    ],
+)
+def test_a_new_version_is_asked_for_its_types(arguments, first, after_unseal):
+    result = planned(**arguments)
+    assert (result.get("checking_types"), result.get("checking_after_unseal")) == (first, after_unseal)

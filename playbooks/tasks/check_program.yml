@@ -1,0 +1,21 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+---
+# Refuses to restart an unmanaged server whose program was replaced by one that lacks a type of a mount or of the seal.
+- name: Find out whether the program was replaced
+  holdfast.raft.program_check:
+    location: "{{ _hf_location }}"
+  register: _hf_program
+  become: "{{ _hf_become }}"
+
+- name: List the mounts that the new program must serve
+  holdfast.raft.mount_info:
+  register: _hf_mounts
+  throttle: 1  # A command that supplies the token may ask its user.
+  when: _hf_program.replaced
+
+- name: Ask the new program for its types
+  holdfast.raft.program_check:
+    location: "{{ _hf_location }}"
+    mounts: "{{ _hf_mounts.mounts }}"
+  become: "{{ _hf_become }}"
+  when: _hf_program.replaced

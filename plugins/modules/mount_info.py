@@ -1,0 +1,112 @@
+#!/usr/bin/python
+
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+from __future__ import annotations
+
+DOCUMENTATION = r"""
+module: mount_info
+short_description: List the plugins that a cluster's mounts need
+version_added: 0.5.0
+description:
+  - This module is internal. The playbooks use it before they start another version.
+  - It reads the secrets engines, auth methods and database connections of all namespaces, and warns of those that the
+    token may not read.
+author:
+  - The holdfast developers (@holdfast)
+extends_documentation_fragment:
+  - holdfast.raft._attributes.info_module
+  - holdfast.raft._attributes.actiongroup_raft
+  - holdfast.raft._connection
+  - holdfast.raft._connection.many
+  - holdfast.raft._connection.token
+options:
+  optional:
+    description: Only warn if there is no token, or if no leader can be reached.
+    type: bool
+    default: false
+seealso:
+  - module: holdfast.raft.program_check
+"""
+
+EXAMPLES = r"""
+- name: List the mounts
+  holdfast.raft.mount_info:
+    url: [https://10.0.0.1:8200]
+    ca_cert: /etc/pki/holdfast/ca.pem
+    token_file: ~/.holdfast/init.json
+  delegate_to: localhost
+"""
+
+RETURN = r"""
+mounts:
+  description: The mounts with their plugins, except those of the server's core and those that serve nothing already.
+  returned: success
+  type: list
+  elements: dict
+  sample: [{path: auth/staff/, kind: auth, name: ldap, version: "", sha256: ""}]
+notes:
+  description: The warnings about mounts that are not listed.
+  returned: success
+  type: list
+  elements: str
+  sample: []
+"""
+
+from ansible.module_utils.basic import AnsibleModule
+
+from ansible_collections.holdfast.raft.plugins.module_utils import _module
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import KeyStoreError, Sealed, Unreachable
+from ansible_collections.holdfast.raft.plugins.module_utils._text import shortened
+from ansible_collections.holdfast.raft.plugins.module_utils._upgrade.mounts import MountSurvey
+
+MAX_NAMES = 10
+UNCHECKED = "The new version may lack the type of a mount, because"
+
+
+def read(module: AnsibleModule) -> tuple[list[dict[str, str]], list[str]]:
+    """Return the mounts and the warnings."""
+    try:
+        leader = _module.cluster_of(module).leader()
+    except (KeyStoreError, Sealed, Unreachable) as exc:
+        if not module.params["optional"]:
+            raise
+        return [], [f"{UNCHECKED} the mounts cannot be read: {exc}"]
+    if not leader.settings.token:
+        return [], [f"{UNCHECKED} there is no token to read the mounts with. Set holdfast_token_file"]
+    survey = MountSurvey(lambda path: leader.get(path).data)
+    survey.take()
+    notes = []
+    if survey.unchecked:
+        notes.append(
+            f"{UNCHECKED} these were not read: {shortened(survey.unchecked, MAX_NAMES)}. Run the playbook policies, "
+            "and give the token holdfast-upgrade. Namespaces and database connections need a policy of your own"
+        )
+    if survey.dead:
+        notes.append(f"These mounts serve nothing already, and were not checked: {shortened(survey.dead, MAX_NAMES)}")
+    return [mount._asdict() for mount in survey.mounts], notes
+
+
+def run(module: AnsibleModule) -> dict[str, object]:
+    mounts, notes = read(module)
+    for note in notes:
+        _module.warn(module, note)
+    return {"changed": False, "mounts": mounts, "notes": notes}
+
+
+def main() -> None:
+    module = AnsibleModule(
+        argument_spec={
+            **_module.connection(),
+            **_module.authentication(),
+            "optional": {"type": "bool", "default": False},
+        },
+        supports_check_mode=True,
+    )
+    _module.run(module, run, assumed={"changed": False, "mounts": [], "notes": []})
+
+
+if __name__ == "__main__":
+    main()

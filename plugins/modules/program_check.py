@@ -1,0 +1,71 @@
+#!/usr/bin/python
+
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+from __future__ import annotations
+
+DOCUMENTATION = r"""
+module: program_check
+short_description: Check that a server's replaced program has the types of its mounts and seal
+version_added: 0.5.0
+description:
+  - This module is internal. The playbook C(rolling_restart) uses it for servers that this collection did not install.
+  - It runs on the server's host, usually with C(become).
+author:
+  - The holdfast developers (@holdfast)
+extends_documentation_fragment:
+  - holdfast.raft._attributes.info_module
+  - holdfast.raft._location
+options:
+  mounts:
+    description:
+      - The result of M(holdfast.raft.mount_info). An empty server of a replaced program must be able to mount each.
+      - Without this option, the module only returns RV(replaced).
+    type: list
+    elements: dict
+seealso:
+  - module: holdfast.raft.mount_info
+"""
+
+EXAMPLES = r"""
+- name: Find out whether a package update has replaced the program
+  holdfast.raft.program_check:
+    location: {service: openbao}
+  become: true
+"""
+
+RETURN = r"""
+replaced:
+  description: Whether a restart would start another executable than the one that runs.
+  returned: success
+  type: bool
+  sample: true
+"""
+
+from ansible.module_utils.basic import AnsibleModule
+
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._host import location
+from ansible_collections.holdfast.raft.plugins.module_utils._upgrade import unmanaged
+
+
+def main() -> None:
+    spec = {**location.SPEC, "mounts": {"type": "list", "elements": "dict"}}
+    module = AnsibleModule(argument_spec=spec, supports_check_mode=True)
+    program = ""
+    try:
+        server = location.locate(module)
+        program = unmanaged.replacement(server.service.pid, server.program)
+        if program and module.params["mounts"] is not None:
+            unmanaged.check_types(server, program, module.params["mounts"])
+    except PermissionError:
+        module.warn("Whether the server's program was replaced was not checked, because that needs root")
+    except (RaftError, OSError) as exc:
+        module.fail_json(msg=str(exc))
+    module.exit_json(changed=False, replaced=bool(program))
+
+
+if __name__ == "__main__":
+    main()
