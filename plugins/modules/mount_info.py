@@ -58,7 +58,7 @@ notes:
 from ansible.module_utils.basic import AnsibleModule
 
 from ansible_collections.holdfast.raft.plugins.module_utils import _module
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import KeyStoreError, Sealed, Unreachable
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._text import shortened
 from ansible_collections.holdfast.raft.plugins.module_utils._upgrade.mounts import MountSurvey
 
@@ -70,7 +70,7 @@ def read(module: AnsibleModule) -> tuple[list[dict[str, str]], list[str]]:
     """Return the mounts and the warnings."""
     try:
         leader = _module.cluster_of(module).leader()
-    except (KeyStoreError, Sealed, Unreachable) as exc:
+    except RaftError as exc:
         if not module.params["optional"]:
             raise
         return [], [f"{UNCHECKED} the mounts cannot be read: {exc}"]

@@ -222,7 +222,13 @@ GROW = Playbook[Plan](
 )
 UPGRADE = Playbook[Plan](
     "upgrade",
-    variables=(*BUILD_VARIABLES, "holdfast_finish_upgrade", "holdfast_accept_policies", "holdfast_snapshot_file"),
+    variables=(
+        *BUILD_VARIABLES,
+        "holdfast_finish_upgrade",
+        "holdfast_accept_policies",
+        "holdfast_snapshot_file",
+        "holdfast_force",
+    ),
     includes=(BUILD, SNAPSHOT),
     rules=(*BUILD_RULES, validation.check_token_password),
     policies=("members", "snapshot", "upgrade"),

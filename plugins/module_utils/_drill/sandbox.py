@@ -109,7 +109,7 @@ def with_plugins(order: Order) -> tuple[Order, list[str], dict[str, t.BinaryIO]]
             source = os.path.realpath(path)
             if can_execute(source):
                 options += ["--ro-bind", source, f"{HOME}/{name}"]
-            else:
+            elif os.access(source, os.R_OK):  # Otherwise the drill names the mounts that need it.
                 copies[name] = os.fdopen(os.open(source, os.O_RDONLY), "rb")
     plugins = {**vars(current), "directory": directories[current.directory]}
     new_plugins = {**vars(new), "directory": directories[new.directory]}

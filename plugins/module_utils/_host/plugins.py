@@ -79,7 +79,7 @@ class PluginSetup:
 
     def executables(self) -> list[str]:
         """Return the paths of the executable files in the plugin directory."""
-        if not os.path.isdir(self.directory):
+        if not os.path.isdir(self.directory) or not os.access(self.directory, os.R_OK | os.X_OK):
             return []
         return [entry.path for entry in os.scandir(self.directory) if entry.is_file() and entry.stat().st_mode & 0o111]
 
