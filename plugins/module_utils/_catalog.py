@@ -13,6 +13,7 @@ PATH = "sys/plugins/catalog"
 CORE_TYPES = ("system", "identity", "cubbyhole", "token", "kv", "agent_registry")
 ALIASES = {"generic": "kv", "aws-ec2": "aws"}
 NO_BACKEND = "backend is nil"  # In the error of a mount whose plugin is missing.
+HELP = "holdfast-check?help=1"  # The help of a whole mount would cost the server fifty times as much.
 Json = t.Mapping[str, t.Any]
 
 

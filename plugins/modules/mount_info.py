@@ -8,10 +8,10 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: mount_info
-short_description: List the plugins that a cluster's mounts need
+short_description: Internal. List the plugins that a cluster's mounts need
 version_added: 0.5.0
 description:
-  - This module is internal. The playbooks use it before they start another version.
+  - Internal. The playbooks use it before they start another version.
   - It reads the secrets engines, auth methods and database connections of all namespaces, and warns of those that the
     token may not read.
 author:

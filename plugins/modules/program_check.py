@@ -8,10 +8,10 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: program_check
-short_description: Check that a server's replaced program has the types of its mounts and seal
+short_description: Internal. Check that a server's replaced program has the types of its mounts and seal
 version_added: 0.5.0
 description:
-  - This module is internal. The playbook C(rolling_restart) uses it for servers that this collection did not install.
+  - Internal. The playbook C(rolling_restart) uses it for servers that this collection did not install.
   - It runs on the server's host, usually with C(become).
 author:
   - The holdfast developers (@holdfast)

@@ -14,7 +14,7 @@ import dataclasses
 import http
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _kv
+from ansible_collections.holdfast.raft.plugins.module_utils import _catalog, _kv
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import BulkConnection, Client
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.evidence import DeadMount
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
@@ -28,9 +28,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._host.probing import
 
 TABLES = (("the secrets engines", "sys/mounts", ""), ("the auth methods", "sys/auth", "auth/"))
 PART_OF_THE_SERVER = ("system", "identity", "cubbyhole", "token", "agent_registry")  # with `ns_` in a namespace
-HELP = "holdfast-check?help=1"  # The help of a whole mount would cost the server fifty times as much.
 UNKNOWN_PATH = "unsupported path"
-NO_PLUGIN = "backend is nil"
 JUST_REMOVED = ("route entry not found", "tainted")
 
 
@@ -52,7 +50,7 @@ def find_dead(leader: Client, types: t.Mapping[str, str]) -> t.Iterator[DeadMoun
         for path, mount_type in sorted(types.items()):
             if mount_type in PART_OF_THE_SERVER or mount_type.startswith("ns_"):
                 continue
-            request = _kv.quoted(path) + HELP
+            request = _kv.quoted(path) + _catalog.HELP
             status, body = connection.request("GET", request, None)
             if status == http.HTTPStatus.OK or UNKNOWN_PATH.encode() in body:
                 continue
@@ -93,7 +91,7 @@ def _error(leader: Client, request: str) -> str:
     except (Forbidden, Sealed):
         raise
     except ApiError as exc:
-        if exc.says(NO_PLUGIN):
+        if exc.says(_catalog.NO_BACKEND):
             return "its plugin is not loaded"
         if not any(exc.says(text) for text in (UNKNOWN_PATH, "unsupported operation", *JUST_REMOVED)):
             return str(exc)

@@ -80,7 +80,7 @@ class MountSurvey:
     def _is_dead(self, path: str) -> bool:
         """Return whether a mount is known to lack its plugin. After any other error, it still has to be checked."""
         try:
-            self._get(f"{_kv.quoted(path)}?help=1")
+            self._get(_kv.quoted(path) + _catalog.HELP)
         except ApiError as exc:
             return exc.says(_catalog.NO_BACKEND)
         return False

@@ -257,7 +257,8 @@ SETTINGS = {
         "replace certificates younger than a day. build: accept external certificates that are older than the "
         "installed ones, and a changed seal that cannot be verified. rekey: cancel another rekey that is in progress. "
         "Any restart: go on although the seal does not work. build, grow, recover_quorum: go on although a "
-        "port between two hosts is closed.",
+        "port between two hosts is closed. upgrade, and every playbook that changes the version: skip the check that "
+        "the new one has the types of all mounts and of the seal.",
         default="false",
     ),
     # Quorum loss

@@ -14,6 +14,7 @@ import pytest
 from framework import ROOT
 
 from ansible_collections.holdfast.raft.plugins.modules import (
+    mount_info,
     raft_gate,
     raft_info,
     raft_join,
@@ -31,6 +32,7 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.fake_state import Seal
 
 OPERATIONS = {"GET": "read", "PUT": "update", "POST": "update", "DELETE": "delete"}
 SUDO = {"sys/seal", "sys/step-down", "sys/audit"}
+LISTS = {"sys/namespaces"}
 # These requests may be denied. They only check that a server responds, or look at token renewal, which the default
 # policy allows.
 NEEDLESS = {("sys/mounts", "read"), ("auth/token/lookup-self", "read")}
@@ -99,6 +101,7 @@ class Work:
         run_module(raft_upgrade.main, self.lab.params(self.cluster), check=True)
 
     def upgrade(self) -> None:
+        self.run(mount_info)
         self.run(raft_upgrade)
 
     def certificates(self) -> None:
@@ -116,7 +119,7 @@ def rights(job: str) -> set[tuple[str, str]]:
 
 
 def asked(cluster: FakeCluster) -> set[tuple[str, str]]:
-    found = {(path, OPERATIONS[method]) for method, path in cluster.authorized}
+    found = {(path, "list" if path in LISTS else OPERATIONS[method]) for method, path in cluster.authorized}
     return found | {(path, "sudo") for path, _operation in found if path in SUDO}
 
 
@@ -126,7 +129,7 @@ def test_each_policy_is_sufficient_and_minimal(lab: Lab, tmp_path: pathlib.Path,
     getattr(work, job)()
     # The policy default has it, too.
     optional = {("sys/capabilities-self", "update")} if work.cluster.asked_for_capabilities else set()
-    needless = NEEDLESS - {("sys/mounts", "read")} if job == "status" else NEEDLESS  # It looks for PKI mounts.
+    needless = NEEDLESS - {("sys/mounts", "read")} if job in ("status", "upgrade") else NEEDLESS
     assert (asked(work.cluster) - needless) | (OF_THE_JOB if job == "snapshot" else set()) == rights(job) - optional
 
 

@@ -63,8 +63,8 @@ def take_survey(changes):
     ("changes", "paths", "unchecked"),
     [
         ({}, PATHS, []),
-        ({"team/auth/staff/": NotFound("", 404, "", ["backend is nil"])}, PATHS[:2], []),
-        ({"team/auth/staff/": ApiError("", 500, "")}, PATHS, []),
+        ({"team/auth/staff/holdfast-check": NotFound("", 404, "", ["backend is nil"])}, PATHS[:2], []),
+        ({"team/auth/staff/holdfast-check": ApiError("", 500, "")}, PATHS, []),
         ({"sys/mounts": Forbidden("", 403, "")}, PATHS[2:], ["sys/mounts (permission denied)"]),
         ({"team/sys/mounts": Sealed("", 503, "")}, PATHS[:2], ["team/ (sealed)"]),
     ],
