@@ -70,6 +70,7 @@ def drill(order: Order, findings: dict[str, t.Any]) -> None:
         try:
             upgraded = _rehearse(order, server, contents)
         except Refused as exc:
+            contents.check_serving()
             raise Refused(
                 f"the snapshot is good, but the upgrade to {order.package} could not be rehearsed: {exc}"
             ) from None

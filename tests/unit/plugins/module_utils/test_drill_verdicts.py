@@ -398,3 +398,13 @@ def test_an_upgrade_may_repair_a_mount(restored):
 def test_an_unexpected_error_is_not_excused(changes):
     with pytest.raises(RaftError, match="cannot be read"):
         Reader(Api(changes)).read()
+
+
+def test_a_refused_rehearsal_does_not_hide_a_dead_mount(restored):
+    def refuse(_program):
+        raise Refused("out of memory")
+
+    restored.api = Api(DEAD)
+    restored.reopen = refuse
+    with pytest.raises(RaftError, match="serve nothing: auth/staff/"):
+        inside.drill(dataclasses.replace(ORDER, package="bao.zip"), {})
