@@ -288,6 +288,10 @@ docs: venv ## Build the documentation site in build/site/html
 hosts: venv ## Run the scenarios on systemd-nspawn hosts (needs root); SCENARIO=build selects one or more
 	cd tests && ../$(BIN)/python -m hosts $(SCENARIO)
 
+.PHONY: health
+health: venv ## Change real clusters at random, and check what `status` says (needs root); CASES=7 selects seeds or changes
+	cd tests && ../$(BIN)/python -m health $(CASES)
+
 .PHONY: gates
 gates: venv ## Run the checks that CI skips, and continue where the last run ended; GATE=hosts or CHANGED=<commit> selects some, LIST=1 shows them
 	@$(BIN)/python -m tools.gates $(if $(CHANGED),--changed='$(CHANGED)') $(if $(filter-out 0,$(AGAIN)),--again) \

@@ -33,6 +33,12 @@ class Report(t.NamedTuple):
     text: str
     commands: list[str]
 
+    @classmethod
+    def parse(cls, healthy: bool, text: str) -> Report:
+        """Read the output of the callback holdfast.raft.brief."""
+        commands = text.partition("\nnext:\n")[2].partition(": Fail when something is wrong")[0].splitlines()
+        return cls(healthy, text, commands if healthy else commands[:-1])
+
     @property
     def problems(self) -> list[str]:
         return [line for line in self.text.splitlines() if line.startswith("problem: ")]
@@ -60,8 +66,7 @@ class Operator:
 
     def status(self, *arguments: str) -> Report:
         done = self._run([*self._status(), *arguments])
-        commands = done.stdout.partition("\nnext:\n")[2].partition(": Fail when something is wrong")[0].splitlines()
-        return Report(done.returncode == 0, done.stdout, commands if done.returncode == 0 else commands[:-1])
+        return Report.parse(done.returncode == 0, done.stdout)
 
     def finds(self, cause: str, *arguments: str) -> Report:
         """Run `status` until every problem has this cause. Some faults take a few seconds to show."""

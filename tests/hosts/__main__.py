@@ -26,7 +26,13 @@ from .packages import ROOT, prepare
 from .scenario import load, names
 
 CI = "--ci"
-TOOLS = {"systemd-nspawn": "systemd-container", "debootstrap": "debootstrap", "ssh": "openssh-client", "ip": "iproute2"}
+TOOLS = {
+    "systemd-nspawn": "systemd-container",
+    "debootstrap": "debootstrap",
+    "ssh": "openssh-client",
+    "ip": "iproute2",
+    "nft": "nftables",
+}
 # The first process in the new namespaces exits with this program, and its exit kills all the others.
 APART = [
     "setpriv",

@@ -14,6 +14,9 @@ import time
 import typing as t
 
 import requests
+from health.cases import of_seed
+from health.cluster import Cluster
+from health.trial import Trials
 
 from . import jobs
 from .bucket import Bucket
@@ -182,6 +185,16 @@ class Actions:
     def molecule(self, scenario: str) -> None:
         """Run a role's Molecule scenario on the current members."""
         self._lab.molecule(scenario)
+
+    def seeds(self, seeds: list[int]) -> None:
+        """Stop the clients, and run seeds of tests/health. They must need no auto-unseal and no audit device."""
+        self._detector.follow({})
+        trials = Trials(Cluster(self._lab, "shamir"))
+        for seed in seeds:
+            result = trials.run(of_seed(seed))
+            print(result, flush=True)
+            if not result.promise_kept:
+                raise Unexpected(f"seed {seed} did not end with a healthy cluster:\n{result.log}")
 
     def reboot(self, names: list[str]) -> None:
         """Reboot the machines simultaneously."""

@@ -128,7 +128,7 @@ class Lab:
         """Run a playbook of the installed collection, or a file, as an administrator would, and wait for it."""
         command = [
             str(PROGRAMS / "ansible-playbook"),
-            *self._arguments(playbook),
+            *self.arguments(playbook),
             "-e",
             json.dumps(variables),
             *["--check"] * check,
@@ -136,7 +136,7 @@ class Lab:
         began = time.monotonic()
         done = subprocess.run(
             command,
-            env=self._environment(),
+            env=self.environment(),
             cwd=self.home,
             stdin=subprocess.DEVNULL,
             stdout=subprocess.PIPE,
@@ -149,7 +149,7 @@ class Lab:
         changed = sum(int(count) for _host, count in RECAP.findall(done.stdout))
         return Play(began, time.monotonic(), changed, done.stdout)
 
-    def _arguments(self, playbook: str) -> list[str]:
+    def arguments(self, playbook: str) -> list[str]:
         """Write the current inventory, and return the arguments that select it and the playbook."""
         directory = self.home if self._example else FILES
         name = str(directory / playbook) if playbook.endswith(".yml") else f"holdfast.raft.{playbook}"
@@ -193,7 +193,7 @@ class Lab:
         }
         done = subprocess.run(
             [str(PROGRAMS / "molecule"), "test", "-s", scenario],
-            env={**self._environment(), **own},
+            env={**self.environment(), **own},
             cwd=ROOT,
             stdin=subprocess.DEVNULL,
             stdout=subprocess.PIPE,
@@ -232,7 +232,8 @@ class Lab:
             children["holdfast_retired"] = group(self.retired)
         return {"all": {"vars": {**common, **self.variables}, "children": children}}
 
-    def _environment(self) -> dict[str, str]:
+    def environment(self) -> dict[str, str]:
+        """Return the environment of the administrator's shell on the current controller."""
         kept = {
             name: value
             for name, value in os.environ.items()

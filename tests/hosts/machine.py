@@ -84,6 +84,13 @@ class Machine:
                 )
             code = self._process.wait()
 
+    @property
+    def init_pid(self) -> int:
+        """Return the lab's process ID of the machine's PID 1."""
+        assert self._process is not None
+        children = pathlib.Path(f"/proc/{self._process.pid}/task/{self._process.pid}/children")
+        return int(children.read_text())
+
     def wait(self, timeout: float = 60) -> None:
         """Wait until the machine accepts SSH logins."""
         deadline = time.monotonic() + timeout
@@ -123,9 +130,7 @@ class Machine:
         """Destroy the machine and its disk without shutting it down."""
         assert self._process is not None
         self.running = False
-        children = pathlib.Path(f"/proc/{self._process.pid}/task/{self._process.pid}/children")
-        for child in children.read_text().split():
-            call("kill", "-KILL", child)  # The machine's PID 1. Killing only systemd-nspawn would leave it running.
+        call("kill", "-KILL", str(self.init_pid))  # Killing only systemd-nspawn would leave the machine running.
         self._process.wait()
         call("ip", "link", "delete", self.name)
         call("ip", "netns", "delete", self.name)

@@ -64,16 +64,21 @@ class Packages:
 
 
 def prepare(
-    work: pathlib.Path, suites: set[str], releases: set[str], programs: dict[str, str], services: set[str]
+    work: pathlib.Path,
+    suites: set[str],
+    releases: set[str],
+    programs: dict[str, str],
+    services: set[str],
+    source_tree: pathlib.Path = ROOT,
 ) -> Packages:
-    """Build the artefact from this checkout and install it in `work`. The results of slow steps are cached.
+    """Build the artefact from `source_tree` and install it in `work`. The results of slow steps are cached.
 
     `programs` maps the releases in THEIRS to OpenBao or Vault binaries. The LIVE binary is installed under each name in
     `services`.
     """
     images = {suite: image(suite) for suite in sorted(suites)}
-    install(ROOT, work)
-    archives = {THIS: archive(ROOT / "node")}
+    install(source_tree, work)
+    archives = {THIS: archive(source_tree / "node", source_tree)}
     archives.update({release: release_file(programs[release], work) for release in releases & THEIRS})
     if PREVIOUS in releases:
         checkout = work / PREVIOUS / "checkout"
@@ -83,7 +88,7 @@ def prepare(
         archives[PREVIOUS] = archive(checkout / "node", checkout)
     for release in sorted(releases - archives.keys()):
         source = work / release
-        shutil.copytree(ROOT / "node", source, ignore=shutil.ignore_patterns("tests", "__pycache__", ".*"))
+        shutil.copytree(source_tree / "node", source, ignore=shutil.ignore_patterns("tests", "__pycache__", ".*"))
         with open(source / CHANGED, "a") as stream:
             stream.write(f"\n{RELEASES[release]}\n")
         archives[release] = archive(source)

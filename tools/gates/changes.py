@@ -19,6 +19,7 @@ TEST_CODE = {
     **dict.fromkeys(("ui", "terraform", "clients"), ("tests/clients/*/*.py",)),
     "awx": ("tests/awx/**/*.py",),
     "hosts": ("tests/hosts/**/*.py",),
+    "health": ("tests/health/*.py",),
     "kubernetes": ("node/tests/unit/discovery/*.py",),
     "faults": ("node/tests/chaos/**/*.py", "node/tests/raft/*.py"),
     "attack": ("node/tests/fuzz/**/*.py",),
@@ -28,7 +29,7 @@ PAGE = r"docs/|[^/]+\.md$"
 TEST_FILE = r"(node/)?tests/(?!integration/targets/).*/test_\w+\.py$"
 # Like test files, these count only for the parts that import or name them.
 HELPERS = (
-    r"tests/(framework|hosts)/\w+\.py$|node/tests/(sim|chaos|fuzz|browser)/.*\.py$"
+    r"tests/(framework|hosts|health)/\w+\.py$|node/tests/(sim|chaos|fuzz|browser)/.*\.py$"
     r"|tests/released/|tests/corrected\.txt$|tools/gates/nightly\.py$"
 )
 # These folders count only for test code that names them.

@@ -229,6 +229,29 @@ def hosts() -> list[Part]:
     return parts
 
 
+def health() -> list[Part]:
+    """Return 25 seeds for holdfast and for BAO_BIN, or else Vault. Each part builds one cluster."""
+
+    def of_product(product: str, program: str) -> list[Part]:
+        version = version_of(program)
+        seals = ("shamir", "transit") if version.startswith("Vault") else ("shamir", "static", "transit")
+        return [
+            Part(
+                f"health/{product}-{seal}",
+                (sys.executable, "-m", "health", "1-25", f"--seal={seal}"),
+                "tests",
+                environment={"BAO_BIN": program},
+                against=version,
+                concurrent=True,
+            )
+            for seal in seals
+        ]
+
+    program = live_server.program()
+    live_parts = of_product("live", program) if program else [Part("health/live", lacks=live_server.NONE)]
+    return [*of_product("holdfast", ""), *live_parts]
+
+
 def clients() -> list[Part]:
     against = " ".join(version_of(os.environ.get(name, "")) for name in ("BAO_BIN", "CLIENTS_SERVER")).rstrip()
     files = {
@@ -291,6 +314,7 @@ GATES: Gates = {
     "plays": plays,
     "live": live,
     "hosts": hosts,
+    "health": health,
     "sequences": sequences,
     "kubernetes": lambda: [of_node("kubernetes", *PYTEST[2:], "tests/unit/discovery/test_k8s.py")],
     "sim": sim,

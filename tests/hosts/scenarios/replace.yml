@@ -17,3 +17,4 @@ steps:
   - play: build
   - play: build
     changed: 0
+  - seeds: [171, 92]  # A harmless change and a sealed leader. They are here to save CI a build.
