@@ -10,7 +10,7 @@ import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST
-from ansible_collections.holdfast.raft.plugins.module_utils._results import Preflight
+from ansible_collections.holdfast.raft.plugins.module_utils._results import HostInfo, Preflight
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.blocks import KEY_SERVICES
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
@@ -24,11 +24,13 @@ def plan_test(plan: Plan, preflight: Preflight) -> PlanResult:
     unsealed = [host for host in preflight["restarting"] if host not in preflight["unsealing"]]
     hosts = [host for host in unsealed if not _gets_new_seal(plan, host)]
     errors = {host: error for host, error in preflight["seal_errors"].items() if host in hosts}
-    can_try = preflight["seal_type"] in KEY_SERVICES
+    has_key_service = preflight["seal_type"] in KEY_SERVICES
+    is_holdfast = preflight["product"] == HOLDFAST.name
     # The host may have new credentials. But only holdfast itself can tell whether its root key is decrypted.
-    if not can_try or preflight["product"] == HOLDFAST.name:
+    if is_holdfast or not has_key_service:
         _refuse(errors)
-    return {"testing_seal": hosts if can_try else [], "seal_errors": errors}
+    has_untested_file = preflight["seal_type"] == "static" and not is_holdfast
+    return {"testing_seal": hosts if has_key_service or has_untested_file else [], "seal_errors": errors}
 
 
 def _gets_new_seal(plan: Plan, host: str) -> bool:
@@ -44,11 +46,18 @@ def check_seals(plan: Plan, _run_module: RunModule, earlier: PlanResult) -> Modu
         report = plan.registered(host).host_info
         error = report.get("seal_error")
         if error is None:
-            error = earlier["seal_errors"].get(host) or "; ".join(report.get("failed_probes", ()))
+            error = earlier["seal_errors"].get(host) or _other_error(report)
         if error:
             errors[host] = error
     _refuse(errors)
     return {}
+
+
+def _other_error(report: HostInfo) -> str:
+    """Return why a static key's file is unusable, or the unknown error that has ended the test, or ""."""
+    causes = [obstacle["cause"] for obstacle in report.get("obstacles", ()) if "seal key" in obstacle["cause"]]
+    failures = [text for text in report.get("failed_probes", ()) if text.startswith(("the key service", "the host"))]
+    return "; ".join([*causes, *failures])
 
 
 def _refuse(errors: t.Mapping[str, str]) -> None:
