@@ -208,9 +208,10 @@ import time
 
 from ansible.module_utils.basic import AnsibleModule
 
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import NotPossible
 from ansible_collections.holdfast.raft.plugins.module_utils._host import facts, location, log
 from ansible_collections.holdfast.raft.plugins.module_utils._host.next_start.trial import Trial
-from ansible_collections.holdfast.raft.plugins.module_utils._host.probing import NotPossible, Probes
+from ansible_collections.holdfast.raft.plugins.module_utils._host.probing import Probes
 from ansible_collections.holdfast.raft.plugins.module_utils._network.ports import connect_all
 from ansible_collections.holdfast.raft.plugins.module_utils._results import HostInfo
 

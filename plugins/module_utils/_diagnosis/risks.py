@@ -53,8 +53,8 @@ def dead_mount(evidence: Evidence) -> t.Iterator[Diagnosis]:
         yield Diagnosis(
             "",
             f"the mount {mount.path} of the type {mount.type} serves nothing: {mount.error}",
-            "Install its plugin on every server, and restart them (docs/releases.md). If nobody needs the mount, "
-            "disable it, which deletes its data",
+            "Install its plugin on every server, and restart them. If the plugin has a version, tune the mount's "
+            "plugin_version to it (docs/releases.md). If nobody needs the mount, disable it, which deletes its data",
         )
 
 

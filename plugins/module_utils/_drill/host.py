@@ -99,8 +99,8 @@ class Drill:
         begun = None
         needs_service = contents.seal_type not in ("shamir", "static")
         try:
-            memory.check(metadata.size, self._package_size, taken=report.size + self._package_size)
             service = self._key_service(contents.seal_type) if needs_service else None
+            memory.check(metadata.size, self._package_size, taken=report.size + self._package_size)
             begun = self._restore(contents, service, time.monotonic() - began)
             report.verdict = PASSED
         except Rejected as exc:

@@ -16,8 +16,6 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
     RaftError,
 )
 
-__all__ = ["NotPossible", "Probes"]
-
 
 class Probes:
     """The probes that have failed, and those that were not possible, each as "what: reason"."""

@@ -33,9 +33,10 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.fake_state import Seal
 OPERATIONS = {"GET": "read", "PUT": "update", "POST": "update", "DELETE": "delete"}
 SUDO = {"sys/seal", "sys/step-down", "sys/audit"}
 LISTS = {"sys/namespaces"}
-# These requests may be denied. They only check that a server responds, or look at token renewal, which the default
-# policy allows.
-NEEDLESS = {("sys/mounts", "read"), ("auth/token/lookup-self", "read")}
+# This request looks at token renewal, which the default policy allows.
+NEEDLESS = {("auth/token/lookup-self", "read")}
+# Only status and upgrade depend on the mounts. The other playbooks check them at their end if the token allows it.
+MOUNTS = {("sys/mounts", "read"), ("sys/auth", "read"), ("sys/namespaces", "list")}
 # The scheduled job runs on the hosts. tests/servers/test_scheduled_job.py tries these permissions with real servers.
 OF_THE_JOB = {
     *(("holdfast/snapshot", capability) for capability in ("create", "read", "update", "delete")),
@@ -56,6 +57,8 @@ class Work:
         run_module(module.main, self.lab.params(self.cluster, **wish))
 
     def status(self) -> None:
+        self.run(raft_info)
+        self.cluster.holdfast = False  # Only the other products have namespaces.
         self.run(raft_info)
 
     def snapshot(self) -> None:
@@ -129,7 +132,7 @@ def test_each_policy_is_sufficient_and_minimal(lab: Lab, tmp_path: pathlib.Path,
     getattr(work, job)()
     # The policy default has it, too.
     optional = {("sys/capabilities-self", "update")} if work.cluster.asked_for_capabilities else set()
-    needless = NEEDLESS - {("sys/mounts", "read")} if job in ("status", "upgrade") else NEEDLESS
+    needless = NEEDLESS if job in ("status", "upgrade") else NEEDLESS | MOUNTS
     assert (asked(work.cluster) - needless) | (OF_THE_JOB if job == "snapshot" else set()) == rights(job) - optional
 
 

@@ -13,14 +13,13 @@ import subprocess
 import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._address import endpoint, overlap
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import NotPossible, RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._host import hcl
 from ansible_collections.holdfast.raft.plugins.module_utils._host.conflicts import holder_of, is_local, resolved
 from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import text_of
 from ansible_collections.holdfast.raft.plugins.module_utils._host.log import MAX_QUOTE
 from ansible_collections.holdfast.raft.plugins.module_utils._host.next_start import permissions
 from ansible_collections.holdfast.raft.plugins.module_utils._host.next_start.launch import Launch, obstacle
-from ansible_collections.holdfast.raft.plugins.module_utils._host.probing import NotPossible
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST
 from ansible_collections.holdfast.raft.plugins.module_utils._results import Obstacle
 

@@ -13,10 +13,10 @@ import shlex
 import time
 import typing as t
 
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import NotPossible
 from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import has_state
 from ansible_collections.holdfast.raft.plugins.module_utils._host.next_start import permissions
 from ansible_collections.holdfast.raft.plugins.module_utils._host.next_start.launch import Launch, obstacle
-from ansible_collections.holdfast.raft.plugins.module_utils._host.probing import NotPossible
 from ansible_collections.holdfast.raft.plugins.module_utils._results import Obstacle
 from ansible_collections.holdfast.raft.plugins.module_utils._text import shortened
 

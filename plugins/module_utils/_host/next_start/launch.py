@@ -19,10 +19,10 @@ import time
 import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._address import Endpoint
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import NotPossible
 from ansible_collections.holdfast.raft.plugins.module_utils._host.conflicts import listeners
 from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import text_of
 from ansible_collections.holdfast.raft.plugins.module_utils._host.location import Installation
-from ansible_collections.holdfast.raft.plugins.module_utils._host.probing import NotPossible
 from ansible_collections.holdfast.raft.plugins.module_utils._host.service import parse_properties
 from ansible_collections.holdfast.raft.plugins.module_utils._host.settings import Settings, configuration_files
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST

@@ -164,7 +164,7 @@ def test_the_newest_data_is_kept_even_if_a_wrong_clock_named_a_later_snapshot(si
 @pytest.mark.parametrize(
     ("fault", "message"),
     [
-        ({"snapshot": SNAPSHOT[:-30]}, "download"),
+        ({"snapshot": SNAPSHOT[:-30]}, "not a complete snapshot"),
         ({"free": 10**9}, "is too full"),
         ({"faults": {"list": RaftError("no access")}}, "no access"),
         ({"faults": {"read back": RaftError("it differs")}}, "it differs"),
