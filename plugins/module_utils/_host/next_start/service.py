@@ -37,7 +37,7 @@ def check_unit(launch: Launch) -> t.Iterator[Obstacle]:
     if unit.get("LoadState") == "masked" or state.startswith("masked") or os.path.realpath(file) == os.devnull:
         command = f"systemctl unmask {'--runtime ' if state == 'masked-runtime' else ''}{name}"
         yield obstacle(kind, f"its unit {name} is masked", "Unmask it", command)
-    elif permissions.is_missing(file):
+    elif unit.get("LoadState") == "not-found" or (file and permissions.is_missing(file)):
         yield obstacle(kind, f"the file of its unit {name} is missing", "Restore it, and run systemctl daemon-reload")
     elif unit.get("LoadState") != "loaded":
         remedy = f"Correct the error that systemctl status {name} shows"

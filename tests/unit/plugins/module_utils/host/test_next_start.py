@@ -179,6 +179,13 @@ def test_the_commands_repair_the_fault(host: Host, change: str) -> None:
     assert host.trial().obstacles == []
 
 
+def test_a_unit_whose_file_is_not_reported_is_missing_only_if_it_is_not_found(host: Host) -> None:
+    del host.unit["FragmentPath"]
+    assert host.trial().obstacles == []
+    host.unit["LoadState"] = "not-found"
+    assert "the file of its unit" in host.trial().obstacles[0]["cause"]
+
+
 def test_the_holder_of_a_port_is_named(host: Host) -> None:
     host.unit["MainPID"] = 0
     host.port.listen()
