@@ -176,6 +176,7 @@ class NextStart(t.TypedDict, total=False):
     edited: bool
     listening: list[str]
     listeners: list[str]
+    plugins: list[str]
     seals: list[str]
     seal_keys: list[str]
     seal_keys_edited: bool

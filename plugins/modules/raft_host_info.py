@@ -165,6 +165,11 @@ next_start:
       type: list
       elements: str
       sample: ["https://0.0.0.0:8200", "tcp://0.0.0.0:8201"]
+    plugins:
+      description: The SHA-256 of each file in the plugin directory that the server may run.
+      type: list
+      elements: str
+      sample: [d0e516c0e851167ed54a072722c858527cdad0cd4673a9de5c157b95d3ea1afe]
     seals:
       description: The types of the enabled seals, other than Shamir.
       type: list

@@ -344,7 +344,8 @@ def _headers(settings: Settings) -> dict[str, str]:
     if settings.token:
         headers["X-Vault-Token"] = settings.token
     if settings.namespace:
-        headers["X-Vault-Namespace"] = settings.namespace
+        # The servers expect UTF-8, and http.client sends Latin-1.
+        headers["X-Vault-Namespace"] = settings.namespace.encode().decode("latin-1")
     return headers
 
 

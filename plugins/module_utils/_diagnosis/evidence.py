@@ -84,6 +84,7 @@ class Observation:
       is None, and `snapshots_error` names the missing permission.
     - `failed_probes`, `not_checked`: the probes that have failed or were not possible, each as "what: reason".
     - `validities`: of the CAs and CRLs in the PKI mounts.
+    - `plugins`: the SHA-256 of the external plugin that serves a mount, by the mount's path.
     """
 
     time: float
@@ -103,6 +104,7 @@ class Observation:
     failed_probes: t.Sequence[str] = ()
     validities: t.Sequence[Validity] = ()
     dead_mounts: t.Sequence[DeadMount] = ()
+    plugins: t.Mapping[str, str] = dataclasses.field(default_factory=dict)
 
     def with_probe(self, url: str, **results: t.Any) -> Observation:
         """Return a copy with more results for one API address."""

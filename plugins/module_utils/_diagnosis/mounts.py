@@ -12,6 +12,7 @@ from __future__ import annotations
 import contextlib
 import dataclasses
 import http
+import time
 import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils import _catalog, _kv
@@ -24,53 +25,67 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
     NotPossible,
     Sealed,
 )
-from ansible_collections.holdfast.raft.plugins.module_utils._host.probing import Probes
+from ansible_collections.holdfast.raft.plugins.module_utils._host.probing import RATE_LIMITED, Probes, is_rate_limit
 
 TABLES = (("the secrets engines", "sys/mounts", ""), ("the auth methods", "sys/auth", "auth/"))
 PART_OF_THE_SERVER = ("system", "identity", "cubbyhole", "token", "agent_registry")  # with `ns_` in a namespace
 UNKNOWN_PATH = "unsupported path"
 JUST_REMOVED = ("route entry not found", "tainted")
+RATE_LIMIT_WAIT_S = 2.5  # for each mount, whose own quota may last for hours
 
 
-def read_types(leader: Client, probes: Probes) -> dict[str, str]:
-    """Return the type of each mount in the client's namespace, by path."""
-    place = f" of {leader.settings.namespace}" if leader.settings.namespace else ""
-    types = {}
-    for subject, table, prefix in TABLES:
-        with probes.attempt(subject + place):
-            for path, mount in _read(leader, table).items():
-                if path.endswith("/"):
+class MountProbe:
+    """The results for the mounts. `plugins` has the checksum of each working mount's external plugin, by path."""
+
+    def __init__(self, probes: Probes) -> None:
+        self.dead: list[DeadMount] = []
+        self.plugins: dict[str, str] = {}
+        self._probes = probes
+
+    def read_types(self, leader: Client) -> dict[str, str]:
+        """Return the type of each mount in the client's namespace, by path."""
+        namespace = leader.settings.namespace or ""
+        types = {}
+        for subject, table, prefix in TABLES:
+            with self._probes.attempt(f"{subject} of {namespace}" if namespace else subject):
+                for path, mount in _read(leader, table).items():
+                    if not path.endswith("/"):
+                        continue
                     types[prefix + path] = str(mount["type"])
-    return types
+                    if mount.get("running_sha256"):
+                        self.plugins[namespace + prefix + path] = mount["running_sha256"]
+        return types
 
+    def try_mounts(self, leader: Client, types: t.Mapping[str, str]) -> None:
+        """Record the mounts that serve nothing."""
+        with contextlib.closing(BulkConnection(leader.url, leader.settings)) as connection:
+            for path, mount_type in sorted(types.items()):
+                if mount_type in PART_OF_THE_SERVER or mount_type.startswith("ns_"):
+                    continue
+                request = _kv.quoted(path) + _catalog.HELP
+                status, body = connection.request("GET", request, None)
+                if status == http.HTTPStatus.OK or UNKNOWN_PATH.encode() in body:
+                    continue
+                full_path = f"{leader.settings.namespace or ''}{path}"
+                error = _error(leader, request)
+                if error == RATE_LIMITED:
+                    self._probes.not_checked.append(f"the mount {full_path}: {error}")
+                elif error:
+                    self.dead.append(DeadMount(full_path, mount_type, error))
+                    self.plugins.pop(full_path, None)
 
-def find_dead(leader: Client, types: t.Mapping[str, str]) -> t.Iterator[DeadMount]:
-    """Yield the mounts that serve nothing."""
-    with contextlib.closing(BulkConnection(leader.url, leader.settings)) as connection:
-        for path, mount_type in sorted(types.items()):
-            if mount_type in PART_OF_THE_SERVER or mount_type.startswith("ns_"):
-                continue
-            request = _kv.quoted(path) + _catalog.HELP
-            status, body = connection.request("GET", request, None)
-            if status == http.HTTPStatus.OK or UNKNOWN_PATH.encode() in body:
-                continue
-            if error := _error(leader, request):
-                yield DeadMount(f"{leader.settings.namespace or ''}{path}", mount_type, error)
-
-
-def find_dead_in_namespaces(parent: Client, probes: Probes) -> t.Iterator[DeadMount]:
-    """Yield the mounts that serve nothing in all namespaces below that of the client."""
-    parent_path = parent.settings.namespace or ""
-    names: list[str] = []
-    subject = f"the namespaces in {parent_path}" if parent_path else "the namespaces"
-    with probes.attempt(subject):
-        names = _read(parent, "sys/namespaces?list=true").get("keys") or []
-    for name in names:
-        child = Client(parent.url, dataclasses.replace(parent.settings, namespace=parent_path + name))
-        types = read_types(child, probes)
-        if types:
-            yield from find_dead(child, types)
-            yield from find_dead_in_namespaces(child, probes)
+    def try_namespaces(self, parent: Client) -> None:
+        """Try the mounts of all namespaces below that of the client."""
+        parent_path = parent.settings.namespace or ""
+        names: list[str] = []
+        subject = f"the namespaces in {parent_path}" if parent_path else "the namespaces"
+        with self._probes.attempt(subject):
+            names = _read(parent, "sys/namespaces?list=true").get("keys") or []
+        for name in names:
+            child = Client(parent.url, dataclasses.replace(parent.settings, namespace=parent_path + name))
+            if types := self.read_types(child):
+                self.try_mounts(child, types)
+                self.try_namespaces(child)
 
 
 def _read(client: Client, path: str) -> t.Mapping[str, t.Any]:
@@ -86,11 +101,14 @@ def _read(client: Client, path: str) -> t.Mapping[str, t.Any]:
 
 def _error(leader: Client, request: str) -> str:
     """Return why a mount does not answer a request for help, or ""."""
+    deadline = min(leader.settings.deadline, time.monotonic() + RATE_LIMIT_WAIT_S)
     try:
-        leader.get(request)
+        Client(leader.url, dataclasses.replace(leader.settings, deadline=deadline)).get(request)
     except (Forbidden, Sealed):
         raise
     except ApiError as exc:
+        if is_rate_limit(exc):
+            return RATE_LIMITED
         if exc.says(_catalog.NO_BACKEND):
             return "its plugin is not loaded"
         if not any(exc.says(text) for text in (UNKNOWN_PATH, "unsupported operation", *JUST_REMOVED)):

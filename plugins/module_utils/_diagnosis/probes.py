@@ -21,7 +21,6 @@ from ansible_collections.holdfast.raft.plugins.module_utils._api.workers import 
 from ansible_collections.holdfast.raft.plugins.module_utils._backup import record
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis import issuers, metrics, mounts
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.evidence import (
-    DeadMount,
     Observation,
     Probe,
     lagging,
@@ -105,13 +104,13 @@ def examine(
         observed = _with_replication(observed, view, cluster, nodes, timeout)
     with probes.attempt("the seal"):
         observed = _with_seal(observed, unsealed, cluster.settings)
-    mount_types = mounts.read_types(client, probes)
-    dead_mounts: list[DeadMount] = []
+    mount_probe = mounts.MountProbe(probes)
+    mount_types = mount_probe.read_types(client)
     with probes.attempt("the mounts"):
-        dead_mounts += mounts.find_dead(client, mount_types)
+        mount_probe.try_mounts(client, mount_types)
         if leader.product != HOLDFAST.name:
-            dead_mounts += mounts.find_dead_in_namespaces(client, probes)
-    observed = dataclasses.replace(observed, dead_mounts=dead_mounts)
+            mount_probe.try_namespaces(client)
+    observed = dataclasses.replace(observed, dead_mounts=mount_probe.dead, plugins=mount_probe.plugins)
     if not read_metrics:
         return observed
 

@@ -16,6 +16,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis import (
     availability,
     connections,
     membership,
+    plugins,
     risks,
     seal,
     startup,
@@ -131,6 +132,7 @@ RULES = (
     Rule("needed_vote", "problem", _each(membership.needed_vote), OUT_OF_SERVICE),
     Rule("seal_failing", "problem", _each(seal.seal_failing)),
     Rule("dead_mount", "problem", risks.dead_mount),
+    Rule("plugin_missing", "problem", _each(plugins.plugin_missing), (*_OUTSIDE, "restart_would_fail")),
     Rule(
         "certificate_expiring",
         "problem",
@@ -146,6 +148,7 @@ RULES = (
     ),
     Rule("snapshot_failing", "warning", risks.snapshot_failing, ("snapshot_overdue",)),
     Rule("restart_in_doubt", "warning", _each(startup.restart_in_doubt), ("restart_would_fail",)),
+    Rule("plugin_in_doubt", "warning", plugins.plugin_in_doubt, ("restart_would_fail",)),
     Rule("no_vote", "warning", _each(membership.no_vote), (*OUT_OF_SERVICE, "needed_vote")),
     Rule("two_voters", "warning", membership.two_voters, (*_OUTSIDE, "needed_vote")),
     Rule("unknown_member", "warning", membership.unknown_member),

@@ -10,11 +10,14 @@ import contextlib
 import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
+    ApiError,
     Forbidden,
     MissingLibrary,
     NotPossible,
     RaftError,
 )
+
+RATE_LIMITED = "a rate limit denies the request"
 
 
 class Probes:
@@ -32,7 +35,15 @@ class Probes:
         except (PermissionError, Forbidden, MissingLibrary, NotPossible) as exc:
             self.not_checked.append(f"{subject}: {_reason(exc)}")
         except Exception as exc:
-            self.failed.append(f"{subject}: {_reason(exc)}")
+            if is_rate_limit(exc):
+                self.not_checked.append(f"{subject}: {RATE_LIMITED}")
+            else:
+                self.failed.append(f"{subject}: {_reason(exc)}")
+
+
+def is_rate_limit(error: Exception) -> bool:
+    """Return whether a quota has denied this client access, which says nothing about the cluster's health."""
+    return isinstance(error, ApiError) and error.says("rate limit quota exceeded")
 
 
 def _reason(error: Exception) -> str:

@@ -10,7 +10,6 @@ a server would contact their key services.
 
 from __future__ import annotations
 
-import hashlib
 import mmap
 import os
 import re
@@ -19,7 +18,7 @@ import typing as t
 from ansible_collections.holdfast.raft.plugins.module_utils import _catalog
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.api import Api
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, RaftError, Refused
-from ansible_collections.holdfast.raft.plugins.module_utils._host.plugins import PluginSetup
+from ansible_collections.holdfast.raft.plugins.module_utils._host.plugins import PluginSetup, checksum
 from ansible_collections.holdfast.raft.plugins.module_utils._host.settings import Settings
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, VAULT
 from ansible_collections.holdfast.raft.plugins.module_utils._text import shortened
@@ -79,7 +78,7 @@ def seal_errors(settings: Settings) -> t.Iterator[str]:
             path = plugins.path(plugin)
             if path not in plugins.executables():
                 yield f"the seal {seal}, because its plugin {path} is not an executable file"
-            elif plugin.settings.get("sha256sum", "").lower() not in ("", _sha256(path)):
+            elif plugin.settings.get("sha256sum", "").lower() not in ("", checksum(path)):
                 yield f"the seal {seal}, because its plugin {path} does not have the declared sha256sum"
 
 
@@ -87,14 +86,6 @@ def _built_in_seals(program: str) -> set[str]:
     """Return the seals whose Go packages are linked into an executable."""
     with open(program, "rb") as stream, mmap.mmap(stream.fileno(), 0, access=mmap.ACCESS_READ) as content:
         return {name.decode() for name in SEAL_PACKAGE.findall(content)}
-
-
-def _sha256(path: str) -> str:
-    digest = hashlib.sha256()
-    with open(path, "rb") as stream:
-        while piece := stream.read(1 << 20):
-            digest.update(piece)
-    return digest.hexdigest()
 
 
 def _mount_errors(settings: Settings, old_plugins: PluginSetup, mounts: t.Sequence[Mount], data_dir: str) -> list[str]:
@@ -124,7 +115,7 @@ def plugin_error(api: Api, mount: Mount, plugins: PluginSetup, old_plugins: Plug
     was_declared = any(mount.version in (version, "latest") for version in old_versions)
     if mount.sha256 and not (was_declared and old_plugins.auto_register is not False):
         # The registration is in the cluster's data, which the empty server lacks.
-        if mount.sha256 in map(_sha256, plugins.executables()):
+        if mount.sha256 in map(checksum, plugins.executables()):
             return ""
         return "is registered as a plugin, but no executable in this host's plugin_directory has its checksum"
     if mount.kind == "database":

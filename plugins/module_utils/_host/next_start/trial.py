@@ -19,6 +19,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._host.next_start imp
     data,
     files,
     permissions,
+    plugins,
     service,
 )
 from ansible_collections.holdfast.raft.plugins.module_utils._host.next_start.launch import Launch, obstacle
@@ -72,11 +73,13 @@ class Trial:
             return
         self._passes("the data files", data.check_data)
         self._passes("the audit log", files.check_outputs)
+        self._passes("the plugins", plugins.check_plugins)
         self._passes("the ports", configuration.check_ports)
         self.next_start = NextStart(
             edited=launch.is_edited,
             listening=[f"[{host}]:{port}" if ":" in host else f"{host}:{port}" for host, port in launch.listening],
             listeners=configuration.listener_urls(launch),
+            plugins=plugins.usable_checksums(launch),
             seals=launch.settings.auto_seals,
             seal_keys=files.seal_key_checksums(launch),
             seal_keys_edited=launch.has_changed(*map(launch.absolute, files.seal_key_files(launch))),

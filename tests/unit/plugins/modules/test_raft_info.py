@@ -14,6 +14,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._api import client
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Settings
 from ansible_collections.holdfast.raft.plugins.module_utils._api.session import Cluster
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis import info as raft_info_module
+from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis import mounts
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import present
 from ansible_collections.holdfast.raft.plugins.modules import acl_policy, raft_info
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
@@ -398,3 +399,30 @@ def test_a_mount_that_serves_nothing_is_named(lab, monkeypatch, response, is_dea
     respond(monkeypatch, lab.nodes["n1"], responses)
     problems = run(lab.params(cluster, url=[lab.nodes["n2"].url]))["problems"]
     assert ["auth/staff/ of the type ldap" in problem for problem in problems] == [True] * is_dead
+
+
+def test_a_rate_limit_of_one_mount_is_no_fault_and_hides_no_other_mount(lab, monkeypatch):
+    monkeypatch.setattr(mounts, "RATE_LIMIT_WAIT_S", 0)
+    cluster = lab.cluster("n1")
+    responses = {
+        "sys/auth": (200, {"busy/": {"type": "approle"}, "staff/": {"type": "ldap"}}),
+        "auth/busy/holdfast-check": (429, ["rate limit quota exceeded"]),
+        "auth/staff/holdfast-check": (404, ["backend is nil"]),
+    }
+    respond(monkeypatch, lab.nodes["n1"], responses)
+    result = run(lab.params(cluster))
+    assert ["auth/staff/" in problem for problem in result["problems"]] == [True]
+    assert "the mount auth/busy/: a rate limit denies the request" in result["not_checked"]
+
+
+@pytest.mark.parametrize("namespace", ["büro/", "团队/"])
+def test_a_namespace_is_sent_in_utf8(namespace):
+    header = client._headers(Settings(namespace=namespace))["X-Vault-Namespace"]
+    assert header.encode("latin-1") == namespace.encode()
+
+
+def test_the_checksums_of_external_plugins_are_observed(lab, monkeypatch):
+    cluster = lab.cluster("n1")
+    methods = {"a/": {"type": "own", "running_sha256": "12"}, "token/": {"type": "token", "running_sha256": ""}}
+    respond(monkeypatch, lab.nodes["n1"], {"sys/auth": (200, methods), "auth/a/holdfast-check": (200, {})})
+    assert run(lab.params(cluster))["observed"]["plugins"] == {"auth/a/": "12"}

@@ -488,6 +488,17 @@ CASES = {
         ["build"],
     ),
     "a mount serves nothing": ({"observed": {"dead_mounts": [DeadMount("auth/a/", "ldap", "x")]}}, ["dead_mount "], []),
+    "a host lacks a plugin": (
+        {"observed": {"plugins": {"a/": "1"}}, "n1": edited("n1", plugins=["1"]), "n3": edited(plugins=["2"])},
+        ["plugin_missing n3"],
+        [],
+    ),
+    "no host has a plugin": (
+        {"observed": {"plugins": {"a/": "1"}}, "n3": edited(plugins=[])},
+        ["plugin_in_doubt "],
+        [],
+    ),
+    "a plugin, without access to the hosts": ({"observed": {"plugins": {"a/": "1"}}}, [], []),
     "an unknown error": ({"observed": {"failed_probes": ["the metrics: 502"]}}, ["probe_failed "], []),
     "an unknown error on a host": ({"n2": {"report": {"failed_probes": ["the log: EIO"]}}}, ["probe_failed n2"], []),
     "the followers are apart": ({"n2": cannot_reach("n3")}, ["no_connection n3"], []),

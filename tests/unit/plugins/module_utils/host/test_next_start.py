@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import datetime
+import hashlib
 import os
 import pathlib
 import socket
@@ -184,6 +185,33 @@ def test_a_unit_whose_file_is_not_reported_is_missing_only_if_it_is_not_found(ho
     assert host.trial().obstacles == []
     host.unit["LoadState"] = "not-found"
     assert "the file of its unit" in host.trial().obstacles[0]["cause"]
+
+
+@pytest.mark.parametrize(
+    ("change", "cause"), [("rm", "is missing"), ("chmod -x", "may not run"), ("echo >", "sha256sum")]
+)
+def test_the_plugin_of_the_seal_is_tried(host: Host, change: str, cause: str) -> None:
+    checksum = hashlib.sha256(PROGRAM.encode()).hexdigest()
+    settings = f'plugin_directory = "plugins"\nplugin "kms" "static" {{\ncommand = "a"\nsha256sum = "{checksum}"\n}}'
+    host.shell(f"mkdir plugins; cp bao plugins/a; echo '{settings}' >> server.hcl")
+    trial = host.trial()
+    assert (trial.obstacles, trial.next_start["plugins"]) == ([], [checksum])
+    host.shell(f"{change} plugins/a")
+    trial = host.trial()
+    assert cause in trial.obstacles[0]["cause"]
+    assert checksum not in trial.next_start["plugins"]
+
+
+@pytest.mark.skipif(not os.path.exists("/proc/thread-self/children"), reason="the kernel lists no child processes")
+def test_a_running_plugin_whose_file_was_deleted_is_found(host: Host) -> None:
+    host.shell("mkdir plugins; cp /bin/sh plugins; echo 'plugin_directory = \"plugins\"' >> server.hcl")
+    command = ["sh", "-c", "plugins/sh -c 'echo; read line'; true"]
+    with subprocess.Popen(command, cwd=host.home, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as process:
+        process.stdout.readline()
+        host.unit["MainPID"] = process.pid
+        assert host.trial().obstacles == []
+        host.shell("rm plugins/sh")
+        assert "plugins/sh is missing" in host.trial().obstacles[0]["cause"]
 
 
 def test_the_holder_of_a_port_is_named(host: Host) -> None:
