@@ -120,3 +120,15 @@ def test_a_dead_seal_allows_only_the_restart_that_repairs_it(program, tmp_path, 
             assert "is healthy, failure tolerance: 1" in cluster.play("status").output
         finally:
             cluster.stop_all()
+
+
+@pytest.mark.parametrize("program", PRODUCTS[1:])
+def test_the_mounts_are_asked_within_the_global_rate_limit(program, tmp_path):
+    with SingleServer(program, tmp_path / "server") as server:
+        for number in range(40):
+            server.request("POST", f"sys/mounts/kv{number}", {"type": "kv"}).raise_for_status()
+        token = status_token(server)
+        quota = {"rate": 40, "block_interval": "5m"}
+        server.request("POST", "sys/quotas/rate-limit/all", quota).raise_for_status()
+        healthy = diagnosis(server, token)
+        assert (healthy["findings"], healthy["not_checked"]) == ([], [])

@@ -34,6 +34,15 @@ path "sys/namespaces" {
   capabilities = ["list"]
 }
 
+# To ask the mounts no faster than a rate limit allows.
+path "sys/quotas/rate-limit" {
+  capabilities = ["list"]
+}
+
+path "sys/quotas/rate-limit/*" {
+  capabilities = ["read"]
+}
+
 # The record of the scheduled snapshots.
 path "holdfast/snapshot" {
   capabilities = ["read"]

@@ -31,6 +31,8 @@ TABLES = (("the secrets engines", "sys/mounts", ""), ("the auth methods", "sys/a
 PART_OF_THE_SERVER = ("system", "identity", "cubbyhole", "token", "agent_registry")  # with `ns_` in a namespace
 UNKNOWN_PATH = "unsupported path"
 JUST_REMOVED = ("route entry not found", "tainted")
+QUOTAS = "sys/quotas/rate-limit"
+MAX_PAUSE_S = 1.0
 RATE_LIMIT_WAIT_S = 2.5  # for each mount, whose own quota may last for hours
 
 
@@ -41,6 +43,16 @@ class MountProbe:
         self.dead: list[DeadMount] = []
         self.plugins: dict[str, str] = {}
         self._probes = probes
+        self._pause = 0.0
+
+    def respect_quotas(self, leader: Client) -> None:
+        """Use at most a quarter of the global rate limit, which may block this client when it is exceeded."""
+        with contextlib.suppress(Forbidden):  # The policy is from an earlier release.
+            for name in _read(leader, f"{QUOTAS}?list=true").get("keys") or ():
+                quota = _read(leader, f"{QUOTAS}/{_kv.quoted(name)}")
+                if quota and not quota["path"].strip("/"):
+                    self._pause = 4 * quota["interval"] / quota["rate"]
+                    return
 
     def read_types(self, leader: Client) -> dict[str, str]:
         """Return the type of each mount in the client's namespace, by path."""
@@ -62,6 +74,7 @@ class MountProbe:
             for path, mount_type in sorted(types.items()):
                 if mount_type in PART_OF_THE_SERVER or mount_type.startswith("ns_"):
                     continue
+                time.sleep(min(self._pause, MAX_PAUSE_S))
                 request = _kv.quoted(path) + _catalog.HELP
                 status, body = connection.request("GET", request, None)
                 if status == http.HTTPStatus.OK or UNKNOWN_PATH.encode() in body:

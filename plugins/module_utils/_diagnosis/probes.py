@@ -107,6 +107,8 @@ def examine(
     mount_probe = mounts.MountProbe(probes)
     mount_types = mount_probe.read_types(client)
     with probes.attempt("the mounts"):
+        if leader.product != HOLDFAST.name:
+            mount_probe.respect_quotas(client)
         mount_probe.try_mounts(client, mount_types)
         if leader.product != HOLDFAST.name:
             mount_probe.try_namespaces(client)

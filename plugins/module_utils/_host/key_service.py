@@ -44,6 +44,7 @@ TRANSIT_DEFAULTS = {
 }
 KMS_ACTIONS = ("TrentService.Encrypt", "TrentService.Decrypt", "TrentService.DescribeKey")
 KMS_TYPE = "application/x-amz-json-1.1"
+NO_VERDICT = (307, 429)  # The server follows a redirect, and repeats a request that a rate limit has denied.
 TEST_VALUE = "YQ=="
 PROXY_VARIABLES = ("HTTP_PROXY", "HTTPS_PROXY", "PROXY_ADDR")  # the ends of their names
 
@@ -226,6 +227,8 @@ def _require(response: Response, address: str) -> Response:
     """Return a successful response. Raise Rejected with the service's own error for any other."""
     if response.status == http.HTTPStatus.OK:
         return response
+    if response.status in NO_VERDICT:
+        raise NotPossible(f"the key service at {address} answered {response.status}, and did not try the key")
     reason = ""
     with contextlib.suppress(ValueError, AttributeError, TypeError):
         body = json.loads(response.body)

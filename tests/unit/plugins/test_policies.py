@@ -32,11 +32,11 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.fake_state import Seal
 
 OPERATIONS = {"GET": "read", "PUT": "update", "POST": "update", "DELETE": "delete"}
 SUDO = {"sys/seal", "sys/step-down", "sys/audit"}
-LISTS = {"sys/namespaces"}
+LISTS = {"sys/namespaces", "sys/quotas/rate-limit"}
 # This request looks at token renewal, which the default policy allows.
 NEEDLESS = {("auth/token/lookup-self", "read")}
 # Only status and upgrade depend on the mounts. The other playbooks check them at their end if the token allows it.
-MOUNTS = {("sys/mounts", "read"), ("sys/auth", "read"), ("sys/namespaces", "list")}
+MOUNTS = {("sys/mounts", "read"), ("sys/auth", "read"), *((path, "list") for path in LISTS)}
 # The scheduled job runs on the hosts. tests/servers/test_scheduled_job.py tries these permissions with real servers.
 OF_THE_JOB = {
     *(("holdfast/snapshot", capability) for capability in ("create", "read", "update", "delete")),
@@ -132,6 +132,8 @@ def test_each_policy_is_sufficient_and_minimal(lab: Lab, tmp_path: pathlib.Path,
     getattr(work, job)()
     # The policy default has it, too.
     optional = {("sys/capabilities-self", "update")} if work.cluster.asked_for_capabilities else set()
+    if job == "status":  # The fake has no quota. tests/playbooks/test_health_probes.py tries this permission.
+        optional.add(("sys/quotas/rate-limit/*", "read"))
     needless = NEEDLESS if job in ("status", "upgrade") else NEEDLESS | MOUNTS
     assert (asked(work.cluster) - needless) | (OF_THE_JOB if job == "snapshot" else set()) == rights(job) - optional
 

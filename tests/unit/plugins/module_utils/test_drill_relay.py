@@ -139,6 +139,8 @@ def test_the_token_is_the_one_that_the_server_would_use(service, tmp_path, token
     ("client", "environment", "values", "answer", "error"),
     [
         (transit, {}, {}, (403, "{}"), Rejected),
+        (transit, {}, {}, (307, ""), NotPossible),
+        (transit, {}, {}, (429, "{}"), NotPossible),
         (transit, {}, {}, (400, '{"errors": ["encryption key not found"]}'), Rejected),
         (transit, {}, {}, (200, "<html>"), Rejected),
         (transit, {}, {"token": ""}, (403, "{}"), NotPossible),

@@ -364,6 +364,7 @@ def respond(monkeypatch, node, responses):
         "sys/mounts",
         "sys/auth",
         "sys/namespaces",
+        "sys/quotas/rate-limit",
         "sys/ha-status",
         "holdfast/snapshot",
         "auth/token/lookup-self",
