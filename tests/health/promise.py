@@ -45,7 +45,10 @@ def _saves_snapshot(cluster: Cluster) -> bool:
 
 
 def serving_servers(cluster: Cluster, mounts: Mounts) -> list[Server]:
-    """Return the servers that accept writes. There are several rounds, because a write may reveal a full disk."""
+    """Return the servers that accept writes and return them.
+
+    There are several rounds, because a write may reveal a full disk.
+    """
     serving = list(cluster.servers)
 
     def probe(server: Server) -> None:
@@ -57,6 +60,11 @@ def serving_servers(cluster: Cluster, mounts: Mounts) -> list[Server]:
 
     for _round in range(5):
         cluster.on_all(probe)
+    for server in list(serving):
+        try:
+            require("it has the writes", functools.partial(mounts.has_all_data, server))
+        except Violation:  # An OpenBao standby that gets no log still forwards writes, and returns old data.
+            serving.remove(server)
     return serving
 
 
