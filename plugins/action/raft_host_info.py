@@ -11,7 +11,7 @@ from ansible.plugins.action import ActionBase
 
 from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.host_info import without_failure
 from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import Values, is_controller
-from ansible_collections.holdfast.raft.plugins.plugin_utils._forked import use_local_tmp
+from ansible_collections.holdfast.raft.plugins.plugin_utils._forked import fork_modules
 from ansible_collections.holdfast.raft.plugins.plugin_utils._host_python import explain_old_python
 
 
@@ -21,7 +21,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
     def run(self, tmp: str | None = None, task_vars: Values | None = None) -> Values:
         result: Values = super().run(tmp, task_vars)
         if is_controller(self, task_vars or {}):
-            use_local_tmp(self)
+            fork_modules(self)
         try:
             inspection = explain_old_python(self._execute_module("holdfast.raft.raft_host_info", task_vars=task_vars))
         except AnsibleError as exc:

@@ -93,7 +93,7 @@ def fork_modules(action: ActionBase) -> None:
     """
     connection = action._connection
     execute_in_new_process = action._execute_module
-    use_local_tmp(action)
+    _use_local_tmp(action)
 
     def execute(*arguments: t.Any, **options: t.Any) -> t.Any:
         if action._connection is connection:
@@ -104,7 +104,7 @@ def fork_modules(action: ActionBase) -> None:
         action._execute_module = execute
 
 
-def use_local_tmp(action: ActionBase) -> None:
+def _use_local_tmp(action: ActionBase) -> None:
     """Keep the temporary files of a module on the controller below HOME.
 
     A container may lack the account's own home directory.
