@@ -11,6 +11,7 @@ import typing as t
 from ansible_collections.holdfast.raft.plugins.module_utils._api.models import hostport
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.evidence import Evidence, ServerFacts
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.finding import Diagnosis
+from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST
 
 OPEN_PORT = "Let every member reach the cluster port of every other one (docs/firewalls.md)"
 
@@ -22,6 +23,7 @@ class BrokenConnection(t.NamedTuple):
     target: str
     server: str
     cause: str
+    has_substitute: bool = False  # holdfast also uses the connection that the other side opens.
 
 
 def cluster_url(server: ServerFacts) -> str:
@@ -38,19 +40,24 @@ def can_test(origin: ServerFacts) -> bool:
     return bool(origin.report.pid) and origin.report.connections.get(cluster_url(origin)) == ""
 
 
-def broken_connections(evidence: Evidence) -> list[BrokenConnection]:
-    """Return the connections that have failed on the hosts, and the others that autopilot reports."""
+def _failed_on_hosts(evidence: Evidence) -> t.Iterator[BrokenConnection]:
     view = evidence.observed.view
     servers = [server for server in evidence.servers if server.unsealed and (server.member or view is None)]
-    broken = []
     for origin in filter(can_test, servers):
         for target in servers:
             url = cluster_url(target)
             reason = origin.report.connections.get(url)
             if reason and (_votes(origin) or _votes(target)):
                 cause = f"{origin.name} cannot reach {target.name} at its cluster address {hostport(url)} ({reason})"
-                broken.append(BrokenConnection(_node_id(origin), _node_id(target), target.name, cause))
+                works_in_reverse = target.report.connections.get(cluster_url(origin)) == ""
+                has_substitute = works_in_reverse and target.node.product == HOLDFAST.name
+                yield BrokenConnection(_node_id(origin), _node_id(target), target.name, cause, has_substitute)
 
+
+def broken_connections(evidence: Evidence) -> list[BrokenConnection]:
+    """Return the needed connections that have failed on the hosts, and the others that autopilot reports."""
+    view = evidence.observed.view
+    broken = [connection for connection in _failed_on_hosts(evidence) if not connection.has_substitute]
     names = {_node_id(server): server.name for server in evidence.servers}
     known_pairs = [{connection.origin, connection.target} for connection in broken]
     down = {_node_id(server) for server in evidence.servers if not server.node.reachable}
@@ -74,6 +81,13 @@ def no_connection(evidence: Evidence) -> t.Iterator[Diagnosis]:
     """Find members that cannot reach each other. Between two followers, that shows only at the next election."""
     for connection in broken_connections(evidence):
         yield Diagnosis(connection.server, connection.cause, OPEN_PORT)
+
+
+def one_way_connection(evidence: Evidence) -> t.Iterator[Diagnosis]:
+    """Find members of holdfast that depend on a connection in the other direction."""
+    for connection in _failed_on_hosts(evidence):
+        if connection.has_substitute:
+            yield Diagnosis(connection.server, f"{connection.cause}; only the other direction works", OPEN_PORT)
 
 
 def low_tolerance(evidence: Evidence) -> t.Iterator[Diagnosis]:

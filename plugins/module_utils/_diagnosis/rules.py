@@ -148,6 +148,7 @@ RULES = (
     ),
     Rule("snapshot_failing", "warning", risks.snapshot_failing, ("snapshot_overdue",)),
     Rule("restart_in_doubt", "warning", _each(startup.restart_in_doubt), ("restart_would_fail",)),
+    Rule("one_way_connection", "warning", connections.one_way_connection, (*_FAILING, "old_address", "no_log")),
     Rule("plugin_in_doubt", "warning", plugins.plugin_in_doubt, ("restart_would_fail",)),
     Rule("no_vote", "warning", _each(membership.no_vote), (*OUT_OF_SERVICE, "needed_vote")),
     Rule("two_voters", "warning", membership.two_voters, (*_OUTSIDE, "needed_vote")),

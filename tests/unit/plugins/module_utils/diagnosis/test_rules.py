@@ -502,6 +502,8 @@ CASES = {
     "an unknown error": ({"observed": {"failed_probes": ["the metrics: 502"]}}, ["probe_failed "], []),
     "an unknown error on a host": ({"n2": {"report": {"failed_probes": ["the log: EIO"]}}}, ["probe_failed n2"], []),
     "the followers are apart": ({"n2": cannot_reach("n3")}, ["no_connection n3"], []),
+    "holdfast needs one direction": ({"n2": cannot_reach("n3"), "n3": cannot_reach()}, ["one_way_connection n3"], []),
+    "Vault needs both": ({**VAULT, "n2": cannot_reach("n3"), "n3": cannot_reach()}, ["no_connection n3"], []),
     "the host is outside its server's network": ({"n2": cannot_reach("n1", "n2", "n3")}, [], []),
     "a sealed server has no cluster port": ({"n2": cannot_reach("n3"), "n3": SEALED}, ["sealed n3"], ["unseal"]),
     "autopilot names a pair": (autopilot(failure_tolerance=0, disconnected=[["n2", "n3"]]), ["no_connection n3"], []),
