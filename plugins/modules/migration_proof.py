@@ -16,8 +16,8 @@ description:
   - It compares mounts and their settings, policies, every KV secret with its metadata and readable versions, AppRoles
     and their secret IDs, users, token roles, JWT, OIDC and Kubernetes roles, entities, groups, tokens and their
     capabilities, and audit devices and their salts. Times may differ by less than a second.
-  - Between Vault and OpenBao it also compares quotas, OIDC and MFA settings, and every configuration, role and key that
-    the built-in types of mounts declare. It never reads a path that issues credentials.
+  - Between Vault and OpenBao it also compares OIDC and MFA settings, and every configuration, role and key that
+    C(sys/) and the built-in types of mounts declare. It never reads a path that issues credentials.
   - With holdfast on either side, it compares the issuers, keys, roles, settings, certificates and revocations of PKI,
     SSH and transit mounts. Each issuer must serve its CRL, and each transit key must accept ciphertexts, signatures and
     HMACs that the old cluster has made. For a move to holdfast, give O(report) in both states.
@@ -30,6 +30,8 @@ notes:
     are not compared.
   - A token that expires before the comparison is not a difference. Its child tokens are, because the API does not show
     a token's parent.
+  - In the playbook C(migrate), the comparison also revokes each token that was made just before the snapshot and was
+    revoked after it.
 author:
   - The holdfast developers (@holdfast)
 extends_documentation_fragment:
@@ -142,7 +144,7 @@ import typing as t
 from ansible.module_utils.basic import AnsibleModule
 
 from ansible_collections.holdfast.raft.plugins.module_utils import _module
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError, Refused
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, RaftError, Refused
 from ansible_collections.holdfast.raft.plugins.module_utils._migration import record
 from ansible_collections.holdfast.raft.plugins.module_utils._migration.canaries import Canaries, derive
 from ansible_collections.holdfast.raft.plugins.module_utils._migration.check import token_refusal
@@ -152,7 +154,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._migration.compariso
     difference,
 )
 from ansible_collections.holdfast.raft.plugins.module_utils._migration.findings import UNUSABLE
-from ansible_collections.holdfast.raft.plugins.module_utils._migration.inventory import Survey
+from ansible_collections.holdfast.raft.plugins.module_utils._migration.inventory import GONE, Survey
 from ansible_collections.holdfast.raft.plugins.module_utils._migration.reader import Reader
 from ansible_collections.holdfast.raft.plugins.module_utils._text import shortened
 
@@ -173,6 +175,14 @@ def conclude(differences: list[dict[str, str]], problem: str, advice: str, **res
     kinds = ", ".join(f"{kind}: {count}" for kind, count in counts.items())
     names = shortened([" ".join(entry.values()) for entry in differences], MAX_IN_MESSAGE, separator="; ", last="; ")
     raise RaftError(f"{problem} ({kinds}): {names}. {advice}", **result, differences=differences[:MAX_RETURNED])
+
+
+def revoke(reader: Reader, accessor: str) -> None:
+    try:
+        reader.leader.put("auth/token/revoke-accessor", {"accessor": accessor})
+    except ApiError as exc:
+        if not any(map(exc.says, GONE)):
+            raise
 
 
 def recorded(module: AnsibleModule, reader: Reader, hasher: record.Hasher, expected: Expected) -> dict[str, t.Any]:
@@ -201,6 +211,9 @@ def compared(module: AnsibleModule, reader: Reader, hasher: record.Hasher, expec
     survey = Survey(reader, hasher, [old.product, reader.product], expected.left_behind, old.samples)
     new = survey.take()
     comparison = Comparison(old, new, expected, reader.now())
+    if not module.check_mode:
+        for accessor in comparison.stale_tokens:
+            revoke(reader, accessor)
     unusable = {path for path in survey.unreadable if f"{path}:{UNUSABLE}" in expected.accepted}
     all_differences = [*unreadable(survey), *comparison.differences]
     differences = [entry for entry in all_differences if entry["name"] not in unusable]
@@ -221,7 +234,7 @@ def compared(module: AnsibleModule, reader: Reader, hasher: record.Hasher, expec
         differences,
         "the new cluster differs from the old one",
         advice,
-        changed=False,
+        changed=bool(comparison.stale_tokens),
         counts=dict(comparison.counts),
         settings_only=sorted(set(old.settings_only) & set(new.settings_only)),
         not_compared=dict(comparison.excused),

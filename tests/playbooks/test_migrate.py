@@ -15,6 +15,7 @@ import psycopg
 import pytest
 from framework import used_engines, used_vault
 from framework.archives import release_0_2_archive
+from framework.busy_clients import BusyClients
 from framework.drills import needs_bwrap
 from framework.migrations import BACK, BUILD, CHECK, MOVE, VALUE, Pair, Side
 from framework.single_server import Api, transit_seal
@@ -137,6 +138,25 @@ def test_the_traps_of_vault_to_openbao_are_refused(clusters: Clusters, tmp_path:
     pair.run(*MOVE, "-e", "holdfast_leave_behind=consul/")
     pair.assert_serving(pair.new)
     assert "consul/" not in pair.new.call("GET", "sys/mounts")["data"]
+
+
+@pytest.mark.live
+@pytest.mark.gate
+@pytest.mark.parametrize(("old", "new", "servers"), [("vault", "bao", 3), ("live", "holdfast", 1)])
+def test_a_cluster_moves_while_clients_log_in_and_read(clusters: Clusters, old: str, new: str, servers: int) -> None:
+    pair = clusters(old, new, servers, **ONE_KEY)
+    pair.build()
+    with BusyClients(pair.old) as clients:
+        said = pair.run(*MOVE, fails=True)
+        assert "holdfast_leave_behind=new-logins" in said
+        assert "must pause: the clients of auth/pods/role/once," in said
+        assert clients.failures == 0
+        early_token = clients.tokens[-1]
+        said = pair.run(*MOVE, "-e", "holdfast_leave_behind=new-logins")
+    assert re.search(r"not compared \(.*new-logins: \d", said)
+    assert not pair.old.serves()
+    assert clients.read(pair.new, early_token) == VALUE
+    assert clients.read(pair.new, clients.log_in_as_job(pair.new)) == VALUE
 
 
 def findings(said: str) -> set[str]:

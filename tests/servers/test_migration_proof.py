@@ -26,6 +26,7 @@ from framework.single_server import HOLDFAST, Api, SingleServer
 from framework.waiting import until
 
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client, Settings
+from ansible_collections.holdfast.raft.plugins.module_utils._migration import logins, record
 from ansible_collections.holdfast.raft.plugins.module_utils._migration.canaries import canary_token
 from ansible_collections.holdfast.raft.plugins.module_utils._migration.openbao_fields import FIELDS
 from ansible_collections.holdfast.raft.plugins.module_utils._migration.reader import Reader
@@ -35,12 +36,14 @@ from ansible_collections.holdfast.raft.plugins.modules import (
     migration_proof,
     migration_target,
 )
+from ansible_collections.holdfast.raft.plugins.plugin_utils._migration import activity
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 from tools import live_server
 from tools.generate import openbao_fields
 
 RUN, VALUE = "move-1", "a-secret-value"
 POLICY = 'path "kv/data/app/*" { capabilities = ["read"] }\npath "old/+/b" { capabilities = ["list", "update"] }'
+AUTOPILOT = "sys/storage/raft/autopilot/configuration"
 Json = t.Dict[str, t.Any]
 SIGNER = ec.generate_private_key(ec.SECP256R1())
 PUBLIC_KEY = (
@@ -78,8 +81,8 @@ def certificate() -> str:
     return builder.sign(SIGNER, hashes.SHA256()).public_bytes(serialization.Encoding.PEM).decode()
 
 
-def jwt_login(server: SingleServer, mount: str = "jwt") -> Json:
-    claims = {"sub": "job", "aud": "ci", "groups": ["builders"], "iat": int(time.time()), "exp": int(time.time()) + 600}
+def jwt_login(server: SingleServer, mount: str = "jwt", name: str = "job") -> Json:
+    claims = {"sub": name, "aud": "ci", "groups": ["builders"], "iat": int(time.time()), "exp": int(time.time()) + 600}
     return call(server, f"auth/{mount}/login", {"role": "r", "jwt": jwt.encode(claims, SIGNER, "ES256")})["auth"]
 
 
@@ -130,6 +133,8 @@ def fill(server: SingleServer) -> dict[str, str]:
     )
     call(server, "sys/audit/file", {"type": "file", "options": {"file_path": "discard"}})
     call(server, "sys/policies/acl/app", {"policy": POLICY})
+    call(server, AUTOPILOT, {"cleanup_dead_servers": True, "min_quorum": 3})
+    call(server, "sys/rotate/config", {"interval": "48h"})
     until(lambda: server.request("GET", "kv/config").ok)
     for name in ("app/db", "app/gone", "app/mark", "app/old", "ü %3F%23/x"):
         for version in range(3):
@@ -228,6 +233,8 @@ def check_each_change(server: SingleServer, path: pathlib.Path, report: Json | N
             {"metadata": {"a": "c"}},
         ),
         (names["accessor"], "missing", "auth/token/revoke-accessor", {"accessor": names["accessor"]}),
+        (AUTOPILOT, "cleanup_dead_servers", AUTOPILOT, {"cleanup_dead_servers": False}),
+        ("sys/rotate/config", "interval", "sys/rotate/config", {"interval": "72h"}),
         ("old/", "max_lease_ttl", "sys/mounts/old/tune", {"max_lease_ttl": "8h"}),
         ("user", "cannot log in", f"auth/{canary_name(server)}-userpass/users/canary/password", {"password": "other"}),
         ("sys/audit/file/", "differs in salt", "sys/audit/file", {"type": "file", "options": {"file_path": "discard"}}),
@@ -278,6 +285,42 @@ def test_canaries_are_idempotent_and_leave_nothing(server: SingleServer, tmp_pat
     assert canaries("absent")["changed"]
     assert not canaries("absent")["changed"]
     assert differences(server, tmp_path / "empty", None) == {}
+
+
+def test_the_consent_for_logins_excuses_nothing_else(server: SingleServer, tmp_path: pathlib.Path) -> None:
+    path = tmp_path / "inventory"
+    report = {"to": product(server.program), "accepted": ["new-logins"]}
+    accessor = enable_jwt(server, "jobs")
+    group = call(server, "identity/group", {"name": "jobs", "type": "external"})["data"]["id"]
+    call(server, "identity/group-alias", {"name": "builders", "mount_accessor": accessor, "canonical_id": group})
+
+    def inventory() -> record.Inventory:
+        proof(server, "recorded", path)
+        return record.load(str(path))
+
+    earlier = inventory()
+    finished_job = jwt_login(server, "jobs", "first")
+    snapshot = server.request("GET", "sys/storage/raft/snapshot").content
+    call(server, "auth/token/revoke-accessor", {"accessor": finished_job["accessor"]})
+    late_job = jwt_login(server, "jobs", "second")
+    later = inventory()
+    logins.mark(later, earlier)
+    assert "auth/jobs/login: 1" in activity.refusal(earlier, later, {**report, "accepted": []}, [])
+    assert activity.refusal(earlier, later, report, []) == ""
+
+    entity = f"identity/entity/id/{late_job['entity_id']}"
+    call(server, entity, {"policies": ["admin"]})
+    edited = inventory()
+    logins.mark(edited, earlier)
+    assert f"{entity} was created" in activity.refusal(earlier, edited, report, [])
+
+    record.save(later, str(path))
+    call(server, "sys/storage/raft/snapshot", snapshot)
+    lookup = ("POST", "auth/token/lookup-accessor", {"accessor": finished_job["accessor"]})
+    until(lambda: server.request(*lookup).ok and server.request("GET", entity).status_code == 404)
+    assert set(differences(server, path, None)) == {late_job["accessor"], entity, f"identity/group/id/{group}"}
+    assert differences(server, path, report) == {}
+    assert not server.request(*lookup).ok
 
 
 def test_each_change_is_one_difference(server: SingleServer, tmp_path: pathlib.Path) -> None:

@@ -14,9 +14,8 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftE
 from ansible_collections.holdfast.raft.plugins.module_utils._migration import findings, tables
 from ansible_collections.holdfast.raft.plugins.module_utils._migration.findings import Finding
 from ansible_collections.holdfast.raft.plugins.module_utils._migration.inventory import CAPABILITIES, POLICIES
+from ansible_collections.holdfast.raft.plugins.module_utils._migration.logins import CLOCK_TOLERANCE_S, Logins
 from ansible_collections.holdfast.raft.plugins.module_utils._migration.record import WHOLE, Inventory, Item, same
-
-CLOCK_TOLERANCE_S = 2  # The server tells its time in whole seconds.
 
 
 @dataclasses.dataclass(frozen=True)
@@ -98,6 +97,7 @@ class Comparison:
     - `differences`: those that are not accepted, one for each object.
     - `counts`: the number of objects without such a difference, by kind.
     - `excused`: the number of objects that are not compared, by the reason.
+    - `stale_tokens`: the accessors of the tokens that the new cluster must revoke.
     """
 
     def __init__(self, old: Inventory, new: Inventory, expected: Expected, now: float) -> None:
@@ -108,6 +108,8 @@ class Comparison:
         self.differences: list[dict[str, str]] = []
         self.counts: t.Counter[str] = collections.Counter()
         self.excused: t.Counter[str] = collections.Counter()
+        self.stale_tokens: list[str] = []
+        self._logins = Logins(old)
         self._changed_policies: set[str] = set()
         before = {(item.kind, item.name): item for item in old.items}
         after = {(item.kind, item.name): item for item in new.items}
@@ -138,6 +140,8 @@ class Comparison:
             item_findings = [Finding(item.kind, item.name, findings.ADDED, f"This {item.kind} {problem}.")]
         else:
             item_findings = self._different_fields(old, new)
+        if self._is_caused_by_logins(old, new, item_findings):
+            return
         self.findings += item_findings
         if item_findings and item.kind == "policy":
             self._changed_policies.add(item.name[len(POLICIES) :])
@@ -147,6 +151,21 @@ class Comparison:
             self.excused["accepted differences"] += 1
         else:
             self.counts[item.kind] += 1
+
+    def _is_caused_by_logins(self, old: Item | None, new: Item | None, item_findings: list[Finding]) -> bool:
+        """Return whether logins explain an object's differences, and count it if so."""
+        fields = {finding.field for finding in item_findings}
+        if not fields:
+            return False
+        if new and self._logins.is_stale(old, new, fields):
+            self.stale_tokens.append(new.name)
+            self.excused["revoked after the snapshot"] += 1
+            return True
+        consent = self._logins.consent_for(old, new, fields)
+        if consent and consent in self._expected.accepted:
+            self.excused[consent] += 1
+            return True
+        return False
 
     def _excuse(self, item: Item, old: Item | None, new: Item | None) -> str:
         """Return why an object is not compared, or ""."""

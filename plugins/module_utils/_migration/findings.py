@@ -19,6 +19,9 @@ ACCEPT = "; name each in leave_behind to accept that"
 MISSING = "missing"
 ADDED = "added"
 UNUSABLE = "unusable"
+# These accept what clients do between the snapshot and the stop.
+NEW_LOGINS = "new-logins"
+RENEWALS = "token-renewals"
 
 
 class Finding(t.NamedTuple):
@@ -44,7 +47,7 @@ class Finding(t.NamedTuple):
 
 def is_name(name: str) -> bool:
     """Return whether an entry of leave_behind names a finding, and not a mount or a feature."""
-    return ":" in name and not name.endswith("/")
+    return name in (NEW_LOGINS, RENEWALS) or (":" in name and not name.endswith("/"))
 
 
 def dropped(item: Item, field: str, product: str) -> Finding:

@@ -15,13 +15,14 @@ from ansible_collections.holdfast.raft.plugins.module_utils._api.capabilities im
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.record import PATH as SNAPSHOT_RECORD
 from ansible_collections.holdfast.raft.plugins.module_utils._duration import unix_time
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._migration import key_samples, schema, tables
+from ansible_collections.holdfast.raft.plugins.module_utils._migration import key_samples, logins, schema, tables
 from ansible_collections.holdfast.raft.plugins.module_utils._migration.record import WHOLE, Hasher, Inventory, Item
 from ansible_collections.holdfast.raft.plugins.module_utils._migration.source import Json, Source, Unreadable
 
 POLICIES = "sys/policies/acl/"
 CAPABILITIES = "capabilities from "  # Followed by a policy's name, this is a field of a token.
 NOT_CONFIGURED = ("haven't been configured", "no default issuer")  # The SSH engine says so with the status 400.
+ENTERPRISE_ONLY = "enterprise-only feature"  # The community edition of Vault declares such paths too.
 # It has expired since it was listed.
 GONE = ("invalid accessor", "bad token", "token not found", "failed to find accessor entry")
 
@@ -100,6 +101,15 @@ def _comparable(principal: Json) -> Json:
     return {**comparable, "alias": stable(principal.get("alias") or {})}
 
 
+def _login_details(principal: Json) -> dict[str, t.Any]:
+    """Return the attributes of an entity's or a group's Item that show the effect of logins."""
+    member_ids = principal.get("member_entity_ids") if principal.get("type") == "external" else None
+    return {
+        "from_login": logins.is_from_login(principal),
+        "members": [f"identity/entity/id/{entity_id}" for entity_id in member_ids or ()],
+    }
+
+
 class Survey:
     """One reading of a cluster.
 
@@ -131,6 +141,7 @@ class Survey:
 
     def take(self) -> Inventory:
         """Read the cluster. Raise RaftError if its mounts or policies cannot be listed or it stops responding."""
+        self._inventory.began = self._reader.now()
         mounts = mounts_of(self._reader)
         self._each(self._policy, policy_names(self._reader))
         for path, mount in sorted(mounts.items()):
@@ -141,6 +152,7 @@ class Survey:
             for name in self._keys("sys/namespaces/"):
                 self._inventory.items.append(Item("namespace", name, {}, owner="namespaces"))
                 self._inventory.settings_only.append(name)
+        self._inventory.ended = self._reader.now()
         return self._inventory
 
     def take_settings(self) -> Inventory:
@@ -167,14 +179,16 @@ class Survey:
             return self._reader.keys(folder)
         except Unreadable as exc:
             is_too_new = folder in tables.NOT_IN_EARLIER_HOLDFAST and self._reader.is_earlier_holdfast
-            if not (exc.status == 404 and (is_too_new or folder.endswith(tables.NOT_IN_EARLIER_VAULT))):
+            is_optional = is_too_new or folder.endswith(tables.NOT_IN_EARLIER_VAULT) or exc.says(ENTERPRISE_ONLY)
+            if not (exc.status == 404 and is_optional):
                 self.unreadable[folder] = exc.reason
             return []
 
     def _add(self, kind: str, name: str, values: Json, verbatim: Json | None = None, **item_options: t.Any) -> None:
         """Add an object with the settings `values`, and with the fields `verbatim` in which every detail counts."""
-        stable = {field: value for field, value in values.items() if field not in tables.VOLATILE.get(kind, ())}
         route = item_options.get("route", "")
+        volatile = tables.VOLATILE.get(route) or tables.VOLATILE.get(kind, ())
+        stable = {field: value for field, value in values.items() if field not in volatile}
         implied = dict(tables.IMPLIED.get(route, {}))
         for field, fallback_field in tables.FALLS_BACK.get(route, {}).items():
             implied[field] = stable.get(fallback_field)
@@ -219,7 +233,9 @@ class Survey:
             self._schemas[family] = schema.Schema.of(self._reader, mount)
             for path, fields in self._schemas[family].fields.items():
                 self._defaults[f"{family}/{path}"] = fields
-        declared = [] if family in ("system", "identity") else self._schemas[family].listings()
+        declared = [] if family == "identity" else self._schemas[family].listings()
+        if family == "system":  # With holdfast, the converter finds the settings that only the other product has.
+            declared = [] if self._with_holdfast else tables.system_settings(declared)
         if self._with_holdfast:
             declared = [listing for listing in declared if f"{family}/{listing.entry}" not in tables.NOT_IN_HOLDFAST]
             declared += tables.WITH_HOLDFAST.get(family, ())
@@ -257,7 +273,9 @@ class Survey:
         aliases = values.get("aliases") if listing.kind == "entity" else None
         if aliases and all(alias.get("mount_path", "").startswith(f"auth/{tables.CANARY_PREFIX}") for alias in aliases):
             return
+        details = {}
         if mount == "identity/" and listing.kind in ("entity", "group"):
+            details = _login_details(values)
             self._merged.update(dict.fromkeys(values.get("merged_entity_ids") or (), key))
             values = _comparable(values)
         if self._with_holdfast and (family, listing.kind) == ("transit", "key"):
@@ -266,7 +284,7 @@ class Survey:
         if self._with_holdfast and is_issuer and values["key_id"] and "crl-signing" in values["usage"]:
             values = {**values, "crl": bool(self._reader.get(f"{name}/crl").get("crl"))}
         route = self._route(f"{family}/{listing.entry}")
-        self._add(listing.kind, name, values, exact=listing.exact, owner=listing.area, route=route)
+        self._add(listing.kind, name, values, exact=listing.exact, owner=listing.area, route=route, **details)
 
     def _use_key(self, mount: str, key: str, settings: Json) -> None:
         """Make samples with a transit key of the old cluster, or try them on that of the new one."""
@@ -309,6 +327,8 @@ class Survey:
         def role(name: str) -> None:
             settings = {**self._reader.get(name), **self._reader.get(f"{name}/role-id")}
             self._add("role", name, settings, route=self._route("auth/approle/role/{}"))
+            if settings.get("secret_id_num_uses"):
+                self._inventory.limited_roles.append(name)
             secret_ids.extend(f"{name}/secret-id/{accessor}" for accessor in self._keys(f"{name}/secret-id/"))
 
         secret_ids: list[str] = []
@@ -319,6 +339,8 @@ class Survey:
         role, _separator, accessor = name.rpartition("/secret-id/")
         if values := self._look_up(f"{role}/secret-id-accessor/lookup", {"secret_id_accessor": accessor}):
             self._add("secret ID", name, values, expires=_expiry(values.get("expiration_time")))
+            if values.get("secret_id_num_uses") and role not in self._inventory.limited_roles:
+                self._inventory.limited_roles.append(role)
 
     def _token(self, accessor: str) -> None:
         values = self._look_up("auth/token/lookup-accessor", {"accessor": accessor})
@@ -345,8 +367,16 @@ class Survey:
         verbatim = {}
         for policy, policy_paths in paths_by_policy.items():
             verbatim[CAPABILITIES + policy] = [common[path] for path in policy_paths]
-        expires = _expiry(values.get("expire_time"))
-        self._add("token", accessor, values, verbatim, expires=expires, owner=values["path"], policies=policies)
+        self._add(
+            "token",
+            accessor,
+            values,
+            verbatim,
+            expires=_expiry(values.get("expire_time")),
+            owner=values["path"],
+            policies=policies,
+            created=int(values.get("creation_time") or 0),
+        )
 
     def _capabilities(self, accessor: str, paths: t.Sequence[str]) -> Json | None:
         """Return a token's capabilities by path, or None if the token no longer exists."""

@@ -164,6 +164,11 @@ _NAMES = {
         enable_rate_limit_audit_logging enable_rate_limit_response_headers rate_limit_exempt_paths
     """,
     "system/quotas/rate-limit/{}": "block_interval inheritable interval path rate role type",
+    "system/rotate/config": "enabled interval max_operations",
+    "system/storage/raft/autopilot/configuration": """
+        cleanup_dead_servers dead_server_last_contact_threshold disable_upgrade_migration last_contact_threshold
+        max_trailing_logs min_quorum server_stabilization_time
+    """,
     "totp/code/{}": "code expire_time generated period",
     "totp/keys/{}": "account_name algorithm digits exported generate issuer key key_size period qr_size skew url",
     "transit/cache-config": "size",

@@ -29,6 +29,9 @@ class Item(t.NamedTuple):
     - `policies`: the names of a token's policies.
     - `route`: the mount's type and the path below it, such as `auth/jwt/role/{}`, if that path declares its fields.
     - `defaults`: the fields that have their default value.
+    - `created`: the Unix time at which a token was made.
+    - `from_login`: whether an entity has nothing but what a login gives it.
+    - `members`: the entities of an external group.
     """
 
     kind: str
@@ -40,6 +43,9 @@ class Item(t.NamedTuple):
     policies: t.Sequence[str] = ()
     route: str = ""
     defaults: t.Sequence[str] = ()
+    created: int = 0
+    from_login: bool = False
+    members: t.Sequence[str] = ()
 
 
 @dataclasses.dataclass
@@ -48,7 +54,11 @@ class Inventory:
 
     `settings_only` names the mounts whose contents were not read. `declared` has the fields of each route.
 
-    `samples` has what its transit keys have made; see key_samples.py.
+    `samples` has what its transit keys have made; see key_samples.py. `limited_roles` are the AppRoles whose secret IDs
+    have limited uses. `began` and `ended` are the server's times of the reading.
+
+    If the cluster was in use, `busy_since` is the start of a reading before the snapshot. `recent` then names the
+    tokens and the logins' entities that this reading lacked, and `renewed` the tokens that were renewed since.
     """
 
     product: str
@@ -58,6 +68,12 @@ class Inventory:
     settings_only: list[str] = dataclasses.field(default_factory=list)
     declared: dict[str, list[str]] = dataclasses.field(default_factory=dict)
     samples: dict[str, list[t.Sequence[str]]] = dataclasses.field(default_factory=dict)
+    limited_roles: list[str] = dataclasses.field(default_factory=list)
+    began: float = 0
+    ended: float = 0
+    busy_since: float = 0
+    recent: list[str] = dataclasses.field(default_factory=list)
+    renewed: list[str] = dataclasses.field(default_factory=list)
 
     @classmethod
     def of(cls, stored: t.Mapping[str, t.Any]) -> Inventory:

@@ -17,7 +17,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._migration import ta
 from ansible_collections.holdfast.raft.plugins.module_utils._migration.record import plain
 from ansible_collections.holdfast.raft.plugins.module_utils._migration.source import Json, Source
 
-CONFIGURATION = re.compile(r"([\w-]+[-/])?config(/[\w/-]+)?")
+CONFIGURATION = re.compile(r"([\w/-]+[-/])?config(uration)?(/[\w/-]+)?")
 ENTRY = re.compile(r"([\w/-]+/)\{\}")
 
 

@@ -41,6 +41,18 @@ def _in(folder: str, kind: str = "role", exact: bool = False, area: str = "") ->
     return Listing(kind, f"{folder}/", f"{folder}/{{}}", exact, area)
 
 
+def system_settings(declared: t.Iterable[Listing]) -> list[Listing]:
+    """Return those declarations of sys/ that are settings of the cluster, and that have no reader of their own."""
+    settings = [listing for listing in declared if not listing.entry.startswith(_NOT_SYSTEM_SETTINGS)]
+    return [dataclasses.replace(listing, area=_SYSTEM_AREAS.get(listing.folder, "")) for listing in settings]
+
+
+_NOT_SYSTEM_SETTINGS = (
+    *("auth/", "mounts/", "namespaces/", "plugins/catalog/", "policies/acl/", "policy/"),  # These are read elsewhere.
+    "rotate/keyring/config",  # another name of rotate/config
+    "storage/raft/configuration",  # the members
+)
+_SYSTEM_AREAS = {"workflows/manage/": "workflows"}
 _CONFIG = Listing(CONFIGURATION, "", "config")
 # KV secrets, AppRoles and tokens have readers of their own in inventory.py.
 ENGINES: t.Mapping[str, t.Sequence[Listing]] = {
@@ -50,6 +62,8 @@ ENGINES: t.Mapping[str, t.Sequence[Listing]] = {
         Listing("system setting", "", "quotas/config", area="quotas"),
         Listing("system setting", "", "config/cors"),
         Listing("system setting", "", "config/auditing/request-headers"),
+        Listing(CONFIGURATION, "", "rotate/config"),
+        Listing(CONFIGURATION, "", "storage/raft/autopilot/configuration"),
     ),
     "identity": (
         _in("entity/id", "entity"),
@@ -105,7 +119,7 @@ AUTH_METHODS: t.Mapping[str, t.Sequence[Listing]] = {
     "radius": (_in("users", "user"),),
 }
 
-# Fields that change by themselves, or that describe the program rather than the data.
+# Fields that change by themselves, or that describe the program rather than the data. By kind or by route.
 VOLATILE: t.Mapping[str, t.Collection[str]] = {
     "mount": ("uuid", "running_plugin_version", "running_sha256", "deprecation_status"),
     "token": ("id", "ttl", "issue_time", "last_renewal", "last_renewal_time"),
@@ -115,6 +129,10 @@ VOLATILE: t.Mapping[str, t.Collection[str]] = {
     "role": ("last_vault_rotation", "next_vault_rotation"),
     CONFIGURATION: ("status",),
     "secret": ("last_updated_by", "current_metadata_version"),
+    "system/internal/counters/config": (
+        *("billing_start_timestamp", "queries_available", "reporting_enabled"),
+        *("default_report_months", "minimum_retention_months", "retention_months"),
+    ),
     "OIDC setting": ("issuer",),  # Its default is the server's address. The check has a note for that.
 }
 # Values that one product returns for a field that was never written, although it does not declare them as the default.
@@ -129,6 +147,8 @@ UNDECLARED_DEFAULTS: t.Mapping[str, t.Mapping[str, object]] = {
     "pki/roles/{}": {"not_before_bound": "permit", "not_after_bound": "permit", "serial_number_source": "json-csr"},
     "pki/config/auto-tidy": {"page_size": 1000},
     "ssh/roles/{}": {"issuer_ref": "default"},
+    "system/internal/counters/config": {"enabled": "default-disabled"},
+    "system/rotate/config": {"enabled": True, "max_operations": 3865470566},
 }
 # Fields that one product returns with the value of another field, unless they were written. By route.
 FALLS_BACK: t.Mapping[str, t.Mapping[str, str]] = {"pki/config/auto-tidy": {"revoked_safety_buffer": "safety_buffer"}}

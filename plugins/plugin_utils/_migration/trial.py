@@ -18,6 +18,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._migration import fi
 from ansible_collections.holdfast.raft.plugins.module_utils._migration.comparison import Comparison, Expected
 from ansible_collections.holdfast.raft.plugins.module_utils._migration.findings import Finding
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.conversion import Report
+from ansible_collections.holdfast.raft.plugins.plugin_utils._migration import activity
 from ansible_collections.holdfast.raft.plugins.plugin_utils._migration.clusters import Clusters
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, Options
 
@@ -44,6 +45,7 @@ class Trial:
         self._key = secrets.token_hex()
         self._target = str(report["to"])
         self._old = self._inventory(_all_accepted(report))
+        self.notes = activity.notes(self._old, report)
 
     def compare(self, open_copy: OpenCopy, snapshot: str, report: Report) -> tuple[list[Finding], str]:
         """Return the findings for `snapshot`, and a line that says how they were found.

@@ -15,7 +15,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftE
 from ansible_collections.holdfast.raft.plugins.module_utils._migration import findings
 from ansible_collections.holdfast.raft.plugins.module_utils._products import KINDS
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import compatibility, conversion
-from ansible_collections.holdfast.raft.plugins.plugin_utils._migration import rules
+from ansible_collections.holdfast.raft.plugins.plugin_utils._migration import activity, rules
 from ansible_collections.holdfast.raft.plugins.plugin_utils._migration.audit import AuditMove
 from ansible_collections.holdfast.raft.plugins.plugin_utils._migration.clusters import Clusters, token_of
 from ansible_collections.holdfast.raft.plugins.plugin_utils._migration.trial import OpenCopy, Trial
@@ -106,6 +106,7 @@ class Examination:
         clusters = self._clusters
         snapshot = f"{directory}/old.snap"
         trial = Trial(clusters, directory, report, self._token)
+        self._notes += trial.notes
         clusters.on_old("raft_snapshot", path=snapshot, allow_ephemeral=True)
         if converts(self._source, self._target):
             original = snapshot
@@ -126,7 +127,8 @@ class Examination:
         self._notes.append(note)
         new_entries = [difference.entry(report["accepted"]) for difference in differences]
         entries = {entry["name"]: entry for entry in (*report["findings"], *new_entries)}
-        if unused := [name for name in clusters.leave_behind if findings.is_name(name) and name not in entries]:
+        used = {*entries, *activity.LOSSES}
+        if unused := [name for name in clusters.leave_behind if findings.is_name(name) and name not in used]:
             self._notes.append(
                 f"note: holdfast_leave_behind accepts differences that were not found: {', '.join(unused)}"
             )

@@ -21,10 +21,12 @@ import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._duration import unix_time
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._migration import logins
+from ansible_collections.holdfast.raft.plugins.module_utils._migration import record as inventories
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST
 from ansible_collections.holdfast.raft.plugins.module_utils._results import NodeStatus
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import conversion
-from ansible_collections.holdfast.raft.plugins.plugin_utils._migration import record, rules
+from ansible_collections.holdfast.raft.plugins.plugin_utils._migration import activity, record, rules
 from ansible_collections.holdfast.raft.plugins.plugin_utils._migration.clusters import Clusters, token_of
 from ansible_collections.holdfast.raft.plugins.plugin_utils._migration.trial import OpenCopy
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import command_line
@@ -35,8 +37,6 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import restor
 from ansible_collections.holdfast.raft.plugins.plugin_utils._steps.migrate_check import Examination, converts, merged
 
 SNAPSHOT_ATTEMPTS = 3
-# Vault writes its own counters every few minutes, so a longer attempt seldom ends without a write.
-LONGEST_REPEATED_S = 60
 POLL_INTERVAL_S = 0.5
 
 
@@ -119,11 +119,27 @@ class Migration:
         progress.report = clusters.check(progress.target, examined.get("target_types", {}))
         _refuse(conversion.refusal(progress.report))
         progress.report.update(findings=examined.get("findings", []), empty_cluster_id=target["cluster_id"])
+        progress.report["shown"] = examined.get("summary", [])
         self._advance("begun")
         clusters.on_old("migration_canaries", state="present", run_id=progress.run_id)
-        # The inventory comes second, so that the proof notices a write that the snapshot has missed.
+        if refusal := self._save_snapshot():
+            clusters.on_old("migration_canaries", state="absent", run_id=progress.run_id)
+            shutil.rmtree(self._directory)
+            raise RaftError(f"{refusal}. The cluster {self._old.name} is still in service, and nothing has moved")
+        self._advance("stopping")
+        record.write(self._old.paths.out_of_service, progress.run_id)
+        return {"stopping": self._old.wanted}
+
+    def _save_snapshot(self) -> str:
+        """Save a snapshot and then an inventory. Return why the snapshot must not be used, or "".
+
+        If the cluster is in use, the inventories before and after a snapshot show what that snapshot may lack.
+        """
+        clusters = self._clusters
+        progress = self._record
+        earlier = None
+        refusal = ""
         for _attempt in range(SNAPSHOT_ATTEMPTS):
-            began = time.monotonic()
             snapshot = clusters.on_old("raft_snapshot", path=self._snapshot, force=True, allow_ephemeral=True)
             progress.index = snapshot["index"]
             clusters.on_old(
@@ -133,11 +149,17 @@ class Migration:
                 run_id=progress.run_id,
                 report=progress.report,
             )
-            if self._index() <= progress.index or time.monotonic() - began > LONGEST_REPEATED_S:
-                break
-        self._advance("stopping")
-        record.write(self._old.paths.out_of_service, progress.run_id)
-        return {"stopping": self._old.wanted}
+            if self._index() <= progress.index:
+                return ""
+            inventory = inventories.load(self._inventory)
+            if earlier:
+                logins.mark(inventory, earlier)
+                refusal = activity.refusal(earlier, inventory, progress.report, clusters.leave_behind)
+                if not refusal:
+                    inventories.save(inventory, self._inventory)
+                    return ""
+            earlier = inventory
+        return refusal
 
     def _index(self) -> int:
         return max(int(node["committed_index"] or 0) for node in self._clusters.nodes(self._old).values())
@@ -343,9 +365,10 @@ class Migration:
         new = self._new
         sources = list(map(str, new.variables.value("ansible_inventory_sources") or ()))
         back = f"migrate -e holdfast_migrate_from={old.group} -e holdfast_confirm={old.name} -e holdfast_back=true"
+        report: conversion.Report = {**self._record.report, "moves": None}  # The proof has printed the final counts.
         return [
             f"the cluster {new.name} has taken over, with the keys of {old.name}, which is stopped and disabled",
-            *conversion.describe(self._record.report),
+            *(line for line in conversion.describe(report) if line not in report.get("shown", ())),
             f"note: Raft log entries after the snapshot, which did not move: {self._record.late_entries}. Servers "
             "write a few themselves",
             f"point the clients to {', '.join(new.api()['url'])}, with the CA "

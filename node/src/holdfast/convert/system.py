@@ -66,8 +66,10 @@ class Rule:
 _OUTSIDE_BARRIER = (KEYRING_KEY, UNSEAL_KEYS_KEY, RECOVERY_KEY_KEY, RECOVERY_CONFIG_KEY)
 _BACKUPS = ("core/unseal-keys-backup", "core/recovery-keys-backup")
 _PLAIN = (*_OUTSIDE_BARRIER, *_BACKUPS, "sys/uiconfig_plaintext")
+_CLEANUP_ON = 1
+_CLEANUP_OFF = 2
 RULES = (
-    Rule((*_OUTSIDE_BARRIER, SEAL_KEY_KEY, CLUSTER_INFO_KEY, AUTOPILOT_KEY, HEADERS_KEY, SIGNING_KEY), ALWAYS),
+    Rule((*_OUTSIDE_BARRIER, SEAL_KEY_KEY, CLUSTER_INFO_KEY, HEADERS_KEY, SIGNING_KEY), ALWAYS),
     # The state of the old servers, and what each product creates for itself.
     Rule((ROOT_KEY_KEY, VAULT.root_key, UPGRADES, RESPONSE_KEY, "core/canary-keyring", "core/seal-gen-info"), NEVER),
     Rule((RAFT_TLS_KEY, LEADER_KEY, "core/leader/", "core/lock", "core/initialize-lock", "raftchunking/"), NEVER),
@@ -118,6 +120,7 @@ def convert(move: Move) -> None:
     stores = move.stores
     to_vault = move.source is OPENBAO and move.target is VAULT
     _convert_seal(move)
+    _convert_autopilot(move)
     if to_vault:
         _drop_quotas_left_behind(move)
     for rule in RULES:
@@ -132,6 +135,18 @@ def convert(move: Move) -> None:
     if move.target is OPENBAO:  # A restore recognises OpenBao's snapshots by their version history.
         installed = {"Version": _FIRST_OPENBAO, "TimestampInstalled": time_text(time.time_ns())}
         stores.put_record(VERSIONS + _FIRST_OPENBAO, installed)
+
+
+def _convert_autopilot(move: Move) -> None:
+    """Carry autopilot's settings. For the removal of dead servers, holdfast reads a flag and the others a number."""
+    if AUTOPILOT_KEY not in move.stores.old:
+        return
+    settings = move.stores.record(AUTOPILOT_KEY)
+    if move.inward:
+        settings["cleanup_dead_servers"] = settings.get("cleanup_dead_servers_value") == _CLEANUP_ON
+    elif move.source not in (OPENBAO, VAULT):
+        settings["cleanup_dead_servers_value"] = _CLEANUP_ON if settings.get("cleanup_dead_servers") else _CLEANUP_OFF
+    move.stores.put_record(AUTOPILOT_KEY, settings)
 
 
 def _drop_quotas_left_behind(move: Move) -> None:

@@ -13,6 +13,7 @@ import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError, Refused
 from ansible_collections.holdfast.raft.plugins.module_utils._migration import record as inventories
+from ansible_collections.holdfast.raft.plugins.module_utils._migration.findings import is_name
 from ansible_collections.holdfast.raft.plugins.module_utils._migration.record import Inventory, Item
 from ansible_collections.holdfast.raft.plugins.plugin_utils import _converter
 from ansible_collections.holdfast.raft.plugins.plugin_utils._migration.clusters import Clusters
@@ -88,6 +89,7 @@ class World:
         self.copy, self.unreadable = [ROLE], {}  # `copy` may be the error that opening it raises.
         self.earlier = {}
         self.writes = 0  # The number of snapshots that a client's write follows.
+        self.written_kind = "secret"
         self.lifetime = -1  # The number of actions after which the controller is killed.
         seen = {"_hf_data": {"installed": True, "last_index": 50}}
         of_old = {"holdfast_cluster_name": "legacy", "holdfast_home": f"{home}/old"}
@@ -269,7 +271,7 @@ class World:
             "to": to,
             "seal": "shamir",
             "findings": [],
-            "accepted": [name for name in leave_behind if ":" in name],
+            "accepted": list(filter(is_name, leave_behind)),
         }
 
     def migration_target(self, _cluster, **_options):
@@ -288,7 +290,8 @@ class World:
             )
             return {}
         if state == "recorded":
-            pathlib.Path(path).touch()
+            items = [ROLE, *(Item(self.written_kind, str(index), {}) for index in range(50, cluster.index))]
+            inventories.save(Inventory(cluster.product.lower(), "", items=items), path)
         self.proven = state == "compared"
         assert cluster.canaries
         assert pathlib.Path(path).exists()
@@ -478,14 +481,35 @@ def test_a_sealed_new_cluster_is_opened_with_its_own_keys(tmp_path):
     world.assert_moved(world.run(STEPS[2:]))
 
 
-@pytest.mark.parametrize(("writes", "longest", "snapshots"), [(0, 600, 1), (1, 600, 2), (9, 600, 3), (9, -1, 1)])
-def test_a_write_during_a_short_inventory_leads_to_a_new_snapshot(tmp_path, monkeypatch, writes, longest, snapshots):
-    monkeypatch.setattr(migrate_stages, "LONGEST_REPEATED_S", longest)
+@pytest.mark.parametrize(
+    ("kind", "consent", "message"),
+    [("token", "", "holdfast_leave_behind=new-logins"), ("secret", "new-logins", "the secret 52 was created")],
+)
+def test_clients_that_keep_writing_are_noticed_before_the_stop(tmp_path, kind, consent, message):
     world = World(tmp_path, target="OpenBao")
-    world.writes = writes
+    world.writes, world.written_kind = 9, kind
+    with pytest.raises(RaftError, match=message):
+        world.run(holdfast_leave_behind=consent)
+    assert (world.old.serves, world.old.canaries, world.stage, world.out_of_service) == (True, False, "none", [])
+    world.writes = 0
+    world.assert_moved(world.run())
+
+
+def test_no_line_of_the_report_is_printed_twice(tmp_path):
+    world = World(tmp_path)
+    world.run()
+    assert world.said.count("note: of the converter") == world.said.count("note: of the check") == 1
+
+
+@pytest.mark.parametrize(
+    ("writes", "kind", "snapshots"), [(0, "secret", 1), (1, "secret", 2), (2, "secret", 3), (9, "token", 2)]
+)
+def test_a_write_during_the_inventory_leads_to_a_new_snapshot(tmp_path, writes, kind, snapshots):
+    world = World(tmp_path, target="OpenBao")
+    world.writes, world.written_kind = writes, kind
     world.run(STEPS[:1])
     world.calls.clear()
-    world.run(STEPS[1:])
+    world.run(STEPS[1:], holdfast_leave_behind="new-logins")
     order = [name for name, _options in world.calls if name in ("old raft_snapshot", "old migration_proof recorded")]
     assert order == ["old raft_snapshot", "old migration_proof recorded"] * snapshots
     assert world.restored == f"index {49 + snapshots}"
@@ -661,7 +685,7 @@ def test_an_accepted_finding_reaches_the_proof_and_not_the_converter(tmp_path):
     world.assert_moved(result)
     assert FINDING in world.called("new migration_proof compared")[0]["report"]["accepted"]
     assert {tuple(options["leave_behind"]) for options in world.called("old migration_convert")} == {("pki/",)}
-    assert any(line.startswith(f"differs: {FINDING}") for line in result["summary"])
+    assert sum(line.startswith(f"differs: {FINDING}") for line in world.said) == 1
     assert "note: holdfast_leave_behind accepts differences that were not found: db/config/gone:field" in world.said
 
 

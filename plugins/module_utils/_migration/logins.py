@@ -1,0 +1,82 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""The rules for the differences that logins cause after the snapshot. This module does no I/O."""
+
+from __future__ import annotations
+
+import re
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._migration.findings import NEW_LOGINS, RENEWALS
+from ansible_collections.holdfast.raft.plugins.module_utils._migration.record import WHOLE, Inventory, Item
+
+CLOCK_TOLERANCE_S = 2  # The server tells its time in whole seconds.
+GENERATED_NAME = re.compile(r"entity_[0-9a-f]{8}(\.\w+)?")  # It may end with the ID of its namespace.
+
+
+def is_from_login(entity: t.Mapping[str, t.Any]) -> bool:
+    """Return whether an entity has nothing but what a first login gives it."""
+    aliases = entity.get("aliases") or []
+    if len(aliases) != 1 or aliases[0].get("custom_metadata"):
+        return False
+    if any(entity.get(field) for field in ("policies", "metadata", "disabled", "merged_entity_ids")):
+        return False
+    return bool(GENERATED_NAME.fullmatch(entity.get("name", "")))
+
+
+def mark(inventory: Inventory, earlier: Inventory) -> None:
+    """Record in `inventory` what logins and renewals have done since `earlier`."""
+    earlier_items = {(item.kind, item.name): item for item in earlier.items}
+    inventory.busy_since = earlier.began
+    for item in inventory.items:
+        earlier_item = earlier_items.get((item.kind, item.name))
+        if earlier_item is None:
+            if item.kind == "token" or item.from_login:
+                inventory.recent.append(item.name)
+        elif item.kind == "token" and _lasts_longer(item, earlier_item):
+            inventory.renewed.append(item.name)
+    # Groups are read after the entities, so they can have members that are newer still.
+    entities = {item.name for item in (*earlier.items, *inventory.items) if item.kind == "entity"}
+    inventory.recent += sorted({member for item in inventory.items for member in item.members} - entities)
+
+
+def _lasts_longer(token: Item, other: Item) -> bool:
+    return token.expires.get(WHOLE, 0) > other.expires.get(WHOLE, 0)
+
+
+class Logins:
+    """The logins that are marked in the old cluster's inventory.
+
+    The methods take an object in the old and the new cluster, and the fields in which it differs.
+    """
+
+    def __init__(self, inventory: Inventory) -> None:
+        self._inventory = inventory
+        self._recent = frozenset(inventory.recent)
+        self._renewed = frozenset(inventory.renewed)
+
+    def consent_for(self, old: Item | None, new: Item | None, fields: set[str]) -> str:
+        """Return the consent that accepts a difference, or "" if there is none."""
+        if old is None:
+            return ""
+        if old.kind == "token" and (new is None or (fields == {"expire_time"} and _lasts_longer(old, new))):
+            if old.name in self._renewed:
+                return RENEWALS
+            return NEW_LOGINS if old.name in self._recent else ""
+        if old.from_login and old.name in self._recent:
+            return NEW_LOGINS if new is None or fields <= {"aliases", "last_update_time"} else ""
+        if new and set(old.members) > set(new.members) and fields <= {"member_entity_ids", "last_update_time"}:
+            return NEW_LOGINS if set(old.members) - set(new.members) <= self._recent else ""
+        return ""
+
+    def is_stale(self, old: Item | None, new: Item | None, fields: set[str]) -> bool:
+        """Return whether a token was made just before the snapshot, and was revoked or lost uses after it."""
+        if new is None or new.kind != "token" or not self._inventory.busy_since:
+            return False
+        if old:
+            return old.name in self._recent and "num_uses" in fields
+        return (
+            self._inventory.busy_since - CLOCK_TOLERANCE_S <= new.created <= self._inventory.ended + CLOCK_TOLERANCE_S
+        )
