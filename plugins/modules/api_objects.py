@@ -15,6 +15,8 @@ description:
     the other entries are written in their order. Nothing is deleted until they are all in place.
   - An object is written only if one of its declared fields differs. Different spellings of a value, such as V(20m) and
     V(1200), are equal.
+  - Fields that an entry does not declare are kept, except in KV secrets and in PKI and SSH roles. A warning names each
+    field that a write has reset.
   - Servers ignore a misspelt field silently. The module refuses a field that resembles one in the path's help. It also
     reads the objects again after writing, and fails for an unknown field, or a limit that the server has ignored.
   - If the server renames, completes, masks or normalises a value, the module notes that in the secret
@@ -192,6 +194,9 @@ def run(module: AnsibleModule) -> dict[str, t.Any]:
     finally:
         for warning in job.warnings:
             _module.warn(module, warning)
+    for change in changes:
+        if module.check_mode and change.reset:
+            _module.warn(module, change.reset_warning("would reset"))
     result = outcome(changes if module.check_mode else job.done)
     verb = "would be " if module.check_mode else ""
     counts = [f"{len(result[action])} {verb}{action}" for action in ("written", "deleted") if result[action]]

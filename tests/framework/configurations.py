@@ -22,6 +22,13 @@ def server(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFact
         yield found
 
 
+@pytest.fixture
+def warnings(monkeypatch: pytest.MonkeyPatch) -> list[str]:
+    texts: list[str] = []
+    monkeypatch.setattr(api_objects.QuietModule, "warn", lambda _module, text: texts.append(text))
+    return texts
+
+
 def apply(server: SingleServer, *objects: object, check: bool = False, **options: object) -> dict[str, t.Any]:
     return run_module(api_objects.main, server.options(objects=list(objects), **options), check)
 

@@ -15,10 +15,11 @@ from framework.configurations import PASSWORD, RULES, absent, apply, entry, logi
 from framework.products import LIVE, PRODUCTS
 from framework.single_server import HOLDFAST, SingleServer
 
-from ansible_collections.holdfast.raft.plugins.modules import api_objects, config_export
+from ansible_collections.holdfast.raft.plugins.modules import config_export
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 
 server = configurations.server
+warnings = configurations.warnings
 Entries = list[dict[str, t.Any]]
 NOWHERE = used_vault.NOWHERE
 TEMPLATE = "{{identity.entity.aliases.JWT.name}}"
@@ -114,13 +115,6 @@ OTHERS: dict[str, list[tuple[str, dict[str, t.Any], dict[str, t.Any]]]] = {
     "mounts/transit": [("keys/a", {"name": "a", "type": "aes256-gcm96"}, {})],
 }
 WRITE_ONLY = {"auth/userpass": {"password": PASSWORD}, "mounts/rabbitmq": {"password": PASSWORD}}
-
-
-@pytest.fixture
-def warnings(monkeypatch: pytest.MonkeyPatch) -> list[str]:
-    found: list[str] = []
-    monkeypatch.setattr(api_objects.QuietModule, "warn", lambda _module, text: found.append(text))
-    return found
 
 
 def read(server: SingleServer, path: str) -> t.Any:

@@ -15,6 +15,8 @@ from ansible_collections.holdfast.raft.plugins.module_utils._config.entries impo
 
 HIDDEN = "(hidden)"
 HIDDEN_NEW = "(hidden, written)"
+RESET = "(reset)"
+EXCERPT_CHARACTERS = 200
 
 
 @dataclasses.dataclass(frozen=True)
@@ -22,13 +24,15 @@ class Change:
     """An entry with the state of its object.
 
     `actual` holds the object's fields, or None if it does not exist. `fields` names the declared fields that differ. If
-    `secret` is true, no value of the object may be shown.
+    `secret` is true, no value of the object may be shown. `reset` has the earlier values of the undeclared fields that
+    the write does not keep.
     """
 
     entry: Entry
     actual: Fields | None = dataclasses.field(repr=False)
     fields: t.Sequence[str] = ()
     secret: bool = False
+    reset: Fields = dataclasses.field(default_factory=dict, repr=False)
 
     @property
     def is_due(self) -> bool:
@@ -37,10 +41,15 @@ class Change:
             return self.actual is not None
         return self.actual is None or bool(self.fields)
 
+    def reset_warning(self, verb: str) -> str:
+        """Return the warning that the write "has reset" or "would reset" undeclared fields."""
+        earlier = ", ".join(f"{name} (was {excerpt(value)})" for name, value in self.reset.items())
+        return f"{self.entry.path}: the write {verb} {earlier}. Declare the fields that you want to keep"
+
     def diff(self) -> dict[str, str]:
         """Return the change in Ansible's diff format.
 
-        It shows only the declared fields that differ, and no write-only value.
+        It shows only the declared fields that differ and those that are reset, and no write-only value.
         """
         entry = self.entry
         actual = self.actual or {}
@@ -53,6 +62,8 @@ class Change:
             if entry.present:
                 after[name] = HIDDEN_NEW if self.secret else entry.data[name]
         after.update(dict.fromkeys(entry.write_only, HIDDEN_NEW))
+        before.update(self.reset)
+        after.update(dict.fromkeys(self.reset, RESET))
         old_state = "absent" if self.actual is None else "present"
         new_state = "present" if entry.present else "absent"
         return {
@@ -61,6 +72,11 @@ class Change:
             "before": _lines(old_state, before),
             "after": _lines(new_state, after),
         }
+
+
+def excerpt(value: t.Any) -> str:
+    """Return the beginning of a value, for a message."""
+    return json.dumps(value)[:EXCERPT_CHARACTERS]
 
 
 def _lines(state: str, fields: Fields) -> str:

@@ -35,7 +35,11 @@ class ConfigClient(Client):
     ) -> None:
         super().__init__(url, settings)
         self.warnings = warnings
-        self._secrets = secrets
+        self._secrets = dict(secrets)
+
+    def hide(self, path: str, secrets: t.Iterable[str]) -> None:
+        """Hide further values in the server's messages about a path."""
+        self._secrets[path] = [*self._secrets.get(path, ()), *secrets]
 
     def _json(
         self,

@@ -14,7 +14,7 @@ import typing as t
 from ansible_collections.holdfast.raft.plugins.module_utils import _kv
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client, Response
 from ansible_collections.holdfast.raft.plugins.module_utils._api.waiter import Waiter
-from ansible_collections.holdfast.raft.plugins.module_utils._config import identity, mounts, root_ca, values
+from ansible_collections.holdfast.raft.plugins.module_utils._config import identity, mounts, path_help, root_ca, values
 from ansible_collections.holdfast.raft.plugins.module_utils._config.change import Change
 from ansible_collections.holdfast.raft.plugins.module_utils._config.entries import (
     SECRET_FIELDS,
@@ -30,8 +30,6 @@ NO_SUCH_PATH = re.compile(r"unsupported path|no handler for route")
 NO_SUCH_OBJECT = re.compile(
     r"not found|not find|not exist|no such|unable to find|(not|n't)( been| yet)? (configured|set)|no .* configured"
 )
-# A field in the help of a path, such as `token_ttl (duration (sec))`.
-PARAMETER = re.compile(r"(?m)^ +(\w+) \([^)]*\)+(?::|$)")
 TYPO_SIMILARITY = 0.85
 KV2_SECTIONS = ("config", "data", "metadata")
 HEADERS = "sys/config/auditing/request-headers/"
@@ -40,7 +38,6 @@ SETTINGS = re.compile(r"config(/(?!.*(rotate|generate|reset|reload|tidy)).+)?")
 # The only field of settings that cannot be read. It tells a mount from an earlier one at the same path.
 SENT_TO = "(mount)"
 GENERATES = re.compile(r"generate(_\w*key)?")
-CAS_REQUIRED = "check-and-set parameter required"
 
 
 class Unreadable(RaftError):
@@ -170,19 +167,6 @@ def generates_key(entry: Entry, table: mounts.Table) -> bool:
     return any(values.same(name, body[name], True) for name in switches)
 
 
-def reset_fields(before: Change, after: Fields, table: mounts.Table) -> Fields:
-    """Return the earlier values of the undeclared fields that a write has changed.
-
-    It replaces a whole PKI or SSH role.
-    """
-    entry = before.entry
-    prefix = mounts.containing(table, before.entry.path)
-    if table.get(prefix, {}).get("type") not in ("pki", "ssh") or not entry.path.startswith(f"{prefix}roles/"):
-        return {}
-    undeclared = {name: value for name, value in (before.actual or {}).items() if name not in entry.body}
-    return {name: value for name, value in undeclared.items() if (value or None) != (after.get(name) or None)}
-
-
 def _secret_differences(entry: Entry, actual: Fields, table: mounts.Table) -> list[str]:
     """Return the fields of a KV secret that differ. KV stores values unchanged, so they are compared exactly."""
     if _kv.version(table[mounts.containing(table, entry.path)]) == 1:
@@ -200,10 +184,7 @@ def _secret_differences(entry: Entry, actual: Fields, table: mounts.Table) -> li
 
 def listed_fields(client: Client, path: str) -> list[str]:
     """Return the fields that the help of a path lists, or none if it has no help."""
-    try:
-        return PARAMETER.findall(str(client.get(f"{_kv.quoted(path)}?help=1").body.get("help")))
-    except ApiError:
-        return []
+    return list(path_help.read(client, path).types)
 
 
 def check_spelling(client: Client, entry: Entry) -> None:
@@ -221,33 +202,3 @@ def check_spelling(client: Client, entry: Entry) -> None:
             raise RaftError(f"{entry.path} has no field {name}{hint}")
         if listed and name in entry.write_only and entry.path.startswith("auth/"):
             raise RaftError(f"{entry.path} has no field {name}; check its spelling")
-
-
-def write(client: Client, waiter: Waiter, change: Change, table: mounts.Table) -> None:
-    """Write all fields of an entry, because some paths reset the fields that are left out."""
-    entry = change.entry
-    if identity.kind_of(entry):
-        identity.write(client, entry, table)
-        return
-    path = _kv.quoted(entry.path)
-    body = {name: value for name, value in entry.body.items() if name != SENT_TO}
-    try:
-        request(waiter, lambda: client.put(path, body))
-    except ApiError as exc:
-        if not (exc.says(CAS_REQUIRED) or (exc.says("check-and-set") and "options" in body)):
-            raise
-        client.put(path, {**body, **_check_and_set(client, change)})
-
-
-def _check_and_set(client: Client, change: Change) -> Fields:
-    """Return the fields that let a write succeed only if the object is still at the version that was compared."""
-    path = change.entry.path
-    actual = change.actual or {}
-    if path.startswith("sys/"):
-        return {"cas": actual.get("version", -1)}
-    if not change.secret:
-        return {"metadata_cas": actual.get("current_metadata_version", 0)}
-    if not actual:  # A deleted secret has a version too.
-        response = client.get(_kv.quoted(path), ok=(200, 404))
-        actual = response.data if response.status == 404 else {}
-    return {"options": {"cas": (actual.get("metadata") or {}).get("version", 0)}}

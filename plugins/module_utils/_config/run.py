@@ -9,7 +9,6 @@ from __future__ import annotations
 import contextlib
 import dataclasses
 import functools
-import json
 import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils import _kv
@@ -25,8 +24,9 @@ from ansible_collections.holdfast.raft.plugins.module_utils._config import (
     objects,
     pruning,
     spelling,
+    writing,
 )
-from ansible_collections.holdfast.raft.plugins.module_utils._config.change import Change
+from ansible_collections.holdfast.raft.plugins.module_utils._config.change import Change, excerpt
 from ansible_collections.holdfast.raft.plugins.module_utils._config.client import ConfigClient
 from ansible_collections.holdfast.raft.plugins.module_utils._config.entries import (
     POLICIES,
@@ -38,7 +38,6 @@ from ansible_collections.holdfast.raft.plugins.module_utils._config.record impor
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import OutcomeUnknown, RaftError, Refused
 
 CONNECTIONS = 8  # Objects are read in parallel, so that a distant controller does not wait for each in turn.
-EXCERPT_CHARACTERS = 200
 BUILT_IN = ("sys/", "auth/token/")  # Every server has these paths, even if the token cannot see their mounts.
 # The mount types whose names ignore case.
 CASELESS = ("userpass", "approle", "token", "jwt", "oidc", "kubernetes", "identity")
@@ -111,7 +110,7 @@ class Run:
             elif not change.entry.is_mount:
                 needs[change.entry.path] = capabilities.UPDATE
         capabilities.check(self.client, needs)
-        return changes
+        return [writing.with_predicted_reset(self.client, change, future) for change in changes]
 
     def write(self, changes: t.Sequence[Change]) -> None:
         """Make the planned changes, except for the deletions, and verify them."""
@@ -321,24 +320,23 @@ class Run:
 
     def _write(self, change: Change) -> None:
         """Write an object, and record the fields that the server has accepted in a form of its own."""
-        objects.write(self.client, self.waiter, change, self._table)
+        entry = accessors.resolved(self._declared[change.entry.path], self._table)
+        write = writing.Write(self.client, self.waiter, change, entry, self._table)
+        write.send()
         self.done.append(change)
-        entry = self._declared[change.entry.path]
         if objects.is_secret(entry, self._table):
             return
-        after = self._compare(self.client, entry, self._table)
+        after = write.finish()
+        self.done[-1] = dataclasses.replace(change, reset=after.reset)
+        if after.reset:
+            self.warnings.append(after.reset_warning("has reset"))
         actual = after.actual or {}
-        if reset := objects.reset_fields(change, actual, self._table):
-            earlier = ", ".join(f"{name} (was {_excerpt(value)})" for name, value in sorted(reset.items()))
-            self.warnings.append(
-                f"{entry.path}: the write has reset {earlier}. Declare the fields that you want to keep"
-            )
         accepted = self._accepted_fields(change, after)
         for name in accepted:
             if name not in actual or after.secret or self._record.has(after, name):
                 continue
             if not spelling.resembles(after.entry.data[name], actual[name]):
-                self.warnings.append(f"{entry.path}: the server has stored {name} as {_excerpt(actual[name])}")
+                self.warnings.append(f"{entry.path}: the server has stored {name} as {excerpt(actual[name])}")
         self._record.keep(after, accepted)
 
     def _accepted_fields(self, before: Change, after: Change) -> list[str]:
@@ -385,14 +383,10 @@ def mismatches(change: Change) -> list[str]:
         elif change.secret:
             messages.append(f"{path}: {name} differs, so another entry or client may write it too")
         elif name in actual:
-            messages.append(f"{path}: {name} is {_excerpt(actual[name])} on the server; write it that way")
+            messages.append(f"{path}: {name} is {excerpt(actual[name])} on the server; write it that way")
         else:
             hint = suggestion(name, actual)
             if not hint:
                 hint = "; check its spelling, or move it to write_only if the server never returns it"
             messages.append(f"{path} has no field {name}{hint}")
     return messages
-
-
-def _excerpt(value: t.Any) -> str:
-    return json.dumps(value)[:EXCERPT_CHARACTERS]

@@ -18,6 +18,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._config import (
     mounts,
     objects,
     passwords,
+    path_help,
     pruning,
     record,
     values,
@@ -189,9 +190,8 @@ class Reading:
 
     def _fields_in_help(self, route: str, path: str) -> Fields:
         """Return the default of each field that the help of a path lists."""
-        names = objects.listed_fields(self._reader.leader, path)
-        defaults = tables.DEFAULTS.get(route, {})
-        return {name: name in tables.TRUE_BY_DEFAULT or defaults.get(name) for name in names}
+        names = path_help.read(self._reader.leader, path).types
+        return {name: path_help.known_default(route, name) for name in names}
 
     def _beside_mounts(self) -> None:
         export = self._export
@@ -209,7 +209,7 @@ def settings(actual: Fields, writable: Fields, path: str, is_named: bool) -> dic
     """Return an object's writable fields that are no secrets, and differ from their defaults in `writable`."""
     fields = {}
     for name, value in sorted(actual.items()):
-        is_secret = isinstance(value, str) and tables.SECRET_FIELD.fullmatch(name)
+        is_secret = isinstance(value, str) and passwords.SECRET_FIELD.fullmatch(name)
         is_own_name = name in ("name", "role_name") and str(value).lower() == path.rpartition("/")[2].lower()
         if name in writable and not (is_secret or is_own_name or _is_default(name, value, writable[name])):
             fields[name] = json.dumps(value) if name in tables.JSON_TEXT else value

@@ -48,11 +48,6 @@ SECRETS = {
 MAY_HAVE = {"kubernetes/config": "service_account_jwt", "auth/approle/role/{}": "its role ID and secret IDs"}
 # Settings that cannot be read, by the type of their mount.
 UNREADABLE = {"rabbitmq": "config/connection"}
-# Fields that are not exported even if a server returns them.
-SECRET_FIELD = re.compile(
-    r"(.*_)?(password|password_hash|secret|token|jwt|private_key|tls_key"
-    r"|role_id|credentials|keytab|bindpass|pem_bundle)"
-)
 # A database connection returns any field that it was given. Of its texts, only these are known to be no secrets.
 CONNECTION_TEXTS = ("connection_url", "username", "username_template", "max_connection_lifetime", "host", "hosts")
 UNSET_IF_ZERO = ("ocsp_cache_size",)  # Vault returns 0 until it is written, but refuses to be given 0.
@@ -60,38 +55,6 @@ AFTER_ROLES = ("config/zeroaddress",)  # Settings that name roles.
 # Fields that are returned as mappings, but must be written as JSON text.
 JSON_TEXT = ("vhosts", "vhost_topics")
 STANDARD_HEADER = re.compile(r"Content-Type|X-Requested-With|Authorization|X-Vault-.*")  # Of CORS.
-# Fields that are true unless they are written. holdfast does not declare its defaults.
-TRUE_BY_DEFAULT = ("bind_secret_id", "renewable", "disable_iss_validation", "namespace_in_state")
-# The other defaults of holdfast that are not empty, by route. Without them, an export would drop a limit such as
-# allow_ip_sans: false.
-DEFAULTS: t.Mapping[str, t.Mapping[str, object]] = {
-    "pki/roles/{}": {
-        **dict.fromkeys(
-            ("allow_ip_sans", "allow_localhost", "allow_wildcard_certificates", "enforce_hostnames", "require_cn"), True
-        ),
-        **dict.fromkeys(("client_flag", "server_flag", "use_csr_common_name", "use_csr_sans"), True),
-        **dict.fromkeys(("not_after_bound", "not_before_bound"), "permit"),
-        "cn_validations": ["email", "hostname"],
-        "issuer_ref": "default",
-        "key_usage": ["DigitalSignature", "KeyAgreement", "KeyEncipherment"],
-        "not_before_duration": 30,
-    },
-    "pki/config/crl": {
-        "expiry": "72h",
-        "auto_rebuild_grace_period": "12h",
-        "delta_rebuild_interval": "15m",
-        "ocsp_expiry": "12h",
-    },
-    "pki/config/auto-tidy": {
-        **dict.fromkeys(("enabled", "tidy_cert_store", "tidy_revoked_certs"), True),
-        "acme_account_safety_buffer": "720h",
-        "interval_duration": "12h",
-        "issuer_safety_buffer": "8760h",
-        "page_size": 1000,
-        "safety_buffer": "72h",
-    },
-    "ssh/roles/{}": {"algorithm_signer": "default", "issuer_ref": "default", "not_before_duration": 30},
-}
 # Objects that the migration reads in other ways.
 EXTRA_LISTINGS: t.Mapping[str, t.Sequence[Listing]] = {
     "auth/approle": (Listing("role", "role/", "role/{}"),),

@@ -1,0 +1,229 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Tests that a configuration keeps the fields that it does not declare, on holdfast and on BAO_BIN."""
+
+from __future__ import annotations
+
+import http.server
+import json
+import threading
+
+import pytest
+import requests
+from framework import configurations, used_vault
+from framework.configurations import PASSWORD, apply, entry, settles
+from framework.single_server import HOLDFAST
+
+from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed
+
+server = configurations.server
+warnings = configurations.warnings
+TTL = {"token_ttl": 300}
+# One changed field for each object of used_vault.fill.
+CHANGES = {
+    "pki/issuer/root": {"leaf_not_after_behavior": "truncate"},
+    "pki/config/urls": {"issuing_certificates": ["https://ca.example/other"]},
+    "pki/config/crl": {"expiry": "50h"},
+    "pki/config/auto-tidy": {"interval_duration": 7200},
+    "transit/keys/aes/config": {"auto_rotate_period": 7200},
+    "transit/keys/ed/config": {"deletion_allowed": True},
+    "transit/keys/ec/config": {"deletion_allowed": True},
+    "transit/config/keys": {"disable_upsert": False},
+    "database/config/pg": {"allowed_roles": ["s"], "verify_connection": False},
+    "database/roles/r": {"max_ttl": 7200},
+    "ldap/config": {"userattr": "uid"},
+    "ldap/role/dynamic": {"max_ttl": 7200},
+    "kubernetes/config": {"kubernetes_host": "https://127.0.0.1:2"},
+    "kubernetes/roles/r": {"token_default_ttl": 900},
+    "rabbitmq/config/lease": {"ttl": 300},
+    "rabbitmq/roles/r": {"tags": "management"},
+    "auth/cert/config": {"enable_identity_alias_metadata": True},
+    "auth/cert/certs/c": TTL,
+    "auth/ldap/config": TTL,
+    "auth/ldap/groups/g": {"policies": ["other"]},
+    "auth/ldap/users/u": {"policies": ["other"]},
+    "auth/radius/config": TTL,
+    "auth/radius/users/u": {"policies": ["other"]},
+    "auth/kerberos/config/ldap": TTL,
+    "auth/kerberos/groups/g": {"policies": ["other"]},
+    "auth/machines/role/r": TTL,
+    "auth/people/users/u": TTL,
+    "auth/ci/config": {"default_role": "r"},
+    "auth/ci/role/r": TTL,
+    "auth/sso/role/r": TTL,
+    "auth/pods/config": {"kubernetes_host": "https://127.0.0.1:2"},
+    "auth/pods/role/r": TTL,
+    "auth/token/roles/batch": {"orphan": True},
+    "identity/entity/name/alice": {"policies": ["other"]},
+    "identity/group/name/team": {"policies": ["other"]},
+    "identity/oidc/key/k": {"verification_ttl": 90000},
+    "identity/oidc/role/r": {"ttl": 300},
+    "identity/oidc/scope/s": {"description": "other"},
+    "sys/quotas/rate-limit/q": {"rate": 200000},
+    "sys/policies/password/p": {"policy": 'length = 12\nrule "charset" { charset = "abc" }'},
+    "sys/config/cors": {"allowed_origins": ["https://other.example"]},
+    "sys/config/auditing/request-headers/X-Request-Id": {"hmac": False},
+}
+ACTIONS_AND_KEYS = ("pki/root/", "pki/issue/", "transit/keys/aes/rotate", "ssh/config/ca", "totp/keys/")
+RESET_ROLES = {
+    "pki/roles/web": ({"ttl": 60}, ["allow_subdomains", "allowed_domains", "key_type", "ou"]),
+    "ssh/roles/user": ({"key_type": "ca", "allow_user_certificates": True, "ttl": 60}, ["allowed_users"]),
+    "ssh/roles/otp": ({"key_type": "otp", "default_user": "y"}, ["cidr_list", "port"]),
+}
+
+
+@pytest.fixture(scope="module", autouse=True)
+def filled(server):
+    """Fill the server, and provide the paths that were written. holdfast lacks some of the engines."""
+    paths = []
+
+    def write(path, **body):
+        response = server.request("POST", path, body)
+        assert response.ok or server.program == HOLDFAST, response.text
+        if response.ok:
+            paths.append(path)
+        return response.json() if response.content else {}
+
+    used_vault.fill(write)
+    return paths
+
+
+def stored(server, path):
+    if path.startswith("transit/keys/"):
+        path = path.removesuffix("/config")
+    response = server.request("GET", path)
+    fields = response.json()["data"] if response.ok else {}
+    fields = fields.get("X-Request-Id", fields)
+    return {name: value or None for name, value in fields.items() if name not in ("last_update_time", "modify_index")}
+
+
+def test_one_field_of_every_object_changes_alone(server, filled, warnings):
+    changes = {
+        f"{path}/tune": {"description": "other"} for path in filled if path.startswith(("sys/mounts/", "sys/auth/"))
+    }
+    changes.update({path: data for path, data in CHANGES.items() if stored(server, path)})
+    if server.program != HOLDFAST:
+        (method,) = server.read("identity/mfa/method/totp?list=true")["keys"]
+        server.call(f"identity/mfa/method/totp/{method}", method_name="phone", issuer="example", digits=8)
+        changes[f"identity/mfa/method/totp/{method}"] = {"period": 60}
+    for path in filled:
+        assert path.startswith((*ACTIONS_AND_KEYS, *RESET_ROLES)) or any(name.startswith(path) for name in changes)
+    expected = {path: stored(server, path) | data for path, data in changes.items()}
+
+    result = settles(server, *(entry(path, **data) for path, data in changes.items()))
+
+    assert len(result["written"]) == len(changes)
+    differences = []
+    for path, fields in expected.items():
+        actual = stored(server, path)
+        differences += [(path, name, actual.get(name)) for name in fields if (fields[name] or None) != actual.get(name)]
+    assert differences == []
+    assert [text for text in warnings if "reset" in text or "Endpoint" in text or "no effect" in text] == []
+
+
+def test_the_reset_of_a_role_is_predicted_and_shown(server, filled, warnings):
+    for path in RESET_ROLES.keys() & set(filled):
+        data, names = RESET_ROLES[path]
+        for check, verb in ((True, "would reset"), (False, "has reset")):
+            (diff,) = apply(server, entry(path, **data), check=check)["diff"]
+            reset = [line.partition(":")[0] for line in diff["after"].splitlines() if line.endswith("(reset)")]
+            assert [name for name in reset if not name.endswith("_bits")] == names
+            assert f"{verb} {names[0]} (was " in warnings[-1]
+
+
+@pytest.mark.parametrize("limit", [{}, {"denied_parameters": {"usage": []}}])
+@pytest.mark.parametrize("reference", ["default", "root"])
+def test_an_issuer_keeps_its_fields_with_a_limited_token(server, reference, limit):
+    path = f"pki/issuer/{reference}"
+    server.call(path, issuer_name="root", crl_distribution_points="https://ca.example/own")
+    before = stored(server, path)
+    rules = {"path": {path: {"capabilities": ["read", "update"], **limit}}}
+    server.call("sys/policies/acl/issuer", policy=json.dumps(rules))
+    token = server.call("auth/token/create", policies=["issuer"])["auth"]["client_token"]
+    settles(server, entry(path, leaf_not_after_behavior="permit"), token=token)
+    assert stored(server, path) == before | {"leaf_not_after_behavior": "permit"}
+
+
+def test_a_write_keeps_what_an_earlier_entry_has_written(server):
+    settles(
+        server,
+        entry("sys/mounts/fresh", type="pki"),
+        entry("fresh/root/generate/internal", common_name="a", issuer_name="first", key_type="ec"),
+        entry("fresh/issuer/default", leaf_not_after_behavior="truncate"),
+        entry("fresh/issuer/first", issuing_certificates=["https://ca.example/other"]),
+    )
+
+
+def test_a_stored_alias_does_not_override_a_declared_field(server, warnings):
+    path = "auth/people/users/aliased"
+    server.call(path, password=PASSWORD, token_policies="a", max_ttl=900)
+    for data in ({"policies": ["b"], "ttl": 60}, {"token_policies": ["c"], "token_ttl": 70}, {"policies": []}):
+        settles(server, entry(path, **data))
+    assert server.read(path)["token_max_ttl"] == 900
+    assert warnings == []
+
+
+@pytest.fixture
+def provider():
+    """Serve one document that is both an OpenID configuration and a key set, and provide its address."""
+    key = {"kty": "RSA", "e": "AQAB", "n": "_" * 344}
+
+    class Handler(http.server.BaseHTTPRequestHandler):
+        def do_GET(self):
+            endpoints = dict.fromkeys(("issuer", "jwks_uri", "authorization_endpoint", "token_endpoint"), url)
+            self.send_response(200)
+            self.end_headers()
+            self.wfile.write(json.dumps({**endpoints, "keys": [key]}).encode())
+
+    with http.server.HTTPServer(("127.0.0.1", 0), Handler) as listener:
+        url = f"http://127.0.0.1:{listener.server_port}"
+        threading.Thread(target=listener.serve_forever, args=(0.01,), daemon=True).start()
+        yield url
+        listener.shutdown()
+
+
+def test_a_field_that_excludes_a_declared_one_is_named(server, warnings, provider):
+    server.call("sys/auth/switched", type="jwt")
+    path = "auth/switched/config"
+    server.call(path, jwks_url=provider, bound_issuer="kept")
+    result = settles(server, entry(path, jwt_validation_pubkeys=[server.read("pki/cert/ca")["certificate"]]))
+    assert server.read(path)["bound_issuer"] == "kept"
+    assert "jwks_url: (reset)" in result["diff"][0]["after"]
+    assert f'has reset jwks_url (was "{provider}").' in warnings[-1]
+
+
+def test_single_sign_on_is_not_switched_off_unnoticed(server, warnings, provider):
+    path = "auth/sso/config"
+    server.call(path, oidc_discovery_url=provider, oidc_client_id="a", oidc_client_secret=PASSWORD)
+    with pytest.raises(ModuleFailed, match="oidc_client_secret cannot be read"):
+        apply(server, entry(path, default_role="r"))
+    settles(server, entry(path, {"oidc_client_secret": PASSWORD}, default_role="r"))
+    settles(server, entry(path, oidc_discovery_url=provider, bound_issuer="b"))
+    assert 'oidc_client_secret (was "(hidden)").' in warnings[-1]
+
+
+def test_stored_fields_do_not_complete_an_entry_that_would_erase_a_secret(server, warnings):
+    server.call("sys/auth/reviewed", type="kubernetes")
+    path = "auth/reviewed/config"
+    certificate = server.read("pki/cert/ca")["certificate"]
+    secret = {"token_reviewer_jwt": "eyJhbGciOiJSUzI1NiJ9.e30.c2ln"}
+    server.call(path, kubernetes_host=f"https://{used_vault.NOWHERE}", kubernetes_ca_cert=certificate, **secret)
+    before = stored(server, path)
+    with pytest.raises(ModuleFailed, match=r"token_reviewer_jwt cannot be read.*add it to write_only"):
+        apply(server, entry(path, issuer="other"))
+    settles(server, entry(path, secret, issuer="other"))
+    assert stored(server, path) == before | {"issuer": "other"}
+    settles(server, entry(path, kubernetes_host="https://127.0.0.1:2", kubernetes_ca_cert=certificate))
+    assert "has reset token_reviewer_jwt (was" in warnings[-1]
+
+
+def test_an_object_that_is_in_place_is_read_once(server, monkeypatch):
+    urls = []
+    send = requests.Session.request
+
+    def request(session, method, url, **options):
+        urls.append(url)
+        return send(session, method, url, **options)
+
+    monkeypatch.setattr(requests.Session, "request", request)
+    apply(server, entry("pki/issuer/root", issuer_name="root"))
+    assert len([url for url in urls if "/pki/" in url]) == 1
