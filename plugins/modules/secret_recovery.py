@@ -53,7 +53,7 @@ counts:
     changes.
   returned: success
   type: dict
-  sample: {missing: 1, deleted: 0, different: 0, equal: 0, recovered: 1, conflicts: 0}
+  sample: {missing: 1, deleted: 0, different: 0, equal: 0, failed: 0, recovered: 1, conflicts: 0}
 """
 
 from ansible.module_utils.basic import AnsibleModule

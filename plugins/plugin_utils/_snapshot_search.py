@@ -16,8 +16,9 @@ from ansible_collections.holdfast.raft.plugins.module_utils._backup.schedule imp
 from ansible_collections.holdfast.raft.plugins.module_utils._drill.report import ARCHIVE_ONLY, FAILED, PASSED
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import ArchiveError, RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._items import transfer
-from ansible_collections.holdfast.raft.plugins.module_utils._items.extract import SavedItem
+from ansible_collections.holdfast.raft.plugins.module_utils._items.extract import SavedItem, current_version
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.archive import as_saved
+from ansible_collections.holdfast.raft.plugins.module_utils._text import shortened
 from ansible_collections.holdfast.raft.plugins.plugin_utils import _drill_inputs as inputs
 from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import Values
 from ansible_collections.holdfast.raft.plugins.plugin_utils._sandbox_host import SandboxHost
@@ -56,16 +57,19 @@ def search(
 ) -> dict[str, Snapshot]:
     """Return the newest snapshot that has each item. Raise RaftError if `limit` snapshots do not have them all.
 
-    An empty mount counts only if no snapshot has secrets in it, because it may have been mounted again after the loss.
+    An empty mount, or metadata without versions, counts only if no snapshot has a value there. It may have been created
+    again after the loss.
     """
     chosen: dict[str, Snapshot] = {}
     hints = dict.fromkeys(items, "")  # For the items that are still sought.
     names = [""]
     tried = []
     obstacle = ""
-    for name in names:
+    older_names: t.Sequence[str] = ()
+    for position, name in enumerate(names):
         snapshot = open_snapshot(name, list(hints))
         if not name:
+            older_names = snapshot.older
             names += snapshot.older[: limit - 1]
             if snapshot.older[limit - 1 :]:
                 obstacle = "To try older snapshots, raise holdfast_items_max_snapshots, or set holdfast_items_before"
@@ -75,11 +79,13 @@ def search(
         if snapshot.error:
             obstacle = f"{snapshot.file} cannot be opened: {snapshot.error}" if snapshot.file else snapshot.error
             break
+        snapshot = snapshot._replace(older=older_names[position:])  # Only the first one comes with this list.
         tried.append(snapshot)
         for item, content in snapshot.items.items():
             if "absent" in content:
                 hints[item] = hints[item] or content["absent"]
-            elif content.get("secrets") or content.get("policies"):
+            elif _has_values(content):
+                _warn_of_newer_versions(item, tried, warn)
                 chosen[item] = snapshot
                 del hints[item]
             else:
@@ -94,6 +100,29 @@ def search(
     if obstacle:
         warn(f"no snapshot that was read has secrets in {', '.join(hints)}. {obstacle}")
     return chosen
+
+
+def _has_values(content: SavedItem) -> bool:
+    """Return whether an item ends the search. An older value must not take the place of an unreadable one."""
+    if content.get("policies") or content.get("unreadable"):
+        return True
+    return any(secret["versions"] for secret in content.get("secrets", {}).values())
+
+
+def _warn_of_newer_versions(item: str, tried: t.Sequence[Snapshot], warn: t.Callable[[str], None]) -> None:
+    """Warn of the secrets that were changed after the last of the `tried` snapshots, and only then deleted."""
+    *newer_snapshots, chosen = tried
+    outdated = set()
+    secrets = chosen.items[item].get("secrets", {})
+    for snapshot in newer_snapshots:
+        for name, number in snapshot.items[item].get("deleted", {}).items():
+            if name in secrets and number != current_version(secrets[name]):
+                outdated.add(name)
+    if outdated:
+        warn(
+            f"{chosen.file} does not have the last value of {shortened(sorted(outdated), 10)}: a newer snapshot has a "
+            "later version, which is deleted. Check that the older value is still valid"
+        )
 
 
 def _lacking_error(hints: t.Mapping[str, str], tried: t.Sequence[Snapshot], obstacle: str) -> str:

@@ -8,21 +8,18 @@ from __future__ import annotations
 
 import json
 import time
+from urllib.parse import quote
 
 import pytest
 from framework.manual import blocks
 from framework.products import PRODUCTS
+from framework.recovered_items import Run
 from framework.single_server import SingleServer
 from framework.waiting import until
 
-from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Settings
-from ansible_collections.holdfast.raft.plugins.module_utils._api.session import Cluster
-from ansible_collections.holdfast.raft.plugins.module_utils._backup.api import Api
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import Forbidden, RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._items import report, transfer
-from ansible_collections.holdfast.raft.plugins.module_utils._items.extract import Extractor
+from ansible_collections.holdfast.raft.plugins.module_utils._drill.browser import Browser
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, Forbidden, RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._items.live import LiveCluster
-from ansible_collections.holdfast.raft.plugins.module_utils._items.names import Wanted
 from ansible_collections.holdfast.raft.plugins.module_utils._items.recovery import Recovery
 
 AWKWARD = (
@@ -52,30 +49,6 @@ def server(product):
     product.call("plain/a", password="value-1")
     product.call(POLICY, policy="# first")
     return product
-
-
-class Run:
-    """The items as they are now, which can be recovered later."""
-
-    def __init__(self, server, items, to=""):
-        self.server, self.wanted, key = server, Wanted.parse(items, to), transfer.new_key()
-        extractor = Extractor(Api(server.url, server.token))
-        self.found = transfer.decrypt(
-            key, transfer.encrypt(key, {item: extractor.find(item) for item in self.wanted.targets})
-        )
-
-    def __call__(self, overwrite=False, token="", meanwhile=lambda: None, unfinished=(), live=LiveCluster):
-        settings = Settings(token or self.server.token, user_urls=(self.server.url,))
-        recovery = Recovery(live(Cluster([self.server.url], settings)), self.wanted, overwrite, lambda _activity: None)
-        recovery.compare(self.found, unfinished)
-        recovery.check_permissions()
-        meanwhile()
-        recovery.write()
-        lines = [
-            line.strip() for objects in recovery.objects.values() for line in report.item_lines(objects, (), overwrite)
-        ]
-        assert "value-" not in str(lines)
-        return lines
 
 
 def history(server, mount="secret", path="team/db"):
@@ -111,21 +84,120 @@ def test_deleted_mounts_come_back_exactly(server):
     assert {line.split(":")[0] for line in run(overwrite=True)} == {"equal"}
 
 
-def test_readable_versions_get_new_numbers(server):
+def test_readable_versions_keep_their_numbers(server):
     server.call("secret/destroy/team/db", versions=[2])
     run = Run(server, "secret/team/db")
     server.call("secret/metadata/team/db", "DELETE")
-    assert run() == ["missing: secret/team/db (recovered; version 3 is now 2)"]
-    assert history(server) == ["value-1", "value-3"]
+    assert run() == ["missing: secret/team/db (recovered)"]
+    assert history(server) == ["value-1", None, "value-3"]
 
 
-@pytest.mark.parametrize("way", ["delete", "destroy"])
-def test_a_deleted_secret_gets_a_new_version(server, way):
+@pytest.mark.parametrize(
+    ("way", "note", "newest"),
+    [("delete", "by undeleting version 3", ["value-3"]), ("destroy", "version 3 is now 4", [None, "value-3"])],
+)
+def test_a_deleted_secret_comes_back(server, way, note, newest):
     run = Run(server, "secret/team/")
     server.call(f"secret/{way}/team/db", versions=[3])
-    assert Run(server, "secret/team/db").found["secret/team/db"] == {"absent": "it was already deleted"}
-    assert run() == ["deleted: secret/team/db (recovered; version 3 is now 4)"]
+    assert "it was already deleted" in Run(server, "secret/team/db").found["secret/team/db"]["absent"]
+    assert run() == [f"deleted: secret/team/db (recovered; {note})"]
+    assert history(server) == ["value-1", "value-2", *newest]
+
+
+@pytest.mark.parametrize(("is_recreated", "number"), [(False, 6), (True, 3)])
+def test_a_newer_deleted_version_is_not_buried(server, is_recreated, number):
+    run = Run(server, "secret/team/db")
+    if is_recreated:
+        server.call("secret/metadata/team/db", "DELETE")
+    for _version in range(3):
+        server.call("secret/data/team/db", data={"password": "newer"})
+    server.call("secret/data/team/db", "DELETE")
+    assert f"`bao kv undelete -versions={number} secret/team/db`" in run()[0]
+    assert history(server)[-2:] == ["newer", None]
+    assert f"recovered; version {number} is newer than the snapshot" in run(overwrite=True)[0]
+    assert history(server)[-2:] == [None, "value-3"]
+
+
+def token_for(server, policy):
+    server.call(POLICY, policy=policy)
+    return server.call("auth/token/create", policies=["deploy"])["auth"]["client_token"]
+
+
+def test_a_token_that_cannot_raise_max_versions_removes_no_version(server):
+    server.call("secret/config", max_versions=3)
+    server.call("secret/metadata/team/db", max_versions=0)
+    policy = 'path "secret/*" { capabilities = ["read"] }\npath "secret/data/*" { capabilities = ["read", "update"] }'
+    token = token_for(server, policy)
+    run = Run(server, "secret/team/db")
+    server.call("secret/data/team/db", "DELETE")
+    assert "left alone; a new version could remove version 1" in run(token=token)[0]
+    assert history(server) == ["value-1", "value-2", None]
+    assert "max_versions removes version 1" in run(token=token, overwrite=True)[0]
+
+
+def test_a_token_that_only_writes_data_recovers_a_secret_without_settings(server):
+    server.call("secret/metadata/team/db", max_versions=0, custom_metadata={})
+    policy = 'path "secret/data/*" { capabilities = ["read", "create", "update"] }\n'
+    server.call(POLICY, policy=policy + 'path "secret/metadata/*" { capabilities = ["read"] }')
+    token = server.call("auth/token/create", policies=["deploy"], no_default_policy=True)["auth"]["client_token"]
+    run = Run(server, "secret/team/db")
+    server.call("secret/metadata/team/db", "DELETE")
+    run(token=token)
+    assert history(server) == ["value-1", "value-2", "value-3"]
+
+
+def test_the_older_versions_of_an_earlier_recovery_are_not_newer(server):
+    run = Run(server, "secret/team/db")
+    server.call("secret/metadata/team/db", "DELETE")
+    run()
+    server.call("secret/destroy/team/db", versions=[3])
+    run()
     assert history(server) == ["value-1", "value-2", None, "value-3"]
+    assert run() == ["equal: secret/team/db (the cluster lacks version 3, which holdfast_items_to can copy)"]
+
+
+def test_a_new_history_of_the_same_length_wins(server):
+    def recreate():
+        server.call("secret/metadata/team/db", "DELETE")
+        for _version in range(3):
+            server.call("secret/data/team/db", data={"password": "theirs"})
+
+    run = Run(server, "secret/team/db")
+    server.call("secret/destroy/team/db", versions=[3])
+    assert "changed during this run" in run(meanwhile=recreate)[0]
+    assert history(server) == ["theirs"] * 3
+
+
+@pytest.mark.parametrize("mount", ["plain/", "secret/data/"])
+def test_odd_names_come_back_with_a_limited_token(server, mount):
+    names = ["pasted ", " ", " a", "a /b", "a,b", "A", "a%2Fb", "*", "+", "\u00e4?#", "{{ x }}", "a\\b", "config"]
+    paths = [f"{mount}odd/{quote(name)}" for name in names]
+    for path in paths:
+        server.call(path, data={"path": path})
+    run = Run(server, mount.replace("data/", "") + "odd/")
+    for path in paths:
+        server.call(path.replace("/data/", "/metadata/"), "DELETE")
+    policy = 'path "*" { capabilities = ["read", "create", "update"] }\n'
+    run(token=token_for(server, policy + f'path "{mount}odd/pasted" {{ capabilities = ["deny"] }}'))
+    assert [server.read(path)["data"]["path"] for path in paths] == paths
+
+
+def test_an_unreadable_secret_does_not_stop_the_others(server, monkeypatch):
+    get = Browser.get
+
+    def get_or_fail(browser, path, query=""):
+        if path == "secret/data/team/broken":  # As OpenBao does for a name that was written with two slashes.
+            raise ApiError("could not find version data", 500, "")
+        return get(browser, path, query)
+
+    monkeypatch.setattr(Browser, "get", get_or_fail)
+    server.call("secret/data/team/broken", data={"password": "value-1"})
+    run = Run(server, "secret/team/")
+    server.call("secret/metadata/team/db", "DELETE")
+    assert run() == [
+        "missing: secret/team/db (recovered)",
+        "failed: secret/team/broken (in the snapshot, could not find version data)",
+    ]
 
 
 def test_different_items_are_replaced_only_on_request(server):
@@ -169,8 +241,7 @@ def test_a_concurrent_change_wins(server, deleted):
     )
 
 
-@pytest.mark.parametrize("writes", range(1, 6))
-def test_a_run_that_ends_after_any_write_is_completed(server, writes):
+def interrupted_after(writes):
     class Interrupted(LiveCluster):
         left = writes
 
@@ -180,10 +251,30 @@ def test_a_run_that_ends_after_any_write_is_completed(server, writes):
             if not self.left:
                 raise RaftError("interrupted")
 
+    return Interrupted
+
+
+@pytest.mark.parametrize("writes", range(1, 6))
+def test_an_interrupted_history_gets_its_gaps_and_its_later_limits(server, writes):
+    server.call("secret/destroy/team/db", versions=[2])
+    server.call("secret/config", max_versions=1)
+    server.call("secret/metadata/team/db", max_versions=1, delete_version_after="1h")
+    run = Run(server, "secret/team/db")
+    server.call("secret/metadata/team/db", "DELETE")
+    with pytest.raises(RaftError, match="interrupted"):
+        run(live=interrupted_after(writes))
+    run(unfinished=["secret/team/db"])
+    assert history(server) == ["value-1", None, "value-3"]
+    assert not server.read("secret/data/team/db")["metadata"]["deletion_time"]
+    assert run() == ["equal: secret/team/db"]
+
+
+@pytest.mark.parametrize("writes", range(1, 6))
+def test_a_run_that_ends_after_any_write_is_completed(server, writes):
     run = Run(server, "secret/team/db")
     server.call("sys/mounts/secret", "DELETE")
     with pytest.raises(RaftError, match="interrupted"):
-        run(live=Interrupted)
+        run(live=interrupted_after(writes))
     run(unfinished=["secret/", "secret/team/db"])
     assert (history(server), server.read("secret/config")["max_versions"]) == (["value-1", "value-2", "value-3"], 15)
     assert run() == ["equal: secret/team/db"]

@@ -19,11 +19,24 @@ PATHS_PER_REQUEST = 500  # By default, OpenBao accepts 1,000 strings in a reques
 Needs = t.Mapping[str, t.Sequence[str]]  # path -> capabilities
 
 
+def missing(response: t.Mapping[str, t.Any], path: str, wanted: t.Sequence[str]) -> list[str] | None:
+    """Return the capabilities that a response of sys/capabilities-self denies, or None if it does not cover `path`.
+
+    OpenBao and Vault trim the spaces around a path, and so respond for another one. Only `root` holds for both.
+    """
+    if "root" in (response.get(path) or response.get(path.strip()) or ()):
+        return []
+    if path not in response:
+        return None
+    granted = response[path] or ()
+    return [capability for capability in wanted if capability not in granted]
+
+
 def check(client: Client, needs: Needs) -> bool:
     """Raise Forbidden if the token lacks a capability in `needs`.
 
-    Returns False if the token may not query its own capabilities (the `default` policy allows that), and True
-    otherwise.
+    Returns False if the token may not query its own capabilities (the `default` policy allows that), or if the
+    response leaves a path out, and True otherwise.
     """
     paths = list(needs)
     granted_by_path: dict[str, t.Any] = {}
@@ -33,12 +46,12 @@ def check(client: Client, needs: Needs) -> bool:
             granted_by_path.update(client.put("sys/capabilities-self", {"paths": batch}).data)
     except Forbidden:
         return False
+    is_complete = True
     for path, wanted in needs.items():
-        granted = set(granted_by_path.get(path) or ())
-        if "root" in granted:
-            continue
-        missing = [capability for capability in wanted if capability not in granted]
-        if missing:
-            reason = f"no policy of this token allows to {' and '.join(missing)} {path}"
+        denied = missing(granted_by_path, path, wanted)
+        if denied is None:
+            is_complete = False
+        elif denied:
+            reason = f"no policy of this token allows to {' and '.join(denied)} {path}"
             raise Forbidden(f"permission denied: {reason}", 403, client.url)
-    return True
+    return is_complete

@@ -16,7 +16,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._backup.api import A
 from ansible_collections.holdfast.raft.plugins.module_utils._drill import inside
 from ansible_collections.holdfast.raft.plugins.module_utils._drill.browser import Browser
 from ansible_collections.holdfast.raft.plugins.module_utils._drill.order import Order
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import NotFound
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, NotFound
 from ansible_collections.holdfast.raft.plugins.module_utils._items import transfer, values
 from ansible_collections.holdfast.raft.plugins.module_utils._items.names import POLICIES, mount_of
 from ansible_collections.holdfast.raft.plugins.module_utils._items.values import Fields
@@ -26,6 +26,8 @@ class SavedSecret(t.TypedDict):
     """A secret in a snapshot. `versions` has the JSON text of the readable versions by their numbers, oldest first."""
 
     versions: dict[str, str]
+    created: dict[str, str]  # The creation times of all versions, which identify them.
+    expires: bool  # Whether the current version has a deletion time.
     settings: Fields
 
 
@@ -43,8 +45,14 @@ class SavedItem(t.TypedDict, total=False):
     absent: str
     mount: SavedMount
     secrets: dict[str, SavedSecret]
-    deleted: list[str]  # The secrets whose current version was already deleted or destroyed.
+    deleted: dict[str, int]  # The secrets whose current version was already deleted or destroyed, with its number.
+    unreadable: dict[str, str]  # The secrets that the restored server cannot read, with its error.
     policies: dict[str, Fields]
+
+
+def current_version(secret: SavedSecret) -> int:
+    """Return the number of a secret's newest version, or 0 if it has no numbered versions."""
+    return max(map(int, secret["created"]), default=0)
 
 
 class Extractor:
@@ -66,41 +74,49 @@ class Extractor:
         versioned = _kv.version(entry) == 2
         relative_path = item[len(mount) :]
         secrets = {}
-        deleted = []
+        deleted = {}
+        unreadable = {}
         paths: t.Iterable[str] = [relative_path]
         if item.endswith("/"):
             paths = self._browser.secrets(mount, versioned, relative_path)
         for path in paths:
             try:
                 secret = self._secret(mount, versioned, path)
-            except NotFound:
-                if item.endswith("/"):
-                    raise
-                break
-            if secret:
-                secrets[mount + path] = secret
+            except ApiError as exc:
+                if item.endswith("/") or not isinstance(exc, NotFound):
+                    unreadable[mount + path] = str(exc)
+                continue
+            current = current_version(secret)
+            if current and str(current) not in secret["versions"]:  # An older version must not take its place.
+                deleted[mount + path] = current
             else:
-                deleted.append(mount + path)
-        if relative_path and not secrets:
+                secrets[mount + path] = secret
+        if relative_path and not secrets and not unreadable:
             if deleted:
-                return {"absent": "it was already deleted"}
+                return {"absent": "it was already deleted; try `bao kv undelete`", "deleted": deleted}
             return {"absent": self._similar_secrets(mount, versioned, relative_path)}
         fields = {name: entry[name] for name in values.MOUNT_FIELDS if entry.get(name)}
         settings = values.settings(self._browser.get(f"{mount}config")) if versioned else {}
-        return {"mount": {"path": mount, "entry": fields, "settings": settings}, "secrets": secrets, "deleted": deleted}
+        return {
+            "mount": {"path": mount, "entry": fields, "settings": settings},
+            "secrets": secrets,
+            "deleted": deleted,
+            "unreadable": unreadable,
+        }
 
-    def _secret(self, mount: str, versioned: bool, path: str) -> SavedSecret | None:
-        """Return a secret, or None if its current version is deleted.
-
-        An older version must not take that one's place.
-        """
+    def _secret(self, mount: str, versioned: bool, path: str) -> SavedSecret:
         if not versioned:
-            return {"versions": {"": values.text(self._browser.get(mount + path))}, "settings": {}}
+            value = values.text(self._browser.get(mount + path))
+            return {"versions": {"": value}, "created": {}, "expires": False, "settings": {}}
         metadata = self._browser.get(f"{mount}metadata/{path}")
-        versions = {number: values.text(data) for number, data in self._browser.versions(mount, path, metadata)}
-        if metadata["current_version"] and str(metadata["current_version"]) not in versions:
-            return None
-        return {"versions": versions, "settings": values.settings(metadata)}
+        records = metadata.get("versions") or {}
+        current_record = records.get(str(metadata["current_version"]), {})
+        return {
+            "versions": {number: values.text(data) for number, data in self._browser.versions(mount, path, metadata)},
+            "created": {number: record["created_time"] for number, record in records.items()},
+            "expires": bool(_kv.deletion_time(current_record)),
+            "settings": values.settings(metadata),
+        }
 
     def _similar_mounts(self, item: str) -> str:
         """Suggest the same path in the KV mounts that have a similar name."""

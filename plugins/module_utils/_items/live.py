@@ -12,9 +12,10 @@ import time
 import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils import _kv
+from ansible_collections.holdfast.raft.plugins.module_utils._api import capabilities
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import BulkConnection, Client, error_of
 from ansible_collections.holdfast.raft.plugins.module_utils._api.session import Cluster
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import Unreachable
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, Forbidden, Unreachable
 from ansible_collections.holdfast.raft.plugins.module_utils._items import values
 
 CONNECTIONS = 8
@@ -24,6 +25,12 @@ TRANSIENT_STATUSES = (0, 307, 429, 502, 503, 504)  # 0 stands for no response.
 # With the status 500.
 LOST_LEADERSHIP = ("leader", "active node", "not active", "context canceled", "read-only", "readonly")
 T = t.TypeVar("T")
+
+
+def is_transient(error: ApiError) -> bool:
+    """Return whether an error is about the cluster's state, and not about the request."""
+    lost_leadership = error.status == 500 and any(map(error.says, LOST_LEADERSHIP))
+    return error.status in TRANSIENT_STATUSES or _kv.is_upgrading(error) or lost_leadership
 
 
 class LiveCluster:
@@ -50,6 +57,15 @@ class LiveCluster:
         """Write JSON text or fields. The request is repeated if its response is lost."""
         text = body if isinstance(body, str) else values.text(body)
         self._send("PUT", _kv.quoted(path), text.encode())
+
+    def may_update(self, path: str) -> bool | None:
+        """Return whether the token may update `path`, or None if the server does not say."""
+        try:
+            content = self._send("PUT", "sys/capabilities-self", values.text({"paths": [path]}).encode())
+        except Forbidden:
+            return None
+        denied = capabilities.missing(values.parse(content)["data"], path, capabilities.UPDATE)
+        return None if denied is None else not denied
 
     def each(self, items: t.Sequence[T], work: t.Callable[[T], None], progress: t.Callable[[int], None]) -> None:
         """Call `work` for all items in parallel, and `progress` with the number that are begun.
@@ -93,9 +109,7 @@ class LiveCluster:
             if status == 404 and method == "GET":
                 return b""
             error = error_of(status, target, content)
-            lost_leadership = status == 500 and any(map(error.says, LOST_LEADERSHIP))
-            is_transient = status in TRANSIENT_STATUSES or _kv.is_upgrading(error) or lost_leadership
-            if not is_transient or time.monotonic() >= deadline:
+            if not is_transient(error) or time.monotonic() >= deadline:
                 if status:
                     raise error
                 raise Unreachable(f"no leader answers the request for {target}")

@@ -21,6 +21,7 @@ MISSING = "missing"
 DELETED = "deleted"
 DIFFERENT = "different"
 EQUAL = "equal"
+FAILED = "failed"
 Needs = t.Dict[str, t.Sequence[str]]
 
 
@@ -35,10 +36,21 @@ class Recoverable(abc.ABC):
         self.name = name
         self.state = MISSING
         self.notes: list[str] = []
+        self.obstacle = ""  # The reason why a deleted secret is written only with consent, and what to do instead.
+        self.has_value = True  # False for a secret of which the snapshot has only metadata.
+        self.is_begun = False  # Whether this run has written at least one of a secret's versions.
         self.is_written = self.has_conflict = False
 
+    def fail(self, reason: str) -> None:
+        self.state = FAILED
+        self.notes = [reason]
+        if self.is_begun:
+            self.notes.append("it is partly written, so an older version may be current")
+
     def is_due(self, overwrite: bool) -> bool:
-        if self.state == DIFFERENT:
+        if self.state == FAILED:
+            return False
+        if self.state == DIFFERENT or self.obstacle:
             return overwrite
         return self.state in (MISSING, DELETED)
 
@@ -47,11 +59,11 @@ class Recoverable(abc.ABC):
         """Set `state`. With `resumes`, an interrupted run may have written a part of the object."""
 
     @abc.abstractmethod
-    def needs(self, overwrite: bool) -> Needs:
+    def needs(self) -> Needs:
         """Return the capabilities that `write` needs, by path."""
 
     @abc.abstractmethod
-    def write(self, live: LiveCluster, overwrite: bool) -> None:
+    def write(self, live: LiveCluster) -> None:
         """Write the object, or raise Conflict."""
 
     def _note_differences(self, kind: str, names: t.Collection[str]) -> None:
@@ -59,7 +71,7 @@ class Recoverable(abc.ABC):
             self.notes.append(f"{kind} that differ: {', '.join(names)}")
 
 
-def _checked_write(live: LiveCluster, path: str, body: str | Fields, is_stored: t.Callable[[], bool]) -> None:
+def checked_write(live: LiveCluster, path: str, body: str | Fields, is_stored: t.Callable[[], bool]) -> None:
     """Write with check-and-set.
 
     `is_stored` tells a repeated request, whose first response was lost, from a conflict.
@@ -71,6 +83,30 @@ def _checked_write(live: LiveCluster, path: str, body: str | Fields, is_stored: 
             raise
         if not is_stored():
             raise Conflict from None
+
+
+class UnusableSecret(Recoverable):
+    """A secret that is only reported, because the snapshot has no value that could be written."""
+
+    def __init__(self, name: str, error: str = "") -> None:
+        super().__init__(name)
+        if error:
+            self.fail(f"in the snapshot, {error}")
+        else:
+            self.has_value = False
+
+    def is_due(self, overwrite: bool) -> bool:
+        return False
+
+    def compare(self, live: LiveCluster, resumes: bool) -> None:
+        if self.state != FAILED and live.read(self.name) is not None:
+            self.state = DIFFERENT
+
+    def needs(self) -> Needs:
+        return {}
+
+    def write(self, live: LiveCluster) -> None:
+        """Write nothing."""
 
 
 class PlainSecret(Recoverable):
@@ -93,135 +129,14 @@ class PlainSecret(Recoverable):
             self.state = EQUAL if self._compared_value == self._value else DIFFERENT
             self._note_differences("keys", values.differing_keys(self._compared_value, self._value))
 
-    def needs(self, overwrite: bool) -> Needs:
+    def needs(self) -> Needs:
         capability = "update" if self._compared_value else "create"
         return {self.name: ["read", capability]}
 
-    def write(self, live: LiveCluster, overwrite: bool) -> None:
+    def write(self, live: LiveCluster) -> None:
         if self._read(live) != self._compared_value:
             raise Conflict
         live.write(self.name, self._value)
-
-
-class VersionedSecret(Recoverable):
-    """A secret in a mount of KV version 2."""
-
-    def __init__(self, name: str, mount: str, saved: SavedSecret) -> None:
-        super().__init__(name)
-        relative_path = name[len(mount) :]
-        self._data_path = f"{mount}data/{relative_path}"
-        self._metadata_path = f"{mount}metadata/{relative_path}"
-        self._versions = saved["versions"]
-        self._settings = saved["settings"]
-        self._compared_settings: Fields | None = None  # The settings in the cluster, if the secret has metadata there.
-        self._current_version = 0
-        # The versions to recover, with their new numbers.
-        self._new_numbers = {old: new for new, old in enumerate(self._versions, 1)}
-
-    def _read(self, live: LiveCluster, number: int) -> str:
-        version = live.read(self._data_path, f"?version={number}")
-        return "" if version is None else values.text(version["data"])
-
-    def compare(self, live: LiveCluster, resumes: bool) -> None:
-        metadata = live.read(self._metadata_path)
-        if metadata is None:
-            return
-        self._compared_settings = values.settings(metadata)
-        self._current_version = metadata["current_version"]
-        changed_settings = values.changes(self._compared_settings, self._settings)
-        if not self._versions:
-            self.state = DIFFERENT if changed_settings else EQUAL
-        elif self._current_version:
-            is_half_written = resumes and self._is_begun(live, metadata)
-            if not is_half_written:
-                self._compare_newest_version(live, changed_settings)
-        self._note_differences("settings", changed_settings)
-
-    def _compare_newest_version(self, live: LiveCluster, changed_settings: Fields) -> None:
-        """Set `state` for a secret that has versions in the cluster. At most one version is added to those."""
-        saved_number, saved_value = list(self._versions.items())[-1]
-        live_value = self._read(live, self._current_version)
-        if live_value == saved_value:
-            self._new_numbers = {}
-        else:
-            self._new_numbers = {saved_number: self._current_version + 1}
-
-        if not live_value:
-            self.state = DELETED
-        elif live_value != saved_value:
-            self.state = DIFFERENT
-            self._note_differences("keys", values.differing_keys(live_value, saved_value))
-        elif changed_settings:
-            self.state = DIFFERENT
-        else:
-            self.state = EQUAL
-
-    def _is_begun(self, live: LiveCluster, metadata: Fields) -> bool:
-        """Return whether the cluster has exactly the first of the versions to recover."""
-        saved_values = list(self._versions.values())
-        live_numbers = map(int, metadata["versions"])
-        if self._current_version >= len(saved_values):
-            return False
-        return all(self._read(live, number) == saved_values[number - 1] for number in live_numbers)
-
-    def _new_settings(self, overwrite: bool) -> Fields:
-        if self._compared_settings is None:
-            if self._settings or self._versions:
-                return self._settings
-            return {"max_versions": 0}  # An empty request would store nothing.
-        if overwrite:
-            return values.changes(self._compared_settings, self._settings)
-        return {}
-
-    def needs(self, overwrite: bool) -> Needs:
-        needs: Needs = {}
-        exists = self._compared_settings is not None
-        if self._new_settings(overwrite):
-            capability = "update" if exists else "create"
-            needs[self._metadata_path] = ["read", capability]
-            exists = True  # The settings are written first, which creates the secret.
-        if not self._new_numbers:
-            return needs
-
-        if exists:
-            needs[self._data_path] = ["read", "update"]
-        elif len(self._new_numbers) == 1:
-            needs[self._data_path] = ["read", "create"]
-        else:
-            needs[self._data_path] = ["read", "create", "update"]
-        return needs
-
-    def write(self, live: LiveCluster, overwrite: bool) -> None:
-        # They come first, because they decide how long the versions are kept.
-        if settings := self._new_settings(overwrite):
-            self._write_settings(live, settings)
-        renumbered = []
-        for old_number, new_number in self._new_numbers.items():
-            if new_number > self._current_version:
-                self._write_version(live, self._versions[old_number], new_number)
-            if old_number and int(old_number) != new_number:
-                renumbered.append(f"{old_number} is now {new_number}")
-        if renumbered:
-            self.notes.append(f"version {', '.join(renumbered)}")
-
-    def _write_settings(self, live: LiveCluster, settings: Fields) -> None:
-        metadata = live.read(self._metadata_path) or {}  # Vault has no check-and-set for metadata.
-        live_settings = values.settings(metadata) if metadata else None
-        if live_settings != self._compared_settings:
-            raise Conflict
-        if metadata.get("current_version", 0) != self._current_version:
-            raise Conflict
-
-        def is_stored() -> bool:
-            new_metadata = live.read(self._metadata_path) or {}
-            return values.settings(new_metadata) == self._settings
-
-        body = {**settings, "metadata_cas": metadata.get("current_metadata_version", 0)}
-        _checked_write(live, self._metadata_path, body, is_stored)
-
-    def _write_version(self, live: LiveCluster, value: str, number: int) -> None:
-        body = f'{{"options":{{"cas":{number - 1}}},"data":{value}}}'
-        _checked_write(live, self._data_path, body, lambda: self._read(live, number) == value)
 
 
 class Policy(Recoverable):
@@ -238,10 +153,10 @@ class Policy(Recoverable):
             self._note_differences("fields", values.changes(values.policy(self._compared_policy), self._fields))
             self.state = DIFFERENT if self.notes else EQUAL
 
-    def needs(self, overwrite: bool) -> Needs:
+    def needs(self) -> Needs:
         return {self.name: ["update"]}
 
-    def write(self, live: LiveCluster, overwrite: bool) -> None:
+    def write(self, live: LiveCluster) -> None:
         if live.read(self.name) != self._compared_policy:
             raise Conflict
 
@@ -251,7 +166,7 @@ class Policy(Recoverable):
 
         old_policy = self._compared_policy or {}
         body = {**self._fields, "cas": old_policy.get("version", -1)}
-        _checked_write(live, self.name, body, is_stored)
+        checked_write(live, self.name, body, is_stored)
 
 
 class Mount(Recoverable):
@@ -263,6 +178,7 @@ class Mount(Recoverable):
     def __init__(self, name: str, saved: SavedMount, actual: t.Mapping[str, t.Any] | None) -> None:
         super().__init__(name)
         self._entry = saved["entry"]
+        self.saved_settings = saved["settings"]
         self._settings = saved["settings"]
         self._actual = actual
         self._path = f"sys/mounts/{name.rstrip('/')}"
@@ -299,10 +215,10 @@ class Mount(Recoverable):
             bodies[f"{self.name}config"] = self._settings
         return bodies
 
-    def needs(self, overwrite: bool) -> Needs:
+    def needs(self) -> Needs:
         return {path: ["update"] for path in self._requests()}
 
-    def write(self, live: LiveCluster, overwrite: bool) -> None:
+    def write(self, live: LiveCluster) -> None:
         for path, body in self._requests().items():
             try:
                 live.write(path, body)

@@ -11,9 +11,10 @@ import typing as t
 from ansible_collections.holdfast.raft.plugins.module_utils import _kv
 from ansible_collections.holdfast.raft.plugins.module_utils._api import capabilities
 from ansible_collections.holdfast.raft.plugins.module_utils._config.mounts import read_table, sees_all
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, Forbidden, RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._items import values
 from ansible_collections.holdfast.raft.plugins.module_utils._items.extract import SavedItem
-from ansible_collections.holdfast.raft.plugins.module_utils._items.live import LiveCluster
+from ansible_collections.holdfast.raft.plugins.module_utils._items.live import LiveCluster, is_transient
 from ansible_collections.holdfast.raft.plugins.module_utils._items.names import Wanted, mount_of
 from ansible_collections.holdfast.raft.plugins.module_utils._items.objects import (
     Conflict,
@@ -21,8 +22,11 @@ from ansible_collections.holdfast.raft.plugins.module_utils._items.objects impor
     PlainSecret,
     Policy,
     Recoverable,
-    VersionedSecret,
+    UnusableSecret,
 )
+from ansible_collections.holdfast.raft.plugins.module_utils._items.versioned import VersionedSecret
+
+R = t.TypeVar("R", bound=Recoverable)
 
 
 class Recovery:
@@ -45,19 +49,20 @@ class Recovery:
     def compare(self, saved_items: t.Mapping[str, SavedItem], unfinished: t.Collection[str] = ()) -> None:
         """Compare the items with the cluster.
 
-        Of two that overlap, the first counts. Raise RaftError if one has no place there.
+        Of two that overlap, the first with a value counts. Raise RaftError if one has no place there.
 
         `unfinished` names the objects that an interrupted run was about to create.
         """
         table = read_table(self._live.leader)
         placed: dict[str, Recoverable] = {}
         for item, contents in saved_items.items():
-            objects = []
-            for recoverable in self._place(item, contents, table, unfinished):
-                if recoverable.name not in placed:
+            self.objects[item] = list(self._place(item, contents, table, unfinished))
+            for recoverable in self.objects[item]:
+                earlier = placed.setdefault(recoverable.name, recoverable)
+                if recoverable.has_value and not earlier.has_value:
                     placed[recoverable.name] = recoverable
-                    objects.append(recoverable)
-            self.objects[item] = objects
+        for item, objects in self.objects.items():
+            self.objects[item] = [recoverable for recoverable in objects if placed[recoverable.name] is recoverable]
 
         absent_mounts = tuple(name for name in placed if isinstance(placed[name], Mount) and name not in table)
         if absent_mounts and not sees_all(self._live.leader):
@@ -69,6 +74,24 @@ class Recovery:
 
         present = [placed[name] for name in placed if not name.startswith(absent_mounts)]
         self._each("Comparing", present, compare_object)
+        self._plan_versions()
+
+    def _plan_versions(self) -> None:
+        """Plan the writes to KV version 2, with the settings that each mount will have by then."""
+        secrets = [secret for secret in self.due if isinstance(secret, VersionedSecret)]
+        settings: dict[str, values.Fields | None] = {
+            mount.name: mount.saved_settings for mount in self.due if isinstance(mount, Mount)
+        }
+
+        def read_settings(mount: str) -> None:
+            try:
+                settings[mount] = values.settings(self._live.read(f"{mount}config") or {})
+            except Forbidden:
+                settings[mount] = None
+
+        unchanged_mounts = {secret.mount for secret in secrets} - set(settings)
+        self._live.each(sorted(unchanged_mounts), read_settings, lambda _number: None)
+        self._each("Planning", secrets, lambda secret: secret.plan(self._live, self._overwrite, settings[secret.mount]))
 
     def _place(
         self, item: str, contents: SavedItem, table: t.Mapping[str, t.Any], unfinished: t.Collection[str]
@@ -101,31 +124,50 @@ class Recovery:
         if mount not in table or mount in unfinished or (is_whole_mount and target == mount):
             yield Mount(mount, saved, table.get(mount))
         for name, secret in sorted(contents["secrets"].items()):
+            path = self._wanted.target(item, name)
             if _kv.version(entry) == 2:
-                yield VersionedSecret(self._wanted.target(item, name), mount, secret)
+                yield VersionedSecret(path, mount, secret, is_copy=path != name)
             elif secret["versions"]:
-                yield PlainSecret(self._wanted.target(item, name), secret)
+                yield PlainSecret(path, secret)
+            else:
+                yield UnusableSecret(path)
+        for name, error in sorted(contents.get("unreadable", {}).items()):
+            yield UnusableSecret(self._wanted.target(item, name), error)
 
     def check_permissions(self) -> None:
         """Raise Forbidden if the token may not make all of the writes."""
         self._progress("Checking the token's permissions")
         needs = {}
         for recoverable in self.due:
-            needs.update(recoverable.needs(self._overwrite))
+            needs.update(recoverable.needs())
         capabilities.check(self._live.leader, needs)
 
     def write(self) -> None:
         """Write the objects that are due. Policies come last, because one of them may be the token's own."""
         for kinds in (Mount, (PlainSecret, VersionedSecret), Policy):
             objects = [recoverable for recoverable in self.due if isinstance(recoverable, kinds)]
-            self._each("Writing", objects, self._write)
+            self._each("Writing", objects, self._write, stops_if_forbidden=False)
 
     def _write(self, recoverable: Recoverable) -> None:
         try:
-            recoverable.write(self._live, self._overwrite)
+            recoverable.write(self._live)
             recoverable.is_written = True
         except Conflict:
             recoverable.has_conflict = True
 
-    def _each(self, activity: str, objects: t.Sequence[Recoverable], work: t.Callable[[Recoverable], None]) -> None:
-        self._live.each(objects, work, lambda number: self._progress(f"{activity}: {number} of {len(objects)}"))
+    def _each(
+        self, activity: str, objects: t.Sequence[R], work: t.Callable[[R], None], stops_if_forbidden: bool = True
+    ) -> None:
+        """Call `work` for all objects. An error that concerns one secret or policy does not stop the others."""
+
+        def attempt(recoverable: R) -> None:
+            try:
+                work(recoverable)
+            except ApiError as exc:
+                if isinstance(recoverable, Mount) or is_transient(exc):
+                    raise
+                if isinstance(exc, Forbidden) and stops_if_forbidden:
+                    raise
+                recoverable.fail(str(exc))
+
+        self._live.each(objects, attempt, lambda number: self._progress(f"{activity}: {number} of {len(objects)}"))

@@ -14,12 +14,13 @@ from ansible_collections.holdfast.raft.plugins.module_utils._items.objects impor
     DELETED,
     DIFFERENT,
     EQUAL,
+    FAILED,
     MISSING,
     Recoverable,
 )
 from ansible_collections.holdfast.raft.plugins.module_utils._text import shortened
 
-STATES = (MISSING, DELETED, DIFFERENT, EQUAL)
+STATES = (MISSING, DELETED, DIFFERENT, EQUAL, FAILED)
 MAX_LINES = 1000  # For each item and state. A line with a note is always shown.
 
 
@@ -36,14 +37,14 @@ def time_limit(before: int) -> str:
     return time.strftime("Only snapshots from before %Y-%m-%d %H:%M:%S UTC were searched", time.gmtime(before))
 
 
-def item_lines(objects: t.Sequence[Recoverable], deleted: t.Sequence[str], overwrite: bool) -> list[str]:
+def item_lines(objects: t.Sequence[Recoverable], deleted: t.Collection[str], overwrite: bool) -> list[str]:
     """Return the lines for the objects of one item. `deleted` names its secrets that the snapshot has as deleted."""
     lines = []
     for state in STATES:
         in_state = [recoverable for recoverable in objects if recoverable.state == state]
         omitted_count = 0
         for index, recoverable in enumerate(in_state):
-            if index < MAX_LINES or recoverable.notes or recoverable.has_conflict:
+            if index < MAX_LINES or _notes(recoverable, overwrite) or recoverable.has_conflict:
                 lines.append(f"  {state}: {recoverable.name}{_remark(recoverable, overwrite)}")
             else:
                 omitted_count += 1
@@ -56,18 +57,35 @@ def item_lines(objects: t.Sequence[Recoverable], deleted: t.Sequence[str], overw
     return [line if line.isprintable() else repr(line)[1:-1] for line in lines]
 
 
+def older_snapshots_hint(item: str, made: int) -> str:
+    """Return the line that says how to try the snapshots before the one from the time `made`."""
+    limit = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(made))
+    contents = "more of" if item.endswith("/") else "another value of"
+    return f"  An older snapshot may have {contents} {item}. To look, set holdfast_items_before={limit}"
+
+
+def _notes(recoverable: Recoverable, overwrite: bool) -> list[str]:
+    notes = list(recoverable.notes)
+    if recoverable.obstacle and not overwrite:
+        notes.append(recoverable.obstacle)
+    if not recoverable.has_value:
+        notes.append("the snapshot has only its metadata, and no value")
+    return notes
+
+
 def _remark(recoverable: Recoverable, overwrite: bool) -> str:
     if recoverable.has_conflict:
-        outcome = "left alone, because it changed during this run"
-    elif recoverable.is_due(overwrite):
+        outcome = "partly written" if recoverable.is_begun else "left alone"
+        return f" ({outcome}, because it changed during this run)"
+    if recoverable.is_due(overwrite):
         outcome = "recovered" if recoverable.is_written else "would be recovered"
     else:
-        outcome = "left alone" if recoverable.state == DIFFERENT else ""
-    remark = "; ".join(filter(None, [outcome, *recoverable.notes]))
+        outcome = "left alone" if recoverable.state in (DIFFERENT, DELETED) else ""
+    remark = "; ".join(filter(None, [outcome, *_notes(recoverable, overwrite)]))
     return f" ({remark})" if remark else ""
 
 
-def summary(objects: t.Sequence[Recoverable], overwrite: bool, older_may_help: bool) -> list[str]:
+def summary(objects: t.Sequence[Recoverable], overwrite: bool) -> list[str]:
     """Return the totals and the next steps."""
     totals = counts(objects)
     lines = [", ".join(f"{number} {name}" for name, number in totals.items() if number or name == "recovered")]
@@ -76,6 +94,9 @@ def summary(objects: t.Sequence[Recoverable], overwrite: bool, older_may_help: b
             "To replace what is different, set holdfast_items_overwrite=true. To copy it elsewhere, set "
             "holdfast_items_to"
         )
-    if older_may_help:
-        lines.append("If the snapshot is from after the loss, choose an earlier one with holdfast_items_before")
+    if not overwrite and any(recoverable.obstacle for recoverable in objects):
+        lines.append(
+            "Some secrets are still deleted: see their lines. To make the snapshot's values current instead, set "
+            "holdfast_items_overwrite=true"
+        )
     return lines

@@ -14,12 +14,15 @@ from ansible_collections.holdfast.raft.plugins.module_utils._items import report
 from ansible_collections.holdfast.raft.plugins.module_utils._items.journal import Journal
 from ansible_collections.holdfast.raft.plugins.module_utils._items.live import LiveCluster
 from ansible_collections.holdfast.raft.plugins.module_utils._items.names import Wanted, parse_time
-from ansible_collections.holdfast.raft.plugins.module_utils._items.objects import MISSING
+from ansible_collections.holdfast.raft.plugins.module_utils._items.objects import DELETED, FAILED, MISSING, Recoverable
 from ansible_collections.holdfast.raft.plugins.module_utils._items.recovery import Recovery
+from ansible_collections.holdfast.raft.plugins.module_utils._text import shortened
 from ansible_collections.holdfast.raft.plugins.plugin_utils import _drill_inputs as inputs
 from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import Values
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import RunVariables
 from ansible_collections.holdfast.raft.plugins.plugin_utils._snapshot_search import Snapshot
+
+MAX_FAILED_NAMES = 10
 
 
 class RecoveryTask:
@@ -69,23 +72,26 @@ class RecoveryTask:
             self._display.warning(f"a run without --check would fail: {exc}")
         if not self._check_mode:
             self._write(recovery, journal, max(snapshot.made for snapshot in chosen.values()) + 1)
-        for item, snapshot in chosen.items():
-            lines.append(f"{item} from {snapshot}")
-            lines += report.item_lines(recovery.objects[item], snapshot.items[item].get("deleted", ()), overwrite)
         objects = []
-        for item_objects in recovery.objects.values():
-            objects += item_objects
-        has_deleted_secrets = any(snapshot.items[item].get("deleted") for item, snapshot in chosen.items())
-        has_older_snapshots = any(snapshot.older for snapshot in chosen.values())
-        is_suspect = not recovery.due or has_deleted_secrets
-        lines += report.summary(objects, overwrite, is_suspect and has_older_snapshots)
-        changed = any(not entry.has_conflict for entry in recovery.due)
-        return {"changed": changed, "lines": lines, "counts": report.counts(objects)}
+        for item, snapshot in chosen.items():
+            objects += recovery.objects[item]
+            lines += _item_report(item, snapshot, recovery.objects[item], overwrite)
+        lines += report.summary(objects, overwrite)
+        changed = any(not entry.has_conflict for entry in recovery.due) or any(entry.is_begun for entry in objects)
+        result = {"changed": changed, "lines": lines, "counts": report.counts(objects)}
+        if failed_names := [entry.name for entry in objects if entry.state == FAILED]:
+            message = (
+                f"{shortened(failed_names, MAX_FAILED_NAMES)} cannot be recovered, which does not affect the rest. "
+                "The report has the reasons. Correct them, or set holdfast_items_before or holdfast_items_to"
+            )
+            result.update(failed=True, msg=message)
+        return result
 
     def _write(self, recovery: Recovery, journal: Journal, before: int) -> None:
-        if recovery.due:
+        due = recovery.due
+        if due:
             try:
-                journal.begin(before, [entry.name for entry in recovery.due if entry.state == MISSING])
+                journal.begin(before, [entry.name for entry in due if entry.state in (MISSING, DELETED)])
             except OSError as exc:
                 self._display.warning(
                     f"holdfast_home cannot be written ({exc.strerror}). If this run is interrupted, repeat it with the "
@@ -93,6 +99,10 @@ class RecoveryTask:
                 )
             self._has_written = True
             recovery.write()
+        for objects in recovery.objects.values():
+            for entry in objects:
+                if entry.state == FAILED and (entry.is_begun or entry.name in journal.unfinished):
+                    return  # A repeated run needs the record to complete this secret.
         journal.end()
 
     def failure(self, exc: Exception, token_source: str) -> Values:
@@ -100,6 +110,16 @@ class RecoveryTask:
         cause = f"{exc}{token_source} (see docs/recover-secrets.md)" if isinstance(exc, Forbidden) else str(exc)
         outcome = "Repeat the run to recover the rest" if self._has_written else "Nothing was written"
         return {"failed": True, "changed": self._has_written, "msg": f"{cause.rstrip('.')}. {outcome}"}
+
+
+def _item_report(item: str, snapshot: Snapshot, objects: t.Sequence[Recoverable], overwrite: bool) -> list[str]:
+    """Return the lines for one item. No snapshot shows whether it has all of a folder."""
+    lines = [f"{item} from {snapshot}"]
+    lines += report.item_lines(objects, snapshot.items[item].get("deleted", ()), overwrite)
+    has_lost_value = any(entry.has_value and (entry.is_due(overwrite) or entry.obstacle) for entry in objects)
+    if snapshot.older and (item.endswith("/") or not has_lost_value):
+        lines.append(report.older_snapshots_hint(item, snapshot.made))
+    return lines
 
 
 def search_inputs(variables: RunVariables, loader: t.Any) -> tuple[Values, list[Values]]:

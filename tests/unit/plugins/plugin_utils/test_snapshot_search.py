@@ -17,7 +17,15 @@ from ansible_collections.holdfast.raft.plugins.module_utils._items.names import 
 from ansible_collections.holdfast.raft.plugins.module_utils._items.report import time_limit
 from ansible_collections.holdfast.raft.plugins.plugin_utils._snapshot_search import Snapshot, search
 
-CONTENTS = {"has": {"secrets": {"a/b": {}}}, "lacks": {"absent": "did you mean b/?"}, "empty": {"secrets": {}}}
+CONTENTS = {
+    "has": {"secrets": {"a/b": {"versions": {"1": "{}"}, "created": {"1": "Monday"}}}},
+    "metadata": {"secrets": {"a/b": {"versions": {}, "created": {}}}},
+    "deleted": {"absent": "deleted", "deleted": {"a/b": 1}},
+    "changed-and-deleted": {"absent": "deleted", "deleted": {"a/b": 2}},
+    "unreadable": {"secrets": {}, "unreadable": {"a/b": "status 500"}},
+    "lacks": {"absent": "did you mean b/?"},
+    "empty": {"secrets": {}},
+}
 
 
 @pytest.mark.parametrize(
@@ -85,15 +93,18 @@ def test_a_time_selects_among_the_running_clusters_snapshots():
 
 def searched(stored):
     kinds, warnings = stored.split(), []
+    names = [str(index) for index in range(len(kinds))]
 
     def open_snapshot(name, items):
         index = int(name or 0)
-        snapshot = Snapshot(str(index), older=list(map(str, range(index + 1, len(kinds)))))
+        snapshot = Snapshot(str(index), older=[] if name else names[1:])
         if kinds[index] in CONTENTS:
             return snapshot._replace(items=dict.fromkeys(items, CONTENTS[kinds[index]]))
         return snapshot._replace(error=kinds[index], is_damaged=kinds[index] == "damaged")
 
-    return int(search(open_snapshot, ["a/"], 3, warnings.append)["a/"].file), len(warnings)
+    chosen = search(open_snapshot, ["a/"], 3, warnings.append)["a/"]
+    assert chosen.older == names[int(chosen.file) + 1 :]
+    return int(chosen.file), len(warnings)
 
 
 @pytest.mark.parametrize(
@@ -103,6 +114,11 @@ def searched(stored):
         ("lacks lacks has", 2, 0),
         ("damaged has", 1, 1),
         ("empty has", 1, 0),
+        ("metadata has has has", 1, 0),
+        ("metadata lacks", 0, 0),
+        ("deleted has", 1, 0),
+        ("changed-and-deleted has", 1, 1),
+        ("unreadable has", 0, 0),
         ("empty empty", 0, 0),
         ("empty keys", 0, 1),
     ],

@@ -15,7 +15,12 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._snapshot_search imp
 
 DATA, METADATA, POLICY = "kv/data/app", "kv/metadata/app", "sys/policies/acl/app"
 MOUNTS = {"kv/": {"type": "kv", "options": {"version": "2"}}, "v1/": {"type": "kv"}}
-SECRET = {"versions": {"1": '{"v":"first"}', "2": '{"v":"saved"}'}, "settings": {"max_versions": 5}}
+SECRET = {
+    "versions": {"1": '{"v":"first"}', "2": '{"v":"saved"}'},
+    "created": {"1": "Monday", "2": "Tuesday"},
+    "expires": False,
+    "settings": {"max_versions": 5},
+}
 ITEMS = {
     "kv/app": {"mount": {"path": "kv/", "entry": MOUNTS["kv/"], "settings": {}}, "secrets": {"kv/app": SECRET}},
     "v1/app": {"mount": {"path": "v1/", "entry": MOUNTS["v1/"], "settings": {}}, "secrets": {"v1/app": SECRET}},
@@ -40,6 +45,7 @@ class Cluster:
         self.display = mock.Mock()
         self.leader = mock.Mock(get=lambda path: mock.Mock(data=self.mounts), put=self._check_capabilities)
         self.task = None
+        self.older = []
 
     def _check_capabilities(self, path, body):
         self.stored = {**self.stored, **self.meanwhile}
@@ -47,7 +53,7 @@ class Cluster:
 
     def _search(self, items, before):
         self.time_limits.append(before)
-        return {item: Snapshot("a.snap", SAVED_AT - age, items=ITEMS) for age, item in enumerate(items)}
+        return {item: Snapshot("a.snap", SAVED_AT - age, self.older, items=ITEMS) for age, item in enumerate(items)}
 
     def read(self, path, query=""):
         return self.stored.get(path + query)
@@ -84,8 +90,8 @@ def cluster(tmp_path):
 
 
 def versioned(value, max_versions=5):
-    """Return the paths of a secret with one version, which is deleted if `value` is None."""
-    metadata = {"current_version": 1, "versions": {"1": {}}, "max_versions": max_versions}
+    """Return the paths of a secret with one version, which is destroyed if `value` is None."""
+    metadata = {"current_version": 1, "versions": {"1": {"destroyed": value is None}}, "max_versions": max_versions}
     return {METADATA: metadata, f"{DATA}?version=1": value and {"data": {"v": value}}}
 
 
@@ -98,6 +104,7 @@ def versioned(value, max_versions=5):
         ("kv/app", versioned("first"), [], [DATA]),
         ("kv/app", versioned("saved", max_versions=50), [], [METADATA]),
         ("kv/app", versioned(None, max_versions=50), [DATA], [METADATA, DATA]),
+        ("kv/app", {METADATA: versioned("newer, and deleted")[METADATA]}, [], [DATA]),
         ("kv/", {}, [], ["kv/config"]),
         ("v1/app", {}, ["v1/app"], ["v1/app"]),
         ("v1/app", {"v1/app": {"v": "saved"}}, [], []),
@@ -227,3 +234,35 @@ def test_the_sources_of_snapshots_and_keys(monkeypatch, file, tried, path, sched
     options, keys = secret_recovery.search_inputs(RunVariables(variables), None)
     assert options["schedule"] == schedule
     assert [entry["shares"] for entry in keys] == tried
+
+
+@pytest.mark.parametrize(("older", "hinted"), [([], []), (["old.snap"], ["kv/", "v1/app"])])
+def test_each_item_that_may_be_incomplete_points_to_older_snapshots(cluster, older, hinted):
+    cluster.older = older
+    cluster.stored = {"v1/app": {"v": "saved"}}
+    lines = cluster.recover(f"kv/,v1/app,{POLICY}", overwrite=True)["lines"]
+    hints = [line for line in lines if "holdfast_items_before=1970-01-01T00:16:" in line]
+    assert [hint.partition(". To look")[0].split()[-1] for hint in hints] == hinted
+
+
+def test_a_refused_secret_fails_the_run_after_the_rest_is_written(cluster):
+    cluster.errors["v1/app"] = ApiError("bad name", 400, "")
+    result = cluster.recover(f"v1/app,{POLICY}")
+    assert (result["failed"], result["changed"], cluster.written_paths) == (True, True, [POLICY])
+    assert "  failed: v1/app (bad name)" in result["lines"]
+    assert not list(cluster.home.iterdir())
+
+
+def test_a_half_written_secret_is_completed_after_a_refusal(cluster):
+    cluster.interrupt_a_run()
+    cluster.stored = versioned("first")
+    cluster.errors[DATA] = ApiError("too large", 413, "")
+    assert cluster.recover()["failed"]
+    assert cluster.recover()["counts"]["recovered"] == 1
+
+
+def test_metadata_in_a_folder_does_not_hide_the_value_from_an_older_snapshot(cluster, monkeypatch):
+    monkeypatch.setitem(ITEMS["kv/"], "secrets", {"kv/app": {**SECRET, "versions": {}, "created": {}}})
+    assert "only its metadata" in str(cluster.recover("kv/")["lines"])
+    cluster.recover("kv/,kv/app")
+    assert cluster.written_paths == [METADATA, DATA, DATA]
