@@ -411,11 +411,13 @@ def pair(source: str, target: str, home: pathlib.Path) -> t.Iterator[tuple[Singl
 @pytest.mark.gate
 def test_vault_to_openbao(tmp_path: pathlib.Path) -> None:
     path = tmp_path / "inventory"
+    header = "sys/config/ui/headers/X-Frame-Options"
     with pair("vault", "openbao", tmp_path) as (old, new):
         names = fill(old)
         fill_more(old)
         call(old, "sys/mounts/consul", {"type": "consul"})
         call(old, "sys/auth/github", {"type": "github"})
+        call(old, header, {"values": ["DENY"]})
         staying = ["agent-registry/", "auth/github/", "consul/"]
         report = run_module(
             migration_check.main, old.options(to="openbao", leave_behind=[*staying[1:], used_vault.NEEDS_A_DATABASE])
@@ -432,7 +434,8 @@ def test_vault_to_openbao(tmp_path: pathlib.Path) -> None:
         known = differences(new, path, report)
         call(new, "transit/keys/aes/rotate")
         call(new, "auth/ldap/groups/g", {"policies": "other"})
-        assert set(differences(new, path, report)) - set(known) == {"transit/keys/aes", "auth/ldap/groups/g"}
+        call(new, header, {"values": ["SAMEORIGIN"]})
+        assert set(differences(new, path, report)) - set(known) == {"transit/keys/aes", "auth/ldap/groups/g", header}
 
 
 @pytest.mark.gate

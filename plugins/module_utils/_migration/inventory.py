@@ -234,8 +234,10 @@ class Survey:
             for path, fields in self._schemas[family].fields.items():
                 self._defaults[f"{family}/{path}"] = fields
         declared = [] if family == "identity" else self._schemas[family].listings()
-        if family == "system":  # With holdfast, the converter finds the settings that only the other product has.
-            declared = [] if self._with_holdfast else tables.system_settings(declared)
+        if family == "system" and self._with_holdfast:
+            declared = []  # The converter finds the settings that only the other product has.
+        elif family == "system":
+            declared = [listing for listing in declared if not listing.entry.startswith(tables.NOT_SYSTEM_SETTINGS)]
         if self._with_holdfast:
             declared = [listing for listing in declared if f"{family}/{listing.entry}" not in tables.NOT_IN_HOLDFAST]
             declared += tables.WITH_HOLDFAST.get(family, ())

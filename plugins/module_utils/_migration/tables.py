@@ -41,18 +41,13 @@ def _in(folder: str, kind: str = "role", exact: bool = False, area: str = "") ->
     return Listing(kind, f"{folder}/", f"{folder}/{{}}", exact, area)
 
 
-def system_settings(declared: t.Iterable[Listing]) -> list[Listing]:
-    """Return those declarations of sys/ that are settings of the cluster, and that have no reader of their own."""
-    settings = [listing for listing in declared if not listing.entry.startswith(_NOT_SYSTEM_SETTINGS)]
-    return [dataclasses.replace(listing, area=_SYSTEM_AREAS.get(listing.folder, "")) for listing in settings]
-
-
-_NOT_SYSTEM_SETTINGS = (
+# The starts of the paths that sys/ declares like settings, and that are not compared as such.
+NOT_SYSTEM_SETTINGS = (
     *("auth/", "mounts/", "namespaces/", "plugins/catalog/", "policies/acl/", "policy/"),  # These are read elsewhere.
     "rotate/keyring/config",  # another name of rotate/config
     "storage/raft/configuration",  # the members
+    "workflows/",  # Only OpenBao has them, and 2.6 cannot list those in a folder. The converter reports their loss.
 )
-_SYSTEM_AREAS = {"workflows/manage/": "workflows"}
 _CONFIG = Listing(CONFIGURATION, "", "config")
 # KV secrets, AppRoles and tokens have readers of their own in inventory.py.
 ENGINES: t.Mapping[str, t.Sequence[Listing]] = {

@@ -8,6 +8,7 @@ from typing import Any
 import pytest
 
 from holdfast.convert.products import HOLDFAST, OPENBAO, VAULT
+from holdfast.core.lifecycle.autopilot_config import AUTOPILOT_KEY
 from tests.unit.convert.snapshots import Snapshot
 
 # Keys that Vault 2.0.1 has stored by itself, after its engines and auth methods were used.
@@ -34,6 +35,18 @@ async def test_the_bookkeeping_of_vault_is_not_mentioned(named: list[str]) -> No
     assert report.as_dict() == before.as_dict()
     assert (report.left_behind, report.refusals) == ({}, [])
     assert not set(BOOKKEEPING) & set((await Snapshot.read(HOLDFAST, archive)).values)
+
+
+@pytest.mark.parametrize(("removes", "number"), [(True, 1), (False, 2)])
+async def test_the_removal_of_dead_servers_is_kept(removes: bool, number: int) -> None:
+    expected = {"cleanup_dead_servers": removes, "cleanup_dead_servers_value": number}
+    for source, target, outdated in (
+        (VAULT, HOLDFAST, {"cleanup_dead_servers": not removes}),
+        (HOLDFAST, OPENBAO, {"cleanup_dead_servers_value": 3 - number}),
+    ):
+        old = await Snapshot.of(source)
+        old.put(AUTOPILOT_KEY, {**expected, **outdated})
+        assert (await old.converted(target)).get(AUTOPILOT_KEY) == expected
 
 
 async def test_an_agent_registry_that_is_in_use_needs_consent() -> None:
