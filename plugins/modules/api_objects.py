@@ -24,6 +24,8 @@ description:
     the object changes.
   - A path that cannot be read, such as C(auth/approle/role/NAME/secret-id), is an action and is refused, unless it is
     below a mount's C(config).
+  - A PKI mount's C(root/generate/internal) or C(intermediate/generate/internal) makes a CA once. The latter needs the
+    field C(signed_by), which names another PKI mount or its C(MOUNT/issuer/NAME).
   - A path may begin with a namespace that exists or has an entry below C(sys/namespaces).
   - The token needs permission to read every path, and to write those that differ.
 author:

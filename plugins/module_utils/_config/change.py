@@ -25,7 +25,7 @@ class Change:
 
     `actual` holds the object's fields, or None if it does not exist. `fields` names the declared fields that differ. If
     `secret` is true, no value of the object may be shown. `reset` has the earlier values of the undeclared fields that
-    the write does not keep.
+    the write does not keep. `fixed` has the actual values that differ, but that only a new key could change.
     """
 
     entry: Entry
@@ -33,6 +33,7 @@ class Change:
     fields: t.Sequence[str] = ()
     secret: bool = False
     reset: Fields = dataclasses.field(default_factory=dict, repr=False)
+    fixed: Fields = dataclasses.field(default_factory=dict, repr=False)
 
     @property
     def is_due(self) -> bool:
@@ -45,6 +46,11 @@ class Change:
         """Return the warning that the write "has reset" or "would reset" undeclared fields."""
         earlier = ", ".join(f"{name} (was {excerpt(value)})" for name, value in self.reset.items())
         return f"{self.entry.path}: the write {verb} {earlier}. Declare the fields that you want to keep"
+
+    def fixed_differences(self) -> str:
+        """Return the sentence that says in what a generated key differs from its entry."""
+        details = ", ".join(f"{name} (is {excerpt(value)})" for name, value in self.fixed.items())
+        return f"{self.entry.path}: the CA differs from its entry in {details}"
 
     def diff(self) -> dict[str, str]:
         """Return the change in Ansible's diff format.

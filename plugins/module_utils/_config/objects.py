@@ -14,7 +14,14 @@ import typing as t
 from ansible_collections.holdfast.raft.plugins.module_utils import _kv
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client, Response
 from ansible_collections.holdfast.raft.plugins.module_utils._api.waiter import Waiter
-from ansible_collections.holdfast.raft.plugins.module_utils._config import identity, mounts, path_help, root_ca, values
+from ansible_collections.holdfast.raft.plugins.module_utils._config import (
+    ca,
+    identity,
+    key_facts,
+    mounts,
+    path_help,
+    values,
+)
 from ansible_collections.holdfast.raft.plugins.module_utils._config.change import Change
 from ansible_collections.holdfast.raft.plugins.module_utils._config.entries import (
     SECRET_FIELDS,
@@ -81,8 +88,8 @@ def check(entry: Entry, table: mounts.Table) -> None:
             f"no mount that this token can see serves {entry.path}; check its spelling, or add an entry below "
             "sys/mounts or sys/auth"
         )
-    if root_ca.mount_of(entry, table):
-        root_ca.check(entry, prefix)
+    if ca.mount_of(entry, table):
+        ca.check(entry, prefix)
     version = _kv.version(table.get(prefix, {}))
     rest = entry.path[len(prefix) :]
     if version == 2 and rest.split("/")[0] not in KV2_SECTIONS:
@@ -104,8 +111,8 @@ def check(entry: Entry, table: mounts.Table) -> None:
 
 def compare(client: Client, waiter: Waiter, entry: Entry, table: mounts.Table) -> Change:
     """Read an object and compare it with its entry."""
-    if mount := root_ca.mount_of(entry, table):
-        return root_ca.compare(functools.partial(read, client, waiter), entry, mount)
+    if ca.mount_of(entry, table):
+        return ca.compare(functools.partial(read, client, waiter), entry, table)
     try:
         actual = read(client, waiter, _source(entry, table))
     except Unreadable:
@@ -133,7 +140,25 @@ def compare(client: Client, waiter: Waiter, entry: Entry, table: mounts.Table) -
     # A database's connection is returned one level deeper.
     if isinstance(actual.get("connection_details"), dict):
         actual = {**actual["connection_details"], **actual}
-    return Change(entry, actual, values.differing(entry.data, actual))
+    if _names_stored_issuer(client, waiter, entry, actual, table):
+        actual = {**actual, "issuer_ref": entry.data["issuer_ref"]}
+    fixed: Fields = {}
+    if "public_key" in actual and generates_key(entry, table):
+        fixed = key_facts.of_ssh_key(entry.data, actual["public_key"])
+    return Change(entry, actual, values.differing(entry.data, actual), fixed=fixed)
+
+
+def _names_stored_issuer(client: Client, waiter: Waiter, entry: Entry, actual: Fields, table: mounts.Table) -> bool:
+    """Return whether an entry gives the name of the issuer whose ID is stored, as an exported role does."""
+    name = entry.data.get("issuer_ref")
+    stored = str(actual.get("issuer_ref"))
+    if not name or name == stored or not values.UUID.fullmatch(stored):
+        return False
+    try:
+        issuers = ca.issuers(functools.partial(read, client, waiter), mounts.containing(table, entry.path))
+    except RaftError:
+        return False
+    return bool(issuers.get(stored, {}).get("issuer_name") == name)
 
 
 def _source(entry: Entry, table: mounts.Table) -> str:
@@ -156,7 +181,7 @@ def generates_key(entry: Entry, table: mounts.Table) -> bool:
     """Return whether every write of an entry generates a new key."""
     prefix = mounts.containing(table, entry.path)
     body = entry.body
-    if root_ca.mount_of(entry, table):
+    if ca.mount_of(entry, table):
         return True
     is_ssh_ca = table.get(prefix, {}).get("type") == "ssh" and entry.path == f"{prefix}config/ca"
     if is_ssh_ca and "generate_signing_key" not in body:

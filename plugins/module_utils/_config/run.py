@@ -18,6 +18,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._api.waiter import W
 from ansible_collections.holdfast.raft.plugins.module_utils._api.workers import for_each
 from ansible_collections.holdfast.raft.plugins.module_utils._config import (
     accessors,
+    ca,
     identity,
     misplaced,
     mounts,
@@ -34,11 +35,13 @@ from ansible_collections.holdfast.raft.plugins.module_utils._config.entries impo
     Entry,
     suggestion,
 )
+from ansible_collections.holdfast.raft.plugins.module_utils._config.new_ca import NewCa
 from ansible_collections.holdfast.raft.plugins.module_utils._config.record import Record
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import OutcomeUnknown, RaftError, Refused
 
 CONNECTIONS = 8  # Objects are read in parallel, so that a distant controller does not wait for each in turn.
 BUILT_IN = ("sys/", "auth/token/")  # Every server has these paths, even if the token cannot see their mounts.
+REPLACE_ADVICE = "To replace the key, name that path in resend (in the playbooks: holdfast_config_resend_only)"
 # The mount types whose names ignore case.
 CASELESS = ("userpass", "approle", "token", "jwt", "oidc", "kubernetes", "identity")
 
@@ -94,6 +97,7 @@ class Run:
         changes += self._pruned(future)
         changes += [change for change in mount_changes if not change.entry.present]
         self._check_spelling(changes, future)
+        self._check_new_cas(changes, future)
         removed = [change.entry.path for change in changes if destroys_data(change.entry)]
         if removed and not self.wanted.allow_unmount:
             raise Refused(
@@ -128,9 +132,12 @@ class Run:
         if enabled:
             due = self._due_objects(self._table)
             self._check_spelling(due, self._table)
+            self._check_new_cas(due, self._table)
         try:
             for change in due:
-                if change.entry.present and not change.entry.is_mount:
+                if ca.mount_of(change.entry, self._table):
+                    self._write_ca(change)
+                elif change.entry.present and not change.entry.is_mount:
                     self._write(change)
         except RaftError:
             with contextlib.suppress(RaftError):
@@ -179,7 +186,8 @@ class Run:
                 new = mounts.declared(entry)
                 options = dict(old.get("options") or {})
                 options.update(new.get("options", {}))
-                table[prefix] = {**old, **new, "options": options}
+                config = {**(old.get("config") or {}), **new.get("config", {})}
+                table[prefix] = {**old, **new, "options": options, "config": config}
             else:
                 table.pop(prefix, None)
         return table
@@ -235,8 +243,20 @@ class Run:
             directory = entry.path.rpartition("/")[0]
             samples[(directory, *entry.body)] = entry
         for entry in samples.values():
-            if self._is_served(entry.path, table):
+            if self._is_served(entry.path, table) and not ca.mount_of(entry, table):
                 objects.check_spelling(self.client, entry)
+
+    def _check_new_cas(self, changes: t.Sequence[Change], table: mounts.Table) -> None:
+        earlier: list[Entry] = []
+        for change in changes:
+            if self._makes_ca(change, table):
+                NewCa(self.client, self.waiter, change.entry, table).check(earlier)
+            if change.entry.present:
+                earlier.append(change.entry)
+
+    def _makes_ca(self, change: Change, table: mounts.Table) -> bool:
+        is_new = change.actual is None or change.entry.path in self.wanted.resend
+        return is_new and bool(ca.mount_of(change.entry, table))
 
     def _is_served(self, path: str, table: mounts.Table) -> bool:
         """Return whether the mount of `path` already exists as `table` describes it."""
@@ -259,13 +279,19 @@ class Run:
             return True
         if change.actual is None or not entry.present or not objects.generates_key(entry, table):
             return change.is_due or resent
-        advice = "To replace the key, name that path in resend (in the playbooks: holdfast_config_resend_only)"
+        if ca.lacks_only_name(change):
+            return True
         if change.fields:
             raise Refused(
-                f"{entry.path} differs in {', '.join(change.fields)}, and writing it would generate a new key. {advice}"
+                f"{entry.path} differs in {', '.join(change.fields)}, and writing it would generate a new key. "
+                f"{REPLACE_ADVICE}"
             )
+        if change.fixed:
+            self.warnings.append(f"{change.fixed_differences()}. {REPLACE_ADVICE}")
         if resent:
-            self.warnings.append(f"{entry.path} is not sent again, because that would generate a new key. {advice}")
+            self.warnings.append(
+                f"{entry.path} is not sent again, because that would generate a new key. {REPLACE_ADVICE}"
+            )
         return False
 
     def _compare(self, client: Client, entry: Entry, table: mounts.Table) -> Change:
@@ -317,6 +343,21 @@ class Run:
             if path in own_policies:
                 self.warnings.append(f"{path} is not pruned, because the token of this run has that policy")
         return [Change(Entry(path, present=False), {}) for path in dict.fromkeys(paths) if path not in own_policies]
+
+    def _write_ca(self, change: Change) -> None:
+        """Make a CA, or complete it. Raise RaftError if the server has made another one than declared."""
+        entry = change.entry
+        is_new = self._makes_ca(change, self._table)
+        new_ca = NewCa(self.client, self.waiter, entry, self._table)
+        issuer_id = new_ca.make() if is_new else (change.actual or {})["issuer_id"]
+        self.done.append(change)
+        new_ca.name_issuer(issuer_id)
+        after = self._compare(self.client, entry, self._table)
+        if after.fixed and is_new:
+            raise RaftError(
+                f"{after.fixed_differences()}, although it was just made. Check the server's warnings and the mount's "
+                f"max_lease_ttl. {REPLACE_ADVICE}"
+            )
 
     def _write(self, change: Change) -> None:
         """Write an object, and record the fields that the server has accepted in a form of its own."""

@@ -20,6 +20,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftE
 from ansible_collections.holdfast.raft.plugins.module_utils._policy import tokens
 
 BOOLEANS = {"true": True, "t": True, "1": True, "false": False, "f": False, "0": False, "": False}
+UUID = re.compile(r"[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}")
 # Fields that are returned under another name. The record finds that name by the value, unless the value is empty.
 RENAMED = {"root_rotation_statements": "root_credentials_rotate_statements", "bound_cidr_list": "secret_id_bound_cidrs"}
 

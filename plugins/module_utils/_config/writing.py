@@ -17,7 +17,6 @@ from ansible_collections.holdfast.raft.plugins.module_utils._config import (
     mounts,
     objects,
     path_help,
-    root_ca,
     undeclared,
 )
 from ansible_collections.holdfast.raft.plugins.module_utils._config.change import HIDDEN, Change
@@ -50,9 +49,7 @@ def _is_replaced_whole(entry: Entry, table: mounts.Table) -> bool:
         return entry.path.endswith("/ca")
     if route == "totp/keys/{}":
         return "url" in entry.body
-    return (
-        entry.path.startswith("cubbyhole/") or objects.is_secret(entry, table) or bool(root_ca.mount_of(entry, table))
-    )
+    return entry.path.startswith("cubbyhole/") or objects.is_secret(entry, table)
 
 
 def with_predicted_reset(client: Client, change: Change, table: mounts.Table) -> Change:

@@ -30,14 +30,13 @@ def render(export: Export) -> str:
     if export.incomplete:
         lines += [
             "",
-            "# These entries need a secret. To manage one, remove its comment signs and give the secret a value.",
+            "# These entries need a secret, or what the list below names. Supply that, and remove their comment signs.",
         ]
         lines += [f"  # {line}".rstrip() for line in _lines(export.incomplete)]
     if export.left_out:
         lines += ["", "# Left out:"]
         for path, reason in export.left_out.items():
-            single_line_path = " ".join(path.split())
-            lines.append(f"# - {single_line_path}: {reason}")
+            lines.append(" ".join(f"# - {path}: {reason}".split()))
     body = "\n".join(lines) + "\n"
     return f"{FIRST_LINE}{_checksum(body)}\n{body}"
 

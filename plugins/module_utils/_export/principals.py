@@ -15,21 +15,25 @@ from ansible_collections.holdfast.raft.plugins.module_utils._config import ident
 from ansible_collections.holdfast.raft.plugins.module_utils._config.entries import Entry, Fields, api_path
 from ansible_collections.holdfast.raft.plugins.module_utils._config.mounts import Table
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._export.references import Targets
 from ansible_collections.holdfast.raft.plugins.module_utils._migration.reader import Reader
 
 GENERATED_NAME = re.compile(r"entity_[0-9a-f-]{8,}(\.\w+)?")
 SETTINGS = ("policies", "metadata", "disabled")
 
 
-def read(reader: Reader, table: Table, left_out: dict[str, str]) -> list[Entry]:
+def read(reader: Reader, table: Table, left_out: dict[str, str], targets: Targets) -> list[Entry]:
     """Return the entries of the entities and groups, with members before their groups.
 
-    Add all omissions to `left_out`.
+    Add all omissions to `left_out`, and the IDs to `targets`.
     """
     if reader.is_earlier_holdfast:
         return []
     entities = _all(reader, "entity")
     groups = _all(reader, "group")
+    for kind, by_id in (("entity", entities), ("group", groups)):
+        for principal in by_id.values():
+            targets.add(f"identity/{kind}/name/{principal['name']}", principal)
     chosen = _entities_to_export(entities, groups)
     if count := len(entities) - len(chosen):
         left_out["identity/entity"] = f"{count} without a name or setting of their own, which logins create again"

@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import functools
 import json
@@ -24,7 +25,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._config import (
     values,
 )
 from ansible_collections.holdfast.raft.plugins.module_utils._config.entries import POLICIES, Entry, Fields, texts_in
-from ansible_collections.holdfast.raft.plugins.module_utils._export import principals, tables
+from ansible_collections.holdfast.raft.plugins.module_utils._export import principals, references, tables
 from ansible_collections.holdfast.raft.plugins.module_utils._migration import inventory, schema
 from ansible_collections.holdfast.raft.plugins.module_utils._migration import tables as migration
 from ansible_collections.holdfast.raft.plugins.module_utils._migration.reader import Reader
@@ -32,6 +33,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._migration.source im
 
 ALWAYS_MOUNTED = ("system", "identity", "cubbyhole", "token", *migration.OWN_MOUNTS)
 GROUP_ID = "identity.groups.ids."
+UI_HEADERS = "sys/config/ui/headers/"
 POLICY_SETTINGS = ("cas_required", "allow_slashes_in_identity_templates", "allow_wildcards_in_identity_templates")
 
 
@@ -39,7 +41,8 @@ POLICY_SETTINGS = ("cas_required", "allow_slashes_in_identity_templates", "allow
 class Export:
     """A cluster's configuration.
 
-    `incomplete` has the entries that need a secret, whose field is in `write_only` without a value.
+    `incomplete` has the entries that need a secret, whose field is in `write_only` without a value, and
+    those that an empty cluster would refuse.
     """
 
     entries: list[Entry] = dataclasses.field(default_factory=list)
@@ -57,6 +60,7 @@ class Reading:
         self._reader = reader
         self._export = Export()
         self._table = inventory.mounts_of(reader)
+        self._targets = references.Targets()
         self._schemas: dict[str, schema.Schema] = {}  # By the type of mount.
         self._writable: dict[str, Fields] = {}  # The default of each field that can be written, by route.
 
@@ -68,13 +72,18 @@ class Reading:
             own_mounts.append(f"{snapshots.MOUNT}/")
         table = {prefix: mount for prefix, mount in sorted(self._table.items()) if prefix not in own_mounts}
         for prefix, mount in table.items():
+            self._targets.add(prefix, mount)
+            if mount.get("running_sha256"):  # Built-in plugins have none.
+                self._targets.plugin_mounts.append(prefix)
             if entry := _mount(prefix, mount, export.left_out):
                 export.entries.append(entry)
         self._policies()
         for prefix, mount in table.items():
             self._contents(prefix, mount)
-        export.entries += principals.read(self._reader, self._table, export.left_out)
+        export.entries += principals.read(self._reader, self._table, export.left_out, self._targets)
         self._beside_mounts()
+        self._system_settings()
+        self._resolve_references()
         for entry in export.entries:
             if not principals.is_path(entry.path):
                 export.left_out[entry.path] = "no entry can have such a path"
@@ -84,6 +93,33 @@ class Reading:
                 )
         export.entries = [entry for entry in export.entries if principals.is_path(entry.path)]
         return export
+
+    def _resolve_references(self) -> None:
+        export = self._export
+        entries = [self._targets.with_issuer_name(entry) for entry in export.entries]
+        export.entries = []
+        for entry in entries:
+            if obstacle := self._targets.obstacle(entry):
+                export.incomplete.append(entry)
+                export.left_out[entry.path] = f"it needs {obstacle}, and the file has it as a comment"
+            else:
+                export.entries.append(entry)
+            export.left_out.update(self._targets.notes(entry))
+
+    def _system_settings(self) -> None:
+        """Export the settings that not every cluster has, and that not every token may read."""
+        for path, defaults in tables.SYSTEM_SETTINGS.items():
+            try:
+                actual = self._reader.get(path)
+            except Unreadable as exc:
+                if exc.status not in (400, 404, 405):
+                    self._export.left_out[path] = f"it {exc.reason}"
+                continue
+            if data := settings(actual, defaults, path, is_named=True):
+                self._export.entries.append(Entry(path, data))
+        with contextlib.suppress(Unreadable):
+            for name in self._reader.keys(UI_HEADERS):
+                self._export.left_out[UI_HEADERS + name] = "the headers of the web UI are not exported"
 
     def _holds_only_snapshot_record(self) -> bool:
         prefix = f"{snapshots.MOUNT}/"
@@ -132,9 +168,11 @@ class Reading:
         skipped_kinds = [*migration.LACKS_KINDS[self._reader.product], "entity"]
         if family == "identity":
             skipped_kinds.append("group")
-        for entry in sorted(listings, key=_write_order):
+        for entry in sorted(listings, key=functools.partial(self._write_order, family)):
             listing = listings[entry]
             if not entry or listing.kind in skipped_kinds or prefix + entry == objects.HEADERS.rstrip("/"):
+                continue
+            if prefix + entry in tables.SYSTEM_SETTINGS:
                 continue
             names = self._reader.walk(prefix + listing.folder, self._reader.keys) if listing.folder else [""]
             all_paths = [prefix + entry.format(name) for name in sorted(names)]
@@ -142,6 +180,13 @@ class Reading:
             read = functools.partial(self._read, single=not listing.folder)
             for path, actual in zip(paths, self._reader.each(read, paths)):
                 self._add(family, entry, path, actual)
+
+    def _write_order(self, family: str, route: str) -> tuple[bool, bool, str]:
+        """Return a sort key that puts settings first unless they can list roles, and keys before their roles."""
+        is_setting = route.startswith("config")
+        fields = self._schemas[family].fields.get(route, ())
+        lists_roles = is_setting and not route.endswith("{}") and any(name.endswith("roles") for name in fields)
+        return lists_roles, not is_setting, route
 
     def _read(self, path: str, single: bool) -> Fields:
         try:
@@ -159,6 +204,7 @@ class Reading:
             return
         if route in tables.LEFT_OUT:
             export.left_out[path] = tables.LEFT_OUT[route]
+            self._targets.add(path, actual)
             return
         if route not in self._writable:
             declared = self._schemas[family].fields.get(relative_route)
@@ -203,6 +249,7 @@ class Reading:
         if self._reader.product == "openbao" or "+ent" in self._reader.version:
             for name in self._reader.keys("sys/namespaces/"):
                 export.left_out[f"sys/namespaces/{name}"] = "namespaces are not exported"
+                self._targets.namespaces.append(name)
 
 
 def settings(actual: Fields, writable: Fields, path: str, is_named: bool) -> dict[str, t.Any]:
@@ -223,11 +270,6 @@ def settings(actual: Fields, writable: Fields, path: str, is_named: bool) -> dic
         if not has_older_name:
             distinct_fields[name] = value
     return distinct_fields
-
-
-def _write_order(entry: str) -> tuple[bool, bool, str]:
-    """Return a sort key that puts settings first, and the keys of identity tokens before their roles."""
-    return entry in tables.AFTER_ROLES, not entry.startswith("config"), entry
 
 
 def _is_default(name: str, value: t.Any, default: t.Any) -> bool:

@@ -51,7 +51,19 @@ UNREADABLE = {"rabbitmq": "config/connection"}
 # A database connection returns any field that it was given. Of its texts, only these are known to be no secrets.
 CONNECTION_TEXTS = ("connection_url", "username", "username_template", "max_connection_lifetime", "host", "hosts")
 UNSET_IF_ZERO = ("ocsp_cache_size",)  # Vault returns 0 until it is written, but refuses to be given 0.
-AFTER_ROLES = ("config/zeroaddress",)  # Settings that name roles.
+# Settings below sys/, with the defaults that no server declares.
+SYSTEM_SETTINGS: t.Mapping[str, t.Mapping[str, object]] = {
+    "sys/rotate/config": {"enabled": True, "interval": 0, "max_operations": 3865470566},
+    "sys/storage/raft/autopilot/configuration": {
+        "cleanup_dead_servers": False,
+        "dead_server_last_contact_threshold": "24h",
+        "disable_upgrade_migration": False,
+        "last_contact_threshold": "10s",
+        "max_trailing_logs": 1000,
+        "min_quorum": 0,
+        "server_stabilization_time": "10s",
+    },
+}
 # Fields that are returned as mappings, but must be written as JSON text.
 JSON_TEXT = ("vhosts", "vhost_topics")
 STANDARD_HEADER = re.compile(r"Content-Type|X-Requested-With|Authorization|X-Vault-.*")  # Of CORS.

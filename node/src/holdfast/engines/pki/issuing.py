@@ -11,6 +11,7 @@ from cryptography import x509
 from holdfast.engines import asymmetric
 from holdfast.engines.key_engine import list_route
 from holdfast.engines.pki import extensions, rules
+from holdfast.engines.pki.authority import Authority
 from holdfast.engines.pki.certificates import Draft, Output
 from holdfast.engines.pki.names import Csr, Names, address_text
 from holdfast.engines.pki.schemas import ROLE, ROLE_PREFIX, Role
@@ -65,6 +66,7 @@ async def _read_role(store: Store, request: MountRequest) -> Response | None:
 
 async def _write_role(store: Store, request: MountRequest) -> Response:
     key = ROLE_PREFIX + request.params["name"]
+    authority = await store.authority()
 
     async def attempt() -> Response:
         stored, version = await load(store.view, key)
@@ -81,10 +83,22 @@ async def _write_role(store: Store, request: MountRequest) -> Response:
         else:
             bits = 0
         record.update(key_bits=values["key_bits"], signature_bits=bits)
+        warnings = [*extensions.unknown_usages(values), *_issuer_warnings(authority, values["issuer_ref"] or "default")]
         await store.view.transaction({key: version}, {key: encode(record)})
-        return Response(ROLE.shown(record), warnings=extensions.unknown_usages(values) or None)
+        return Response(ROLE.shown(record), warnings=warnings or None)
 
     return await store.exclusively(attempt)
+
+
+def _issuer_warnings(authority: Authority, reference: str) -> list[str]:
+    """Return a warning if a role's issuer does not exist."""
+    try:
+        authority.issuer(reference)
+    except ApiError:
+        if reference == "default":
+            return ["Issuing Certificate was set to default, but this mount has no default issuer yet"]
+        return [f"Issuing Certificate was set to {reference} but no issuing certificate currently has that name"]
+    return []
 
 
 async def _delete_role(store: Store, request: MountRequest) -> None:
