@@ -14,6 +14,8 @@ description:
   - Reads the old cluster through its API, and changes nothing. The task succeeds even if there are RV(refusals).
   - From Vault to OpenBao, it finds external plugins, policies that OpenBao cannot parse, templated rules that it would
     ignore, mounts, database connections and transit keys of types that it lacks, and settings that it does not declare.
+  - From Vault to OpenBao, and between versions of one product, it finds the policies, roles, keys and logins that would
+    behave differently. If the new cluster has lower limits for requests, it reads each KV secret to measure it.
   - The playbook C(holdfast.raft.migrate) also compares the old cluster with a copy in the new product, which finds
     more.
   - In every direction it checks what no snapshot shows, which is the storage, the edition, the servers' TTL settings
@@ -33,6 +35,11 @@ options:
     type: str
     required: true
     choices: [holdfast, openbao, vault]
+  to_version:
+    description: The version of the new cluster. The default is the old cluster's within one product, and otherwise
+      OpenBao 2.6 or any Vault from 1.19 to 2.0.1.
+    type: str
+    version_added: 0.5.0
   leave_behind:
     description: The API paths of the mounts that may stay behind, such as V(consul/), and the names of the accepted
       RV(findings).
@@ -100,7 +107,8 @@ left_behind:
   elements: dict
   sample: [{name: consul/, what: OpenBao has no secrets engine of the type consul., accepted: true}]
 findings:
-  description: The settings that the new product would drop or read differently, and whether O(leave_behind) names them.
+  description: The settings that the new product would drop, read or apply differently, and whether O(leave_behind)
+    names them.
   returned: success
   type: list
   elements: dict
@@ -114,6 +122,14 @@ accepted:
   elements: str
   sample: ["auth/jwt/config:jwks_pairs"]
   version_added: 0.4.0
+changed_settings:
+  description: The settings that keep a behaviour in the new cluster. The playbook C(holdfast.raft.migrate) writes them
+    after the restore.
+  returned: success
+  type: list
+  elements: dict
+  sample: [{name: pki/roles/web, field: not_before_bound, value: forbid}]
+  version_added: 0.5.0
 remove_after:
   description: The API paths of the mounts to remove from the new cluster after the restore.
   returned: success
@@ -158,7 +174,14 @@ from ansible_collections.holdfast.raft.plugins.module_utils._migration.tables im
 def run(module: AnsibleModule) -> dict[str, t.Any]:
     with Reader(_module.cluster_of(module).leader()) as reader:
         params = module.params
-        check = Check(reader, params["to"], params["leave_behind"] or (), params["settings"], params["types"])
+        check = Check(
+            reader,
+            params["to"],
+            params["leave_behind"] or (),
+            params["settings"],
+            params["types"],
+            params["to_version"] or "",
+        )
         return {"changed": False, **check.report()}
 
 
@@ -168,6 +191,7 @@ def main() -> None:
             **_module.connection(),
             **_module.authentication(),
             "to": {"type": "str", "required": True, "choices": list(PRODUCTS)},
+            "to_version": {"type": "str"},
             "leave_behind": {"type": "list", "elements": "str", "default": []},
             "settings": {"type": "bool", "default": True},
             "types": {"type": "dict"},

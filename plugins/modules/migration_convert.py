@@ -43,6 +43,10 @@ options:
     type: str
     choices: [holdfast, openbao, vault]
     required: true
+  to_version:
+    description: The version of the new cluster.
+    type: str
+    version_added: 0.5.0
   run_id:
     description: The ID with which M(holdfast.raft.migration_canaries) has created the canaries.
     type: str
@@ -118,7 +122,7 @@ def run(module: AnsibleModule) -> dict[str, object]:
     with contextlib.suppress(FileNotFoundError):
         os.unlink(dest)
         _progress.record(f"removed the old {dest}")
-    report = converter.run(params["path"], dest)
+    report = converter.run(params["path"], dest, params["to_version"] or "")
     return {"changed": bool(params["dest"]) and not report["refusals"], "report": report}
 
 
@@ -132,6 +136,7 @@ def main() -> None:
             "path": {"type": "path", "required": True},
             "dest": {"type": "path"},
             "to": {"type": "str", "choices": list(TARGETS), "required": True},
+            "to_version": {"type": "str"},
             "run_id": {"type": "str"},
         },
         supports_check_mode=True,

@@ -34,6 +34,12 @@ options:
     type: list
     elements: str
     default: []
+  settings:
+    description: The C(changed_settings) of a report. Those with a C(value) are written, and other fields are kept.
+    type: list
+    elements: dict
+    default: []
+    version_added: 0.5.0
   revoke_jobs_of:
     description: The hosts whose tokens for scheduled snapshots are revoked.
     type: list
@@ -91,7 +97,7 @@ rotations:
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _module, _progress
+from ansible_collections.holdfast.raft.plugins.module_utils import _kv, _module, _progress
 from ansible_collections.holdfast.raft.plugins.module_utils._migration import target
 from ansible_collections.holdfast.raft.plugins.module_utils._migration.inventory import mounts_of
 from ansible_collections.holdfast.raft.plugins.module_utils._migration.reader import Reader
@@ -102,7 +108,11 @@ def run(module: AnsibleModule) -> dict[str, object]:
     with Reader(_module.cluster_of(module).leader()) as reader:
         removed = [path for path in mounts_of(reader) if path in params["remove"]]
         revoked = target.snapshot_tokens(reader, params["revoke_jobs_of"]) if params["revoke_jobs_of"] else []
+        settings = target.missing_settings(reader, params["settings"])
         if not module.check_mode:
+            for setting in settings:
+                reader.leader.patch(_kv.quoted(setting["name"]), {setting["field"]: setting["value"]})
+                _progress.record(f"set {setting['field']} in {setting['name']}")
             for path in removed:
                 reader.leader.delete(target.table_entry(path))
                 _progress.record(f"removed {path}")
@@ -110,7 +120,7 @@ def run(module: AnsibleModule) -> dict[str, object]:
                 reader.leader.put("auth/token/revoke-accessor", {"accessor": accessor})
                 _progress.record("revoked a snapshot job's token")
         return {
-            "changed": bool(removed or revoked),
+            "changed": bool(removed or revoked or settings),
             "contents": target.contents(reader, removed),
             "declared": target.declared(reader, params["declare"]),
             "types": target.plugin_types(reader),
@@ -124,6 +134,7 @@ def main() -> None:
             **_module.connection(),
             **_module.authentication(),
             "remove": {"type": "list", "elements": "str", "default": []},
+            "settings": {"type": "list", "elements": "dict", "default": []},
             "revoke_jobs_of": {"type": "list", "elements": "str", "default": []},
             "declare": {"type": "list", "elements": "str", "default": []},
         },

@@ -316,7 +316,7 @@ from ansible.module_utils.basic import AnsibleModule
 from ansible_collections.holdfast.raft.plugins.module_utils import _audit, _ephemeral, _forecast, _module, _progress
 from ansible_collections.holdfast.raft.plugins.module_utils._api import token as api_token
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
-from ansible_collections.holdfast.raft.plugins.module_utils._api.session import Cluster, authorised
+from ansible_collections.holdfast.raft.plugins.module_utils._api.session import Cluster, authorised, try_node
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import ArchiveError, RaftError, Refused, TimedOut
 from ansible_collections.holdfast.raft.plugins.module_utils._products import Product
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import seal_key_from_file
@@ -400,7 +400,7 @@ def restored(module: AnsibleModule, cluster: Cluster, file: str) -> dict[str, ob
     with tempfile.TemporaryDirectory(prefix=".snapshot-", dir=parent_dir) as directory:
         copy = os.path.join(directory, "converted.snap")
         converter = conversion.Converter.of(module, contents, target, [cluster.settings.token])
-        report = converter.run(file, copy)
+        report = converter.run(file, copy, try_node(leader).version)
         refusal = conversion.refusal(report)
         if refusal:
             reasons = "; ".join([*conversion.describe(report), refusal])
@@ -421,7 +421,7 @@ def refuse_conversion(
     details = {}
     try:
         converter = conversion.Converter.of(module, contents, target, [leader.settings.token])
-        report = converter.run(file)
+        report = converter.run(file, target_version=try_node(leader).version)
         lines = [*conversion.describe(report), conversion.refusal(report)]
         preview = "; ".join(line for line in lines if line)
     except RaftError as exc:

@@ -13,7 +13,7 @@ import typing as t
 
 import psycopg
 import pytest
-from framework import used_engines, used_vault
+from framework import experiments, used_engines, used_vault
 from framework.archives import release_0_2_archive
 from framework.busy_clients import BusyClients
 from framework.drills import needs_bwrap
@@ -40,6 +40,11 @@ def program(product: str) -> str:
     return (product == "vault" and (os.environ.get("VAULT_BIN") or live_server.vault())) or pytest.skip(
         f"BAO_BIN names no {product}"
     )
+
+
+def api(side: Side) -> Api:
+    session = side.local.session()
+    return Api(side.local.url("n1"), session.headers["X-Vault-Token"], pathlib.Path(session.verify))
 
 
 @pytest.fixture
@@ -78,14 +83,12 @@ def test_the_page_moves_a_cluster_to_holdfast_and_back(clusters: Clusters) -> No
 @pytest.mark.gate
 @pytest.mark.parametrize(("old", "new"), [("live", "holdfast"), ("holdfast", "live")])
 def test_pki_ssh_and_transit_move(clusters: Clusters, old: str, new: str) -> None:
-    def api(side: Side) -> Api:
-        session = side.local.session()
-        return Api(side.local.url("n1"), session.headers["X-Vault-Token"], pathlib.Path(session.verify))
-
     pair = clusters(old, new, **ONE_KEY)
     pair.build()
     checks = [fill(api(pair.old)) for fill in used_engines.ALL]
-    said = pair.run(*MOVE, "-e", "holdfast_leave_behind=unused-ssh/" + ",crl-renewal" * (old == "holdfast"))
+    said = pair.run(
+        *MOVE, "-e", "holdfast_leave_behind=unused-ssh/," + ("crl-renewal" if old == "holdfast" else "rsa-padding")
+    )
     assert "equal in a copy that" in said or not shutil.which("bwrap")
     assert re.search(r"equal in both clusters.*revocation", said)
     assert "unused-ssh/" not in pair.new.call("GET", "sys/mounts")["data"]
@@ -161,6 +164,37 @@ def test_a_cluster_moves_while_clients_log_in_and_read(clusters: Clusters, old: 
 
 def findings(said: str) -> set[str]:
     return set(re.findall(r"differs: (\S+) \(", said))
+
+
+@pytest.mark.live
+@pytest.mark.gate
+def test_a_move_to_openbao_keeps_a_behaviour_or_asks(clusters: Clusters, tmp_path: pathlib.Path) -> None:
+    def with_certificate(side: Side, path: str, **body: object) -> t.Any:
+        with side.local.session() as session:
+            return session.post(f"{api(side).url}/v1/{path}", json=body, cert=str(tmp_path / "client.pem"))
+
+    pair = clusters("vault", "bao", **ONE_KEY)
+    pair.build()
+    old = api(pair.old)
+    old.call("sys/mounts/pki", type="pki")
+    ca = old.call("pki/root/generate/internal", common_name="ca", key_type="ec", ttl="700h")["data"]["certificate"]
+    settings = {"allow_any_name": True, "ttl": "1h", "not_before_duration": "5s", "policy_identifiers": "1.2.3"}
+    for key_type in ("ec", "rsa", "ed25519", "any"):
+        old.call(f"pki/roles/{key_type}", key_type=key_type, **settings)
+    issued = old.call("pki/issue/ec", common_name="client")["data"]
+    (tmp_path / "client.pem").write_text(f"{issued['certificate']}\n{issued['private_key']}\n")
+    old.call("sys/auth/cert", type="cert")
+    old.call("auth/cert/certs/c", certificate=ca)
+    token = with_certificate(pair.old, "auth/cert/login").json()["auth"]["client_token"]
+    assert with_certificate(pair.old, "auth/token/renew", token=token).ok
+    old.call("sys/policies/acl/helpdesk", policy=experiments.rule("auth/*", 'denied_parameters = {policies = ["a"]}'))
+
+    assert findings(pair.run(*CHECK, fails=True)) == {"cert-renewal", "parameter-values"}
+    assert "must log in again" in pair.run(*MOVE, "-e", "holdfast_leave_behind=cert-renewal,parameter-values")
+    assert experiments.works(api(pair.new), "pki/issue/ec", common_name="a")
+    assert not experiments.is_backdated(api(pair.new), "issue/ec")
+    assert not with_certificate(pair.new, "auth/token/renew", token=token).ok
+    assert with_certificate(pair.new, "auth/cert/login").ok
 
 
 @pytest.mark.live

@@ -23,9 +23,8 @@ def test_the_engines_work_after_a_move(direction: str, tmp_path: pathlib.Path) -
         proof(old, "recorded", inventory, report={"to": product(target)})
         snapshot, keys = saved(old)
         snapshot, report = accept_all(snapshot, product(target), keys)
-        assert [item["name"] for item in report["left_behind"]] == ["crl-renewal"] * (direction == "out"), report[
-            "left_behind"
-        ]
+        consents = {"holdfast": ["crl-renewal"], "vault": ["rsa-padding"], "openbao": []}[product(source)]
+        assert [item["name"] for item in report["left_behind"]] == consents, report["left_behind"]
         restore(new, old, snapshot.read_bytes())
         assert differences(new, inventory, report) == {}
         for check in checks:

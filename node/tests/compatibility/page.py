@@ -9,7 +9,8 @@ from pathlib import Path
 
 from holdfast.api.table import router
 from holdfast.auth.registry import AUTH
-from holdfast.convert.differences import TABLE, Outcome, Store
+from holdfast.convert.behaviour.model import Outcome, Store
+from holdfast.convert.behaviour.rows import TABLE
 from holdfast.core.request import AuthRequirement, BodyFormat, ServedBy
 from holdfast.core.router import Route
 from holdfast.engines.cubbyhole import Cubbyhole
@@ -91,19 +92,20 @@ def answers(ours: Answers, theirs: Answers) -> str:
 
 
 def differences() -> str:
-    """Return the converter's table of settings that behave differently."""
+    """Return the table of settings that behave differently."""
     rows = [
         [
             f"`{row.name}`",
             row.setting,
-            row.holdfast,
-            row.others if len(row.products) > 1 else f"only {row.products[0].title}: {row.others}",
+            ", ".join(map(str, row.releases)),
+            row.deviation,
+            row.usual,
             _outcome(row.inward),
             _outcome(row.outward),
         ]
         for row in TABLE
     ]
-    return _table(("name", "applies to", "holdfast", "OpenBao and Vault", "move in", "move out"), rows)
+    return _table(("name", "applies to", "releases", "in those", "in all others", "from those", "to those"), rows)
 
 
 def _outcome(outcome: Outcome | Store) -> str:

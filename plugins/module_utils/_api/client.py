@@ -178,6 +178,12 @@ class Client:
     def put(self, path: str, body: t.Mapping[str, t.Any], timeout: float | None = None) -> Response:
         return self._json("PUT", path, body, (200, 204), timeout)
 
+    def patch(self, path: str, body: t.Mapping[str, t.Any]) -> Response:
+        """Change only the fields in `body`."""
+        headers = {"Content-Type": "application/merge-patch+json"}
+        with self._send("PATCH", path, json.dumps(body).encode(), headers) as response:
+            return _parse_response(response, self._where(path), (200, 204))
+
     def delete(self, path: str, body: t.Mapping[str, t.Any] | None = None, timeout: float | None = None) -> Response:
         return self._json("DELETE", path, body, (200, 204), timeout)
 

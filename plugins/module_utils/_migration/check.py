@@ -13,6 +13,8 @@ import typing as t
 from ansible_collections.holdfast.raft.plugins.module_utils import _catalog, _kv
 from ansible_collections.holdfast.raft.plugins.module_utils._api import capabilities
 from ansible_collections.holdfast.raft.plugins.module_utils._audit import masked
+from ansible_collections.holdfast.raft.plugins.module_utils._behaviour import rows
+from ansible_collections.holdfast.raft.plugins.module_utils._behaviour.model import Server
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import Forbidden
 from ansible_collections.holdfast.raft.plugins.module_utils._migration import (
     findings,
@@ -20,6 +22,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._migration import (
     tables,
     templates,
 )
+from ansible_collections.holdfast.raft.plugins.module_utils._migration.differences import Differences
 from ansible_collections.holdfast.raft.plugins.module_utils._migration.inventory import (
     POLICIES,
     Survey,
@@ -85,15 +88,23 @@ def token_refusal(reader: Reader) -> str:
 class Check:
     """The report on moving one cluster to the product `to`.
 
-    With `settings`, it also names those that OpenBao 2.6 does not declare. `types` has the new cluster's plugins.
+    With `settings`, it also names those that OpenBao 2.6 does not declare. `types` has the new cluster's plugins,
+    and `to_version` its version.
     """
 
     def __init__(
-        self, reader: Reader, to: str, leave_behind: t.Collection[str], settings: bool = True, types: Json | None = None
+        self,
+        reader: Reader,
+        to: str,
+        leave_behind: t.Collection[str],
+        settings: bool = True,
+        types: Json | None = None,
+        to_version: str = "",
     ) -> None:
         self._types = types
         self._reader = reader
         self._to = to
+        self._to_version = to_version or (reader.version if reader.product == to else "")
         self._compares_settings = settings
         self._accepted = {name.strip("/") for name in leave_behind if not findings.is_name(name)}
         self._accepted_findings = sorted(filter(findings.is_name, leave_behind))
@@ -113,9 +124,7 @@ class Check:
         self._server(seal)
         if (reader.product, self._to) == ("vault", "openbao"):
             self._plugins()
-            texts = self._texts(policies)
-            self._policies(texts)
-            self._templates(texts, templates.Values(reader, mounts))
+            self._policies(self._texts(policies))
             self._mounts(mounts)
             self._settings()
         elif self._types and self._to == "openbao" == reader.product:
@@ -124,7 +133,12 @@ class Check:
             self._lockouts()
         self._issuers()
         entries = [finding.entry(self._accepted_findings) for finding in self._findings]
-        self._refusals += findings.refusal(entries)
+        moving = {path: mount for path, mount in mounts.items() if path not in self._staying}
+        secret_names = self._secret_names(moving)
+        differences = self._differences(moving, policies, secret_names)
+        entries += differences.findings
+        self._notes += differences.notes
+        self._refusals += differences.refusals + findings.refusal(entries)
         if reader.is_earlier_holdfast:
             self._ignored_templates(self._texts(policies))
         audit_files = self._audit_files()
@@ -134,10 +148,11 @@ class Check:
             "from": {"product": reader.product, "version": reader.version},
             "to": self._to,
             "seal": seal.get("type"),
-            "moves": self._moves(mounts, policies),
+            "moves": self._moves(moving, policies, secret_names),
             "left_behind": self._left_behind,
             "findings": entries,
             "accepted": self._accepted_findings,
+            "changed_settings": differences.settings,
             "remove_after": sorted(self._unused + accepted_mounts),
             "refusals": self._refusals,
             "audit_files": audit_files,
@@ -209,26 +224,18 @@ class Check:
                 f"apply them. Remove them from these policies until after the move: {_listed(names)}."
             )
 
-    def _templates(self, texts: t.Mapping[str, str], values: templates.Values) -> None:
-        for name, text in texts.items():
-            for template, denies in templates.used_in(text).items():
-                if owners := values.rejected(template):
-                    fact = (
-                        f"OpenBao ignores the rules with {template} in the policy {name} for a value with /, * or +: "
-                        f"{_listed(owners)}."
-                    )
-                    if denies:
-                        self._refusals.append(f"{fact} One of them is a deny rule, so change the value or the policy.")
-                    else:
-                        self._notes.append(
-                            f"{fact} To keep them, set the policy's allow_slashes_in_identity_templates or "
-                            "allow_wildcards_in_identity_templates after the move."
-                        )
-                if denies and (logins := values.set_at_login(template)):
-                    self._refusals.append(
-                        f"A deny rule of the policy {name} needs the alias_metadata of {_listed(logins)}, which "
-                        "OpenBao ignores. Change the policy, or remove that setting."
-                    )
+    def _differences(
+        self, moving: t.Mapping[str, Json], policies: t.Sequence[str], secret_names: t.Mapping[str, t.Sequence[str]]
+    ) -> Differences:
+        """Apply the table of differences. In a move with a conversion, the converter does most of that."""
+        differences = Differences(self._reader, Server(self._to, self._to_version), moving, self._accepted)
+        source = self._reader.product
+        if source == self._to or (source, self._to) == ("vault", "openbao"):
+            differences.examine_policies(policies, self._staying)
+            differences.examine_mounts()
+        differences.examine_sizes(secret_names)
+        differences.conclude()
+        return differences
 
     def _policies(self, texts: t.Mapping[str, str]) -> None:
         for name, text in texts.items():
@@ -252,7 +259,7 @@ class Check:
                 self._transit_keys(path)
         if names := [entry["name"] for entry in self._left_behind if not entry["accepted"]]:
             self._refusals.append(f"OpenBao cannot serve {', '.join(names)}{findings.ACCEPT}.")
-        if unused := sorted(self._accepted - {name.strip("/") for name in self._staying}):
+        if unused := sorted(self._accepted - rows.NAMES - {name.strip("/") for name in self._staying}):
             self._notes.append(
                 f"leave_behind has no effect on {', '.join(unused)}: only what OpenBao cannot serve stays behind."
             )
@@ -331,20 +338,23 @@ class Check:
     def _staying(self) -> set[str]:
         return {*self._unused, *(entry["name"] for entry in self._left_behind)}
 
-    def _moves(self, mounts: t.Mapping[str, Json], policies: t.Sequence[str]) -> dict[str, int]:
-        reader = self._reader
-        staying = self._staying
-        moving = {path: mount for path, mount in mounts.items() if path not in staying}
-        engines = {path: mount for path, mount in moving.items() if not path.startswith("auth/")}
-        roots = []
-        for path, mount in engines.items():
-            if mount["type"] in _kv.ENGINES:
+    def _secret_names(self, moving: t.Mapping[str, Json]) -> dict[str, list[str]]:
+        """Return the names of the secrets in each KV mount."""
+        names = {}
+        for path, mount in moving.items():
+            if mount["type"] in _kv.ENGINES and not path.startswith("auth/"):
                 root = f"{path}metadata/" if _kv.version(mount) == 2 else path
-                roots.append(root)
+                names[path] = self._reader.walk(root, self._reader.keys)
+        return names
+
+    def _moves(
+        self, moving: t.Collection[str], policies: t.Sequence[str], secret_names: t.Mapping[str, t.Sequence[str]]
+    ) -> dict[str, int]:
+        engines = [path for path in moving if not path.startswith("auth/")]
         return {
             "mounts": len(engines),
             "auth_methods": len(moving) - len(engines),
             "policies": len(policies),
-            "secrets": sum(len(reader.walk(root, reader.keys)) for root in roots),
-            "tokens": len(reader.keys("auth/token/accessors/")),
+            "secrets": sum(map(len, secret_names.values())),
+            "tokens": len(self._reader.keys("auth/token/accessors/")),
         }

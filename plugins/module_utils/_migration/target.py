@@ -14,7 +14,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiEr
 from ansible_collections.holdfast.raft.plugins.module_utils._migration import schema
 from ansible_collections.holdfast.raft.plugins.module_utils._migration.inventory import GONE, mounts_of
 from ansible_collections.holdfast.raft.plugins.module_utils._migration.reader import Reader
-from ansible_collections.holdfast.raft.plugins.module_utils._migration.source import Unreadable
+from ansible_collections.holdfast.raft.plugins.module_utils._migration.source import Json, Unreadable
 
 PROBE = "holdfast-probe"  # The path of a temporary mount.
 BUILT_IN_MOUNTS = (
@@ -49,6 +49,17 @@ def plugin_types(reader: Reader) -> dict[str, list[str]]:
     except (Forbidden, NotFound):  # holdfast has no catalog.
         return {}
     return {kind: _catalog.names(catalog, kind) for kind in ("auth", "secret", "database")}
+
+
+def missing_settings(reader: Reader, settings: t.Sequence[Json]) -> list[Json]:
+    """Return those of a report's `changed_settings` that must still be written. The converter's have no value."""
+    wanted = [setting for setting in settings if "value" in setting]
+    stored = reader.each(lambda setting: reader.find(setting["name"]), wanted)
+    missing = []
+    for setting, fields in zip(wanted, stored):
+        if fields and fields.get(setting["field"]) != setting["value"]:
+            missing.append(setting)
+    return missing
 
 
 def table_entry(mount: str) -> str:

@@ -2,7 +2,7 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""The templated policy rules of Vault that OpenBao would not apply. A move between these two converts nothing."""
+"""The identity templates of policies and roles, and their values in a running cluster."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftE
 from ansible_collections.holdfast.raft.plugins.module_utils._migration import tables
 from ansible_collections.holdfast.raft.plugins.module_utils._migration.source import Json, Source
 
-_TEMPLATE = re.compile(r"\{\{\s*(.*?)\s*\}\}")
+TEMPLATE = re.compile(r"\{\{\s*(.*?)\s*\}\}")
 _FIELD = re.compile(
     r"identity\.(entity\.aliases\.[^.]+|entity|groups\.(?:ids|names)\.[^.]+)"
     r"\.(name|metadata|custom_metadata)(?:\.(.+))?"
@@ -28,10 +28,10 @@ def used_in(policy: str) -> dict[str, bool]:
     try:
         words = _policy.tokens(policy)
     except RaftError:
-        return dict.fromkeys(_TEMPLATE.findall(policy), "deny" in policy)
+        return dict.fromkeys(TEMPLATE.findall(policy), "deny" in policy)
     templates: dict[str, bool] = {}
     for index, word in enumerate(words):
-        for template in _TEMPLATE.findall(word):
+        for template in TEMPLATE.findall(word):
             denies = _block_denies(words[index + 1 :])
             templates[template] = templates.get(template, False) or denies
     return templates
@@ -59,16 +59,18 @@ def _login_folders(method_type: str) -> list[str]:
     return [listing.folder for listing in tables.AUTH_METHODS.get(method_type, ()) if listing.folder]
 
 
+def read_all(reader: Source, folder: str) -> dict[str, Json]:
+    """Return the objects in a folder by their paths, without those that are deleted meanwhile."""
+    paths = [folder + key for key in reader.keys(folder)]
+    return {path: value for path, value in zip(paths, reader.each(reader.find, paths)) if value}
+
+
 class Values:
     """The sources of template values in a cluster. Entities and groups are read only if a template needs them."""
 
     def __init__(self, reader: Source, mounts: t.Mapping[str, Json]) -> None:
         self._reader = reader
         self._mounts = mounts
-
-    def _all(self, folder: str) -> dict[str, Json]:
-        paths = [folder + key for key in self._reader.keys(folder)]
-        return dict(zip(paths, self._reader.each(self._reader.find, paths)))
 
     @functools.cached_property
     def _owners(self) -> dict[str, list[tuple[str, Json]]]:
@@ -77,20 +79,20 @@ class Values:
         Each comes with a name for messages.
         """
         owners: dict[str, list[tuple[str, Json]]] = {}
-        for entity in filter(None, self._all("identity/entity/id/").values()):
+        for entity in read_all(self._reader, "identity/entity/id/").values():
             label = f"entity {entity['name']}"
             owners.setdefault("entity", []).append((label, entity))
             for alias in entity["aliases"] or ():
                 selector = _ALIASES + alias["mount_accessor"]
                 owners.setdefault(selector, []).append((label, alias))
-        for group in filter(None, self._all("identity/group/id/").values()):
+        for group in read_all(self._reader, "identity/group/id/").values():
             label = f"group {group['name']}"
             owners[f"groups.ids.{group['id']}"] = [(label, group)]
             owners[f"groups.names.{group['name']}"] = [(label, group)]
         return owners
 
-    def rejected(self, template: str) -> list[str]:
-        """Return the entities and groups whose value for a template OpenBao rejects, because it contains /, * or +."""
+    def containing(self, template: str, characters: str) -> list[str]:
+        """Return the entities and groups whose value for a template contains one of the characters."""
         match = _FIELD.fullmatch(template)
         if not match:
             return []
@@ -102,7 +104,7 @@ class Values:
             else:
                 metadata = owner.get(field) or {}
                 value = metadata.get(key)
-            if re.search(r"[/*+]", value or ""):
+            if set(characters).intersection(value or ""):
                 labels.append(label)
         return labels
 
@@ -117,6 +119,6 @@ class Values:
             if selector != _ALIASES + mount["accessor"] or field != "custom_metadata":
                 continue
             for folder in _login_folders(mount["type"]):
-                logins = self._all(path + folder)
+                logins = read_all(self._reader, path + folder)
                 names += [name for name, login in logins.items() if key in (login.get("alias_metadata") or ())]
         return names

@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import dataclasses
 import json
+import os
 import re
 import subprocess
 import typing as t
@@ -18,6 +19,7 @@ import typing as t
 from ansible.module_utils.basic import AnsibleModule
 
 from ansible_collections.holdfast.raft.plugins.module_utils import _module
+from ansible_collections.holdfast.raft.plugins.module_utils._behaviour import rows
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError, Refused
 from ansible_collections.holdfast.raft.plugins.module_utils._products import Product
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import (
@@ -77,7 +79,7 @@ class Converter:
             )
         return cls(params["converter"], target, params["leave_behind"], secrets)
 
-    def run(self, source: str, dest: str = "") -> Report:
+    def run(self, source: str, dest: str = "", target_version: str = "") -> Report:
         """Convert `source` to `dest`, or only examine it without `dest`.
 
         Return the report, which may contain refusals.
@@ -85,9 +87,17 @@ class Converter:
         command = [self.program, "operator", "raft", "snapshot", "convert", f"--to={self.target.word}", "--format=json"]
         command += [f"--leave-behind={name}" for name in self.leave_behind]
         command += [source, dest] if dest else ["--dry-run", source]
+        # An earlier converter ignores the variable, but would reject the option.
+        environment = {**os.environ, "HOLDFAST_TO_VERSION": target_version}
         try:
             process = subprocess.run(
-                command, input=json.dumps(self.secrets), capture_output=True, text=True, errors="replace", check=False
+                command,
+                env=environment,
+                input=json.dumps(self.secrets),
+                capture_output=True,
+                text=True,
+                errors="replace",
+                check=False,
             )
         except OSError as exc:
             raise RaftError(f"the converter {self.program} cannot be started: {exc.strerror}") from exc
@@ -131,7 +141,8 @@ def describe(report: Report) -> list[str]:
     if moves:
         lines.append(f"moves: {', '.join(moves)}")
     for item in report.get("left_behind") or ():
-        lines.append(f"left behind: {item['name']} ({item['what'].rstrip('.')})")
+        label = "differs" if item["name"] in rows.NAMES else "left behind"
+        lines.append(f"{label}: {item['name']} ({item['what'].rstrip('.')})")
     for item in report.get("findings") or ():
         lines.append(f"differs: {item['name']} ({item['what'].rstrip('.')})")
     if report.get("kept_tokens") is not None:

@@ -109,6 +109,12 @@ class Clusters:
             raise RaftError(f"the cluster {plan.name} cannot be queried: {info.get('msg')}")
         return dict(zip(plan.wanted, info["nodes"]))
 
+    @functools.cached_property
+    def _new_version(self) -> str:
+        """Return the version of the first new server that responds, or ""."""
+        versions = [node.get("version") for node in self.nodes(self.filled).values()]
+        return next(filter(None, versions), "")
+
     def unseal(self, plan: Plan, **options: t.Any) -> ModuleResult:
         """Unseal a cluster, by default with the old cluster's keys."""
         timeout = plan.variables.number("holdfast_wait_timeout", 120)
@@ -117,7 +123,12 @@ class Clusters:
     def check(self, target: str, types: t.Mapping[str, list[str]]) -> ModuleResult:
         """Return what the old cluster's API shows about the move. The trial compares the settings."""
         report = self.on_old(
-            "migration_check", to=target.lower(), leave_behind=self.leave_behind, settings=False, types=types
+            "migration_check",
+            to=target.lower(),
+            to_version=self._new_version,
+            leave_behind=self.leave_behind,
+            settings=False,
+            types=types,
         )
         ansible_fields = ("changed", "failed", "warnings", "deprecations")
         return {name: value for name, value in report.items() if name not in ansible_fields}
@@ -132,6 +143,7 @@ class Clusters:
             "migration_convert",
             path=path,
             to=target.lower(),
+            to_version=self._new_version,
             leave_behind=[name for name in (*self.leave_behind, *also_left) if not findings.is_name(name)],
             converter=_converter.install(self.new.variables),
             shares_file=self.keys,

@@ -253,7 +253,11 @@ class Migration:
         summary = []
         if progress.stage == "restored":
             with self._or_go_back():
-                self._clusters.on_copy("migration_target", remove=progress.report.get("remove_after") or [])
+                self._clusters.on_copy(
+                    "migration_target",
+                    remove=progress.report.get("remove_after") or [],
+                    settings=progress.report.get("changed_settings") or [],
+                )
                 proof = self._clusters.on_copy(
                     "migration_proof",
                     state="compared",

@@ -11,7 +11,7 @@ import pytest
 from framework import ROOT
 
 
-@pytest.mark.parametrize("tool", ["role_docs", "server_docs", "cli_docs", "awx_jobs"])
+@pytest.mark.parametrize("tool", ["role_docs", "server_docs", "cli_docs", "awx_jobs", "behaviour"])
 def test_generated_files_are_up_to_date(tool: str) -> None:
     done = subprocess.run(
         [sys.executable, "-m", f"tools.generate.{tool}", "--check"],

@@ -6,6 +6,7 @@ from __future__ import annotations
 import asyncio
 import functools
 import os
+import re
 import sys
 import time
 from pathlib import Path
@@ -62,6 +63,13 @@ def _credentials(source: Product, config: SealConfig) -> Credentials:
     type=click.Choice(("holdfast", "openbao", "vault"), case_sensitive=False),
     help="The product that will restore OUT.",
 )
+@click.option(
+    "--to-version",
+    default="",
+    envvar="HOLDFAST_TO_VERSION",
+    metavar="VERSION",
+    help="The version of that product. Without it, OpenBao 2.6 or any Vault from 1.19 to 2.0.1 is assumed.",
+)
 @click.option("--dry-run", is_flag=True, help="Print the report, and write nothing.")
 @click.option(
     "--leave-behind",
@@ -82,6 +90,7 @@ def convert(
     file: Path,
     out: Path | None,
     to: str,
+    to_version: str,
     dry_run: bool,
     leave_behind: tuple[str, ...],
     configs: tuple[Path, ...],
@@ -109,6 +118,8 @@ def convert(
 
     if out is None and not dry_run:
         raise click.UsageError("name the file OUT, or use --dry-run")
+    if to_version and not re.match(r"v?[0-9]{1,9}\.[0-9]", to_version):
+        raise click.UsageError("--to-version must be a version such as 2.6.2")
     place = None if out is None or dry_run else Path(os.path.realpath(out))
     with open_snapshot(file) as archive:
         if place is not None and place.exists() and (not place.is_file() or place.samefile(file)):
@@ -122,6 +133,7 @@ def convert(
                 seals=load_seals(configs) if configs else (),
                 folder=None if place is None else place.parent,
                 progress=_Progress(),
+                target_version=to_version,
             )
             report = asyncio.run(run.convert(archive, options))
         except ConfigError as error:
@@ -143,12 +155,16 @@ def convert(
 
 def _text(report: dict[str, Any]) -> str:
     """Return the report for people to read."""
+    from holdfast.convert.behaviour.rows import NAMES
+
+    consents = {}
+    for item in report["left_behind"]:
+        state = "accepted" if item["accepted"] else "not accepted"
+        consents[item["name"]] = f"{item['name']} ({state}): {item['what']}"
     sections = {
         "Moves": [f"{name.replace('_', ' ')}: {count}" for name, count in report["moves"].items()],
-        "Left behind": [
-            f"{item['name']} ({'accepted' if item['accepted'] else 'not accepted'}): {item['what']}"
-            for item in report["left_behind"]
-        ],
+        "Left behind": [line for name, line in consents.items() if name not in NAMES],
+        "Moves, but behaves differently": [line for name, line in consents.items() if name in NAMES],
         "Dropped tokens and logins": [
             f"{one['kind']} {one['name']}: {one['reason']}" for one in report["log_in_again"]
         ],

@@ -10,7 +10,7 @@ import contextlib
 from collections.abc import Callable, Collection, Iterator, Mapping
 
 from holdfast.convert import differences
-from holdfast.convert.differences import Difference
+from holdfast.convert.behaviour.model import Difference
 from holdfast.convert.move import Move
 from holdfast.convert.report import listed
 from holdfast.core.mounts.entry import MountEntry

@@ -22,6 +22,7 @@ from cryptography.hazmat.primitives.hashes import SHA256
 from cryptography.hazmat.primitives.kdf.hkdf import HKDF
 
 from holdfast.convert import differences
+from holdfast.convert.behaviour import rows
 from holdfast.convert.encoding import NEVER, parse_time, time_text
 from holdfast.convert.move import Move
 from holdfast.convert.report import listed
@@ -63,7 +64,7 @@ def convert(move: Move, mount: MountEntry) -> None:
         _write_foreign(move, mount)
     else:
         if versioned:
-            differences.check(move, mount.prefix, {differences.METADATA_CAS: _requires_metadata_cas(move, base)})
+            differences.check(move, mount.prefix, {rows.METADATA_CAS: _requires_metadata_cas(move, base)})
         stores.carry_below(mount.data)
 
 
@@ -200,7 +201,7 @@ def _write_foreign(move: Move, mount: MountEntry) -> None:
             if old_key in stores.old:
                 created = _time_field(2, parse_time(record.as_dict()["created_time"]))
                 stores.put(_version_key(base, salt, path, version), part(1, stores.take(old_key)) + created)
-    differences.check(move, mount.prefix, {differences.METADATA_CAS: metadata_cas})
+    differences.check(move, mount.prefix, {rows.METADATA_CAS: metadata_cas})
 
 
 def _encode_metadata(path: str, metadata: Metadata) -> bytes:

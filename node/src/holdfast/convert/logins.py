@@ -16,7 +16,8 @@ from holdfast.auth.approle.store import ROLES, SALT, Role, accessor_key, role_id
 from holdfast.auth.token import roles as token_roles
 from holdfast.auth.token.records import ROLE_PREFIX
 from holdfast.convert import differences, templates
-from holdfast.convert.differences import Difference
+from holdfast.convert.behaviour import rows
+from holdfast.convert.behaviour.model import Difference
 from holdfast.convert.move import Move
 from holdfast.convert.products import VAULT
 from holdfast.core.login import lockout
@@ -54,11 +55,11 @@ def settings_problem(move: Move, mount: MountEntry, record: Record, known: Colle
 
 def token_differences(move: Move, mount: MountEntry, record: Record) -> dict[Difference, object]:
     """Return which differences apply to the token settings that all users and roles have."""
-    address = differences.APPROLE_ADDRESS if mount.type == "approle" else differences.LOGIN_ADDRESS
+    address = rows.APPROLE_ADDRESS if mount.type == "approle" else rows.LOGIN_ADDRESS
     return {
         address: record.get("token_strictly_bind_ip") and mount.type != "token",
-        differences.BATCH_TOKENS: record.get("token_type") in _BATCH_TYPES,
-        differences.ALIAS_METADATA: templates.rules_with_alias_metadata(move, mount, record),
+        rows.BATCH_TOKENS: record.get("token_type") in _BATCH_TYPES,
+        rows.ALIAS_METADATA: templates.rules_with_alias_metadata(move, mount, record),
     }
 
 
@@ -127,7 +128,7 @@ def _convert_secret_id(move: Move, mount: MountEntry, salt: bytes, role: Role, k
     reason = move.unknown_settings(secret, _SECRET_ID_FIELDS)
     outside = not networks.within(secret.get("cidr_list") or (), roles.bound_cidrs(role.record))
     path = f"{mount.prefix}role/{role.name}/secret-id-accessor/{accessor}"
-    if admit(move, "secret_id", path, secret, reason, {differences.SECRET_ID_NETWORKS: outside}):
+    if admit(move, "secret_id", path, secret, reason, {rows.SECRET_ID_NETWORKS: outside}):
         secret["secret_id_num_uses"] = secret.get("secret_id_num_uses") or secret.get("SecretIDNumUses", 0)
         stores.put_record(mount.data + role.folder + key.rpartition("/")[2], {**secret, "SecretIDNumUses": 0})
         stores.carry(index)
@@ -145,8 +146,8 @@ def convert_token_roles(move: Move) -> None:
         mount = move.mounts["auth/token/"]
         applies = token_differences(move, mount, role)
         omits_default = role["token_no_default_policy"]
-        applies[differences.NO_DEFAULT_POLICY] = omits_default and not token_roles.lists_policies(role)
-        applies[differences.ROOT_ROLE_NETWORKS] = role["token_bound_cidrs"] and _issues_lasting_root_tokens(role)
+        applies[rows.NO_DEFAULT_POLICY] = omits_default and not token_roles.lists_policies(role)
+        applies[rows.ROOT_ROLE_NETWORKS] = role["token_bound_cidrs"] and _issues_lasting_root_tokens(role)
         reason = settings_problem(move, mount, role, _TOKEN_ROLE_FIELDS)
         if admit(move, "token_role", f"auth/token/roles/{name}", role, reason, applies):
             move.stores.put_record(key, role)

@@ -15,6 +15,7 @@ from functools import partial
 from typing import Any
 
 from holdfast.convert import differences, encoding, key_mounts, kv, logins, losses, pki, role_methods, ssh, transit
+from holdfast.convert.behaviour import rows
 from holdfast.convert.move import Move
 from holdfast.convert.products import PRODUCTS, VAULT, Product
 from holdfast.convert.report import listed
@@ -252,7 +253,8 @@ def convert(move: Move) -> None:
             mount.more[kv.BACKEND_UUID] = str(uuid.uuid4())
         if mount.type == "token" and mount.config.get("token_type", "default") == "default":
             mount.config["token_type"] = "default-service"  # noqa: S105
-        differences.check(move, mount.prefix, {differences.BATCH_TOKENS: "batch" in mount.config.get("token_type", "")})
+        differences.check(move, mount.prefix, {rows.BATCH_TOKENS: "batch" in mount.config.get("token_type", "")})
+        differences.check_roles(move, mount)
         KINDS[mount.table, mount.type].convert(move, mount)
         move.report.moves["mounts"] += 1
         if move.inward:

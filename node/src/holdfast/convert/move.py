@@ -7,8 +7,9 @@ from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
+from holdfast.convert.behaviour.model import Difference, Server
 from holdfast.convert.identity import Identity
-from holdfast.convert.products import AGENT_REGISTRY, HOLDFAST, Product
+from holdfast.convert.products import AGENT_REGISTRY, HOLDFAST, OPENBAO, VAULT, Product
 from holdfast.convert.report import Report, listed
 from holdfast.convert.stores import Stores
 from holdfast.core.mounts.entry import MountEntry
@@ -20,12 +21,13 @@ class Move:
     """One conversion in progress. Each step fills in what later steps need.
 
     - `presented`: the tokens that the operator has given.
+    - `target_version`: the version that will restore the snapshot, or "" if it is unknown.
     - `mounts`, `left_mounts`: the secrets engines and auth methods that move and that do not, by API path.
     - `policies`: the rules of each policy, including those with identity templates.
     - `identity`: the entities, groups and MFA enforcements of the source.
     - `lost_groups`: for each entity that has left a group in the conversion, the name of that group.
     - `aliases`: the name of each user or role ID, by mount accessor and the name under which holdfast locks it out.
-    - `affected`: the objects to which a row of `differences.TABLE` applies, by the name of the row.
+    - `affected`: the objects to which each row of the table of differences applies.
     - `formats`: the data formats that holdfast needs for what has moved, besides those that it always needs.
     """
 
@@ -34,14 +36,25 @@ class Move:
     stores: Stores
     report: Report
     presented: list[str] = field(repr=False)
+    target_version: str = ""
     mounts: dict[str, MountEntry] = field(default_factory=dict)
     left_mounts: dict[str, MountEntry] = field(default_factory=dict)
     policies: dict[str, list[Rule]] = field(default_factory=dict)
     identity: Identity = field(default_factory=Identity)
     lost_groups: dict[str, str] = field(default_factory=dict)
     aliases: dict[tuple[str, str], str] = field(default_factory=dict, repr=False)
-    affected: dict[str, set[str]] = field(default_factory=dict)
+    affected: dict[Difference, set[str]] = field(default_factory=dict)
     formats: set[int] = field(default_factory=set)
+
+    @property
+    def servers(self) -> tuple[Server, Server]:
+        """Return the source and the target with their versions, as far as these are known."""
+        version = self.report.version
+        if self.source is VAULT and version.startswith("2.") and AGENT_REGISTRY not in self.left_mounts:
+            version = ""  # It may be OpenBao 2.0, which has Vault's layout.
+        if self.source is OPENBAO and version.startswith("2.0."):
+            version = ""  # No such release has this layout, but a build from source reports that version.
+        return Server(self.source.name, version), Server(self.target.name, self.target_version)
 
     @property
     def inward(self) -> bool:

@@ -5,7 +5,8 @@ from __future__ import annotations
 
 import hashlib
 
-from holdfast.convert import differences, pki_crls
+from holdfast.convert import pki_crls
+from holdfast.convert.behaviour import rows
 from holdfast.convert.key_mounts import Draft, refuse
 from holdfast.convert.products import OPENBAO, VAULT, Product
 from holdfast.convert.report import listed
@@ -132,12 +133,7 @@ def _role(draft: Draft, path: str, stored: Record) -> Record:
         refuse(f"it does not enforce {listed(lacking)}")
     if target is VAULT and role["not_before_bound"] != "permit":  # In Vault, no request can set not_before.
         draft.changed.append((path, "not_before_bound"))
-    templated = role["allowed_domains_template"] or role["allowed_uri_sans_template"]
-    applies = {
-        differences.ROLE_TEMPLATES: templated and not role["allow_globs_in_identity_templates"],
-        differences.NOT_BEFORE: "not_before_bound" not in stored,
-    }
-    draft.differences.append((path, applies, role))
+    draft.differences.append((path, {rows.NOT_BEFORE: "not_before_bound" not in stored}, role))
     return role
 
 
@@ -148,7 +144,7 @@ def _tidy(draft: Draft) -> Record:
     if not stored and draft.move.inward:
         settings = schemas.TIDY.new()
     record = draft.enforced(settings, schemas.AUTO_TIDY, _VAULT_TIDY)
-    draft.differences.append((schemas.TIDY_KEY, {differences.AUTO_TIDY: not stored}, record))
+    draft.differences.append((schemas.TIDY_KEY, {rows.AUTO_TIDY: not stored}, record))
     if not record["issuer_safety_buffer"]:
         record["issuer_safety_buffer"] = schemas.TIDY.new()["issuer_safety_buffer"]
     if not record["revoked_safety_buffer"]:

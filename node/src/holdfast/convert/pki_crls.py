@@ -9,7 +9,7 @@ from __future__ import annotations
 import time
 import uuid
 
-from holdfast.convert import differences
+from holdfast.convert.behaviour import rows
 from holdfast.convert.key_mounts import Draft
 from holdfast.convert.products import VAULT
 from holdfast.engines.pki import crl
@@ -49,7 +49,7 @@ def convert(draft: Draft, authority: Authority) -> None:
         listed = [] if config["disable"] else [*crl.revoked_issuers(authority), *entries]
         index = _sign(draft, authority, crl.Edition.current(state, config, now), listed)
         draft.records[_INDEX] = index
-        draft.differences.append((CRL_KEY, {differences.CRL_RENEWAL: index["crl_number_map"]}, config))
+        draft.differences.append((CRL_KEY, {rows.CRL_RENEWAL: index["crl_number_map"]}, config))
 
 
 def _sign(draft: Draft, authority: Authority, edition: crl.Edition, entries: list[crl.Entry]) -> Record:

@@ -13,9 +13,10 @@ from holdfast.api.table import router
 from holdfast.auth import settings
 from holdfast.auth.token.entry import WRAPPING
 from holdfast.convert import differences, templates
+from holdfast.convert.behaviour import acl, rows
+from holdfast.convert.behaviour.model import Difference
 from holdfast.convert.encoding import unix_time
 from holdfast.convert.move import Move
-from holdfast.convert.products import VAULT
 from holdfast.core.paths import Paths
 from holdfast.core.policy import hcl
 from holdfast.core.policy.acl import Acl, Permission, Rule
@@ -34,6 +35,7 @@ def convert(move: Move) -> None:
     stores = move.stores
     paths = router().paths
     stored = {}
+    texts = {}
     for key in stores.unclaimed(PREFIX):
         name = key.removeprefix(PREFIX)
         record = stores.record(key)
@@ -59,6 +61,8 @@ def convert(move: Move) -> None:
         except hcl.PolicySyntaxError as error:
             problem = str(error)
         _refuse(move, name, problem)
+        if not problem:
+            texts[name] = text
         new = templates.converted(move, record, move.policies.get(name, ()))
         stored[name] = record, new
         if not move.inward:
@@ -71,6 +75,7 @@ def convert(move: Move) -> None:
     if any(ALLOWS_SLASHES in new for _, new in stored.values()):
         move.formats.add(TEMPLATE_SLASHES_FORMAT)
     _report_differences(move, paths)
+    _check_written_rules(move, texts)
     templates.report(move, stored)
 
 
@@ -109,7 +114,8 @@ def _problems(move: Move, name: str, text: str, paths: Paths) -> Iterator[str]:
         for word in (*body, *capabilities):
             if word in move.target.lacks:
                 yield f'path "{path}": {word} is not supported'
-    if move.target is VAULT and (repeated := _repeated_attribute(text)):
+    rejects_repeats = True in rows.REPEATED_ATTRIBUTE.deviates(move.servers[1])
+    if rejects_repeats and (repeated := _repeated_attribute(text)):
         yield f"a block sets {repeated} twice"
     if not move.involves_holdfast:  # Only the paths with templates matter then.
         move.policies[name] = [_literal_rule(path, body) for path, body in blocks if "{{" in path]
@@ -130,7 +136,7 @@ def _problems(move: Move, name: str, text: str, paths: Paths) -> Iterator[str]:
             same_object = path.removeprefix("/").removesuffix("*").lower() == rule.path.lower()
             significant = granted - harmless
             differs = not same_object and not significant.issubset(literal.capabilities(rule.path))
-        if reason := differences.check(move, _API + name, {differences.RESPELLED_PATH: differs}):
+        if reason := differences.check(move, _API + name, {rows.RESPELLED_PATH: differs}):
             yield f'holdfast reads the path "{path}" as "{rule.path}", but {reason}'
 
 
@@ -142,10 +148,7 @@ def _literal_rule(path: str, body: Mapping[str, Any]) -> Rule:
 
 
 def _repeated_attribute(text: str) -> str:
-    """Return an attribute that a path block of an HCL policy sets twice, or "".
-
-    Vault rejects that since version 1.21.
-    """
+    """Return an attribute that a path block of an HCL policy sets twice, or ""."""
     if text.lstrip().startswith("{"):
         return ""
     for _, body, _ in syntax.parse(text):
@@ -195,7 +198,7 @@ def _has_inner_wildcard(value: object) -> bool:
     return isinstance(value, str) and (value == "*" or "*" in value[1:-1])
 
 
-def _rule_differences(rule: Rule, paths: Paths, kv1_prefixes: list[str]) -> dict[differences.Difference, object]:
+def _rule_differences(rule: Rule, paths: Paths, kv1_prefixes: list[str]) -> dict[Difference, object]:
     """Return which differences apply to one rule of a policy."""
     permission = rule.permission
     depends_on_spelling = _depends_on_spelling(rule, paths)
@@ -206,11 +209,29 @@ def _rule_differences(rule: Rule, paths: Paths, kv1_prefixes: list[str]) -> dict
         in_kv1 = any(_overlap(rule, Rule(prefix, True, False, permission)) for prefix in kv1_prefixes)
         pagination_differs = in_kv1 or "scan" in permission.capabilities
     return {
-        differences.STRICT_MATCHING: depends_on_spelling,
-        differences.PARAMETER_VALUES: allows_values or (denied_values and not depends_on_spelling),
-        differences.DENIED_WILDCARDS: any(map(_has_inner_wildcard, denied_values)),
-        differences.PAGINATION: pagination_differs,
+        rows.STRICT_MATCHING: depends_on_spelling,
+        rows.PARAMETER_VALUES: allows_values or (denied_values and not depends_on_spelling),
+        rows.DENIED_WILDCARDS: any(map(_has_inner_wildcard, denied_values)),
+        rows.PAGINATION: pagination_differs,
     }
+
+
+def _check_written_rules(move: Move, texts: Mapping[str, str]) -> None:
+    """Apply the rows that do not depend on how holdfast reads a policy."""
+    policies = {}
+    for name, text in texts.items():
+        served = [(path, body) for path, body in hcl.parse(text)[1] if move.serves(_literal_rule(path, body))]
+        policies[name] = [acl.Block(path, body) for path, body in served]
+        applies = acl.of_policy(policies[name])
+        if move.involves_holdfast and _API + name not in move.affected.get(rows.PARAMETER_VALUES, ()):
+            del applies[rows.PARAMETER_LISTS]  # The consent to STRICT_MATCHING covers its denied values.
+        differences.check(move, _API + name, applies)
+    types = {}
+    for path, mount in move.mounts.items():
+        is_versioned = (mount.options or {}).get("version") == "2"
+        types[path] = "kv2" if is_versioned else mount.type
+    for row, name in acl.list_conflicts(policies, types):
+        differences.check(move, _API + name, {row: True})
 
 
 def _report_differences(move: Move, paths: Paths) -> None:

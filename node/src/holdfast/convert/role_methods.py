@@ -10,7 +10,8 @@ from holdfast.auth import kubernetes, signatures
 from holdfast.auth.jwt import schemas as jwt
 from holdfast.auth.role_method import CONFIG, ROLES, SETTINGS
 from holdfast.convert import differences, logins
-from holdfast.convert.differences import Difference
+from holdfast.convert.behaviour import rows
+from holdfast.convert.behaviour.model import Difference
 from holdfast.convert.move import Move
 from holdfast.core.mounts.entry import MountEntry
 from holdfast.framework.records import Record
@@ -59,7 +60,7 @@ def convert(move: Move, mount: MountEntry) -> None:
         elif move.inward:
             role["bound_cidrs"] = role.pop(_FOREIGN_CIDRS, None) or role.get("bound_cidrs")
         role = SETTINGS.new() | schema.new() | role
-        applies = logins.token_differences(move, mount, role) | {differences.NUMERIC_CLAIMS: _binds_a_number(role)}
+        applies = logins.token_differences(move, mount, role) | {rows.NUMERIC_CLAIMS: _binds_a_number(role)}
         path = mount.prefix + key.removeprefix(mount.data)
         if logins.admit(move, "role", path, role, _problem(move, mount, role), applies):
             role_types.add(role.get("role_type", ""))
@@ -103,19 +104,19 @@ def _of_jwt(move: Move, config: Record, role_types: set[str]) -> dict[Difference
     issuer = config.get("bound_issuer")
     return {
         # All products check the issuer of a browser login. Out of holdfast, the check must also hold for later roles.
-        differences.JWT_ISSUER: url and not issuer and (move.outward or "jwt" in role_types),
-        differences.DISCOVERY_URL: url,
-        differences.PROVIDER_PROXY: url or config.get("jwks_url"),
-        differences.CLIENT_SECRET: config.get("oidc_client_id") and not config.get("oidc_client_secret"),
+        rows.JWT_ISSUER: url and not issuer and (move.outward or "jwt" in role_types),
+        rows.DISCOVERY_URL: url,
+        rows.PROVIDER_PROXY: url or config.get("jwks_url"),
+        rows.CLIENT_SECRET: config.get("oidc_client_id") and not config.get("oidc_client_secret"),
     }
 
 
 def _of_kubernetes(config: Record) -> dict[Difference, object]:
     """Return which differences apply to the settings of a Kubernetes mount."""
     return {
-        differences.KUBERNETES_ISSUER: not (config["disable_iss_validation"] or config.get("issuer")),
-        differences.KUBERNETES_CA: not config.get("ca_cert"),
-        differences.KUBERNETES_REVIEWER: not (config.get("token_reviewer_jwt") or config.get("disable_local_ca_jwt")),
+        rows.KUBERNETES_ISSUER: not (config["disable_iss_validation"] or config.get("issuer")),
+        rows.KUBERNETES_CA: not config.get("ca_cert"),
+        rows.KUBERNETES_REVIEWER: not (config.get("token_reviewer_jwt") or config.get("disable_local_ca_jwt")),
     }
 
 

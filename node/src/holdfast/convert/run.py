@@ -14,6 +14,7 @@ from typing import BinaryIO
 
 from holdfast.barrier.keyring import BarrierError
 from holdfast.convert import audit, differences, logins, mounts, policies, system, tokens, unlock
+from holdfast.convert.behaviour import rows
 from holdfast.convert.credentials import Credentials
 from holdfast.convert.encoding import unix_time
 from holdfast.convert.move import Move
@@ -45,6 +46,7 @@ class Options:
     seals: Sequence[AutoSeal] = ()
     folder: Path | None = None
     progress: Progress = lambda stage, done, total: None
+    target_version: str = ""
 
 
 async def convert(archive: BinaryIO, options: Options) -> Report:
@@ -84,7 +86,7 @@ async def _convert(archive: BinaryIO, options: Options) -> Report:
         stores = Stores(old, new, keyring, options.progress)
         accepted = {name.strip("/") for name in options.leave_behind}
         report = Report(source.name, "", target.name, config.type, accepted)
-        _apply_rules(Move(source, target, stores, report, credentials.tokens))
+        _apply_rules(Move(source, target, stores, report, credentials.tokens, options.target_version))
         if options.output and not report.refusals:
             with options.output() as out:
                 meta = replace(verified.meta, size=new.size)
@@ -117,7 +119,7 @@ def _add_notes(move: Move) -> None:
             "Batch tokens and wrapping tokens in JWT format stop working. A snapshot does not show who holds them.",
             "holdfast does not encrypt the names of KV version 2 secrets, so anyone with a snapshot can read them.",
         )
-    valid_names = {name.strip("/") for name in (*report.left_behind, AGENT_REGISTRY)}
+    valid_names = {name.strip("/") for name in (*report.left_behind, *rows.NAMES, AGENT_REGISTRY)}
     if unused := report.accepted - valid_names:
         report.notes.append(f"These names match nothing that is left behind: {listed(unused)}.")
 

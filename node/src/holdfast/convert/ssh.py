@@ -6,7 +6,6 @@ It stores its CA as Vault does, and OpenBao makes an issuer of that.
 
 from __future__ import annotations
 
-from holdfast.convert import differences
 from holdfast.convert.key_mounts import Draft, refuse
 from holdfast.engines.ssh import roles
 from holdfast.engines.ssh.certificates import SshKey
@@ -60,8 +59,4 @@ def _role(draft: Draft, name: str, issuer: Record) -> Record:
         stored["issuer_ref"] = "default"
         draft.changed.append((name, "issuer_ref"))
     roles.checked(stored)
-    role = draft.enforced(stored, roles.ROLE, ("role_version",)) | {"role_version": _ROLE_VERSION}
-    templated = any(role[f"{field}_template"] for field in ("allowed_users", "default_user", "allowed_domains"))
-    applies = {differences.ROLE_TEMPLATES: templated and not role["allow_commas_in_identity_templates"]}
-    draft.differences.append((name, applies, role))
-    return role
+    return draft.enforced(stored, roles.ROLE, ("role_version",)) | {"role_version": _ROLE_VERSION}

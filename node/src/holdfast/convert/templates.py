@@ -17,7 +17,9 @@ import re
 from collections import defaultdict
 from collections.abc import Collection, Mapping
 
-from holdfast.convert.differences import TEMPLATE_VALUES
+from holdfast.convert import differences
+from holdfast.convert.behaviour import rows
+from holdfast.convert.behaviour.model import Server
 from holdfast.convert.move import Move
 from holdfast.convert.products import HOLDFAST, OPENBAO, VAULT, Product
 from holdfast.convert.report import listed
@@ -29,7 +31,6 @@ from holdfast.identity.profile import Profile
 
 _SLASHES = "AllowSlashesInIdentityTemplates"
 _WILDCARDS = "AllowWildcardsInIdentityTemplates"
-_FIRST_WITH_SETTINGS = [2, 6]  # Earlier versions of OpenBao use every value.
 _TEMPLATE = re.compile(r"\{\{\s*(.*?)\s*\}\}", re.DOTALL)
 _CHOSEN_VALUE = re.compile(r"\{\{[^}]*(?:\.name\s*\}|metadata\.)")  # A template whose value is not a generated ID.
 _OWN_ENTITY = "identity/entity/name/{{identity.entity.name}}"  # The default policy lets each entity read this.
@@ -106,11 +107,12 @@ def _applies(product: Product, policy: Record, rule: Rule, values: list[str | No
 def _templated_rules(move: Move) -> list[tuple[str, Rule, list[str]]]:
     """Return the policy's name, the rule and its templates for each rule that the target may expand differently."""
     templated = []
+    own_entity_matters = move.target is VAULT or True in rows.TEMPLATE_ERRORS.deviates(move.servers[1])
     for name, rules in move.policies.items():
         for rule in rules:
             if not move.serves(rule) or "{{" not in rule.path:
                 continue
-            if rule.path == _OWN_ENTITY and move.target is not VAULT:
+            if rule.path == _OWN_ENTITY and not own_entity_matters:
                 continue
             templates = _TEMPLATE.findall(rule.path)
             if templates != ["identity.entity.id"]:
@@ -118,12 +120,11 @@ def _templated_rules(move: Move) -> list[tuple[str, Rule, list[str]]]:
     return templated
 
 
-def _is_from_early_openbao(move: Move) -> bool:
-    """Return whether the source is an OpenBao that has no settings for templates yet."""
-    if move.source is not OPENBAO:
-        return False
-    version = [int(number) for number in re.findall(r"\d+", move.report.version)]
-    return version < _FIRST_WITH_SETTINGS
+def _effective(server: Server, policy: Record) -> Record:
+    """Return the settings with which a server expands a policy. Early versions of OpenBao use every value."""
+    if server.product == OPENBAO.name and True in rows.TEMPLATE_SLASHES.deviates(server):
+        return {_SLASHES: True, _WILDCARDS: True}
+    return policy
 
 
 def _gains_access(rule: Rule, applied: set[bool], will_apply: set[bool], unusual_values: list[str]) -> bool:
@@ -143,7 +144,7 @@ def report(move: Move, stored: Mapping[str, tuple[Record, Record]]) -> None:
     `stored` has the old and the new record of each policy that moves.
     """
     rules = _templated_rules(move)
-    used_every_value = _is_from_early_openbao(move)
+    source, target = move.servers
     if not rules:
         return
     gains = defaultdict(set)
@@ -160,10 +161,10 @@ def report(move: Move, stored: Mapping[str, tuple[Record, Record]]) -> None:
             if before == after and not unusual_values:
                 continue
             old_policy, new_policy = stored[name]
-            if used_every_value:
-                old_policy = {_SLASHES: True, _WILDCARDS: True}
-            applied = _applies(move.source, old_policy, rule, before)
-            will_apply = _applies(move.target, new_policy, rule, after)
+            applied = _applies(move.source, _effective(source, old_policy), rule, before)
+            will_apply = _applies(move.target, _effective(target, new_policy), rule, after)
+            is_rejected = None not in after and will_apply == {False}
+            differences.check(move, f"sys/policies/acl/{name}", {rows.TEMPLATE_ERRORS: is_rejected})
             if None not in before or None not in after:
                 affected_policies.add(name)
             if _gains_access(rule, applied, will_apply, unusual_values):
@@ -183,7 +184,7 @@ def report(move: Move, stored: Mapping[str, tuple[Record, Record]]) -> None:
         effect = f"Some entities have unusual template values, which {move.target.title} may treat differently"
     if affected_policies:
         names = ", ".join(sorted(affected_policies))
-        move.report.left_behind[TEMPLATE_VALUES.name] = f"{effect}. These policies are affected: {names}."
+        move.report.left_behind[rows.TEMPLATE_VALUES.name] = f"{effect}. These policies are affected: {names}."
 
 
 def rules_with_alias_metadata(move: Move, mount: MountEntry, record: Record) -> list[tuple[str, Rule]]:

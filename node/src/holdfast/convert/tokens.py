@@ -16,6 +16,7 @@ from holdfast.auth.token.entry import WRAPPING, TokenEntry
 from holdfast.auth.token.records import ACCESSOR_PREFIX, ID_PREFIX, PARENT_PREFIX, SALT_KEY, salted_id
 from holdfast.auth.token.signed import SIGNING_KEY, token_id
 from holdfast.convert import differences, foreign_tokens
+from holdfast.convert.behaviour import rows
 from holdfast.convert.foreign_tokens import LEASE_INDEX, LEASES
 from holdfast.convert.move import Move
 from holdfast.core.mounts.entry import AUTH_PATH
@@ -211,8 +212,8 @@ def _check_differences(move: Move, entry: TokenEntry) -> str:
     """Report how the target treats a token differently. Return why it cannot move, or "" if it can."""
     has_own_limit = entry.explicit_max_ttl or entry.period
     applies = {
-        differences.TOKEN_NETWORKS: entry.bound_cidrs and not entry.ttl,
-        differences.TOKEN_RENEWAL: entry.role and entry.renewable and has_own_limit,
+        rows.TOKEN_NETWORKS: entry.bound_cidrs and not entry.ttl,
+        rows.TOKEN_RENEWAL: entry.role and entry.renewable and has_own_limit,
     }
     # A role may have thousands of tokens, and it is what the operator knows.
     if entry.role:

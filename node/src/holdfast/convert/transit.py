@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+from holdfast.convert.behaviour import rows
 from holdfast.convert.key_mounts import Draft, refuse
 from holdfast.engines.transit import keys
 from holdfast.engines.transit.keys import ARCHIVE_PREFIX, POLICY_PREFIX
@@ -43,6 +44,7 @@ def rule(draft: Draft) -> None:
         with draft.checking(f"keys/{name}"):
             key = _checked(draft, draft.read(place), draft.read(ARCHIVE_PREFIX + name))
             draft.records[place], draft.records[ARCHIVE_PREFIX + name] = key.records()
+            draft.differences.append((f"keys/{name}", {rows.RSA_PADDING: key.kind.family == "rsa"}, {}))
     with draft.checking(CONFIG_KEY):
         if config := draft.read(CONFIG_KEY):
             draft.records[CONFIG_KEY] = draft.known(config, ("disable_upsert",))

@@ -74,7 +74,9 @@ class Snapshot:
             self.put(mount.key if self.product is HOLDFAST else f"core/{table}/{mount.uuid}", stored)
         return mount.data
 
-    async def convert(self, target: Product, leave_behind: Collection[str] = ()) -> tuple[Report, bytes]:
+    async def convert(
+        self, target: Product, leave_behind: Collection[str] = (), version: str = ""
+    ) -> tuple[Report, bytes]:
         """Return the report and the new archive, which is empty if the conversion is refused."""
         spool, old, new = Spool(io.BytesIO()), io.BytesIO(), io.BytesIO()
         for key, value in self.values.items():
@@ -84,7 +86,7 @@ class Snapshot:
         given = credentials.parse(_KEYS)
         given.tokens += self.tokens
         options = run.Options(target, lambda *_: given, lambda: contextlib.nullcontext(new), leave_behind)
-        return await run.convert(old, options), new.getvalue()
+        return await run.convert(old, replace(options, target_version=version)), new.getvalue()
 
     async def converted(self, target: Product, leave_behind: Collection[str] = ()) -> Snapshot:
         report, archive = await self.convert(target, leave_behind)

@@ -9,12 +9,14 @@ from collections.abc import Callable
 from typing import Any, NamedTuple
 
 import pytest
+from cryptography.hazmat.primitives.asymmetric import rsa
 
 from holdfast.auth.approle import roles
 from holdfast.auth.approle.store import SALT, Role, accessor_key
 from holdfast.auth.token import records
 from holdfast.auth.token.entry import TokenEntry
-from holdfast.convert import differences, foreign_tokens
+from holdfast.convert import foreign_tokens
+from holdfast.convert.behaviour import rows
 from holdfast.convert.products import HOLDFAST, OPENBAO, VAULT, Product
 from holdfast.convert.report import Report
 from holdfast.core.policy.store import Policy
@@ -23,7 +25,7 @@ from holdfast.engines.kv2_model import Config
 from holdfast.framework.records import SECOND
 from holdfast.protobuf import number
 from holdfast.storage.types import ABSENT
-from tests.unit.convert.engines import pki, ssh
+from tests.unit.convert.engines import pki, ssh, transit
 from tests.unit.convert.snapshots import Snapshot
 
 Fill = Callable[[Snapshot], object]
@@ -92,6 +94,17 @@ def token(**settings: Any) -> Fill:
 def policy(path: str, body: str = "", capability: str = "update") -> Fill:
     text = f'path "{path}" {{\ncapabilities = ["{capability}"]\n{body}\n}}'
     return lambda old: old.put("sys/policy/p", {"Version": 2, "Raw": text})
+
+
+def nested_rules(old: Snapshot) -> None:
+    text = 'path "kv1/*" { capabilities = ["list"] }\npath "kv1/a/*" { capabilities = ["deny"] }'
+    old.put("sys/policy/p", {"Version": 2, "Raw": text})
+
+
+def rsa_key(old: Snapshot) -> None:
+    numbers = rsa.generate_private_key(65537, 2048).private_numbers()
+    private = {"N": numbers.public_numbers.n, "E": 65537, "D": numbers.d, "Primes": [numbers.p, numbers.q]}
+    transit(type=3, keys={"1": {"rsa_key": private}})(old)
 
 
 def alias_metadata(old: Snapshot) -> None:
@@ -175,27 +188,38 @@ CASES = [
     Case("not-before", pki(), "m/roles/r", "store", "", VAULT),
     Case("not-before", pki(), "m/roles/r", "", ""),
     Case(
-        "role-templates", pki({"role/r": {"allowed_domains_template": True}}), "m/roles/r", "consent", "consent", VAULT
+        "role-templates",
+        pki({"role/r": {"allowed_domains_template": True}}),
+        "m/roles/r",
+        "consent note",
+        "consent",
+        VAULT,
     ),
     Case(
         "role-templates", ssh({"roles/r": {"allowed_users_template": True}}), "m/roles/r", "consent", "consent", VAULT
     ),
     Case("role-templates", ssh(), "m/roles/r", "", "", VAULT),
+    Case("strict-matching", policy("identity/group/name/admins", capability="deny"), POLICY, "note", "consent"),
+    Case("list-rules", nested_rules, POLICY, "consent", "consent", VAULT),
+    Case("list-rules", nested_rules, POLICY, "", ""),
+    Case("lease-paths", policy("sys/revoke-prefix/*"), POLICY, "", "consent"),
+    Case("any-key-type", pki({"role/r": {"key_type": "any"}}), "m/roles/r", "note", "consent", VAULT),
+    Case("rsa-padding", rsa_key, "m/keys/k", "consent", "", VAULT),
+    Case("rsa-padding", transit(), "m/keys/k", "", "", VAULT),
 ]
-ROWS = {row.name: row for row in differences.TABLE}
 
 
 def outcome(report: Report, name: str, path: str) -> str:
     """Return how a report treats one row for the object at `path`, or "" if it does not mention them."""
-    row = ROWS[name]
-    words = row.others.replace("`", "")
-    notes = [note for note in report.notes if words in note and path in note]
+    deviations = [row.deviation.replace("`", "") for row in rows.TABLE if row.name == name]
+    mentions = re.compile("|".join(map(re.escape, deviations))).search
+    notes = [note for note in report.notes if mentions(note) and path in note]
     found = {
         "consent": path in report.left_behind.get(name, "") and name in report.refusals[-1],
         "store": notes and path in dict(report.changed_settings) and "To keep" in notes[0],
         "note": notes and "To keep" not in notes[0],
-        "drop": any(words in reason and one.startswith(path) for _, one, reason in report.log_in_again),
-        "refuse": any(words in problem and path in problem for problem in report.problems),
+        "drop": any(mentions(reason) and one.startswith(path) for _, one, reason in report.log_in_again),
+        "refuse": any(mentions(problem) and path in problem for problem in report.problems),
     }
     return " ".join(kind for kind, value in found.items() if value)
 
@@ -212,13 +236,31 @@ async def test_a_row_has_its_outcome_in_each_direction(case: Case) -> None:
     assert [outcome(report, case.name, case.path) for report in (inward, outward)] == [case.inward, case.outward]
 
 
-def test_every_row_is_listed_has_a_case_and_a_usable_name() -> None:
-    assert set(differences.TABLE) == {
-        one for one in vars(differences).values() if isinstance(one, differences.Difference)
-    }
-    assert {case.name for case in CASES} == set(ROWS) - {"template-values"}
-    assert len(ROWS) == len(differences.TABLE)
-    assert all(re.fullmatch(r"[a-z-]+", name) for name in ROWS)
+def test_every_row_has_a_case_and_a_usable_name() -> None:
+    tested_below = {"template-values", "repeated-attribute"}
+    found_through_the_api = {"cert-renewal", "request-limits"}
+    assert {case.name for case in CASES} == rows.NAMES - tested_below - found_through_the_api
+    assert all(re.fullmatch(r"[a-z-]+", name) for name in rows.NAMES)
+
+
+@pytest.mark.parametrize(
+    ("fill", "refusal", "harmless_version", "version"),
+    [
+        (policy("a", 'denied_parameters = {a = ["1"]}'), "parameter-values", "1.19.0", "2.0.1"),
+        (policy("a", 'capabilities = ["read"]'), "sets capabilities twice", "1.19.0", "2.0.1"),
+        (nested_rules, "list-rules", "2.0.3", "2.0.1"),
+    ],
+)
+async def test_the_version_of_vault_decides(fill: Fill, refusal: str, harmless_version: str, version: str) -> None:
+    old = await Snapshot.of(OPENBAO)
+    fill(old)
+    assert (await old.convert(VAULT, version=harmless_version))[0].refusals == []
+    assert refusal in (await old.convert(VAULT, version=version))[0].refusals[0]
+
+
+async def test_the_roles_of_a_copied_mount_are_checked() -> None:
+    report = await reported(pki({"role/r": {"allowed_domains_template": True}}), OPENBAO, VAULT)
+    assert outcome(report, "role-templates", "m/roles/r") == "consent"
 
 
 async def test_a_template_for_metadata_needs_consent_for_vault() -> None:

@@ -243,3 +243,13 @@ async def test_archived_versions_of_a_backup(transit: Mounted, monkeypatch, limi
     backup = await transit.read("backup/app")
     monkeypatch.setattr("holdfast.engines.transit.management._MAX_VERSIONS", limit)
     assert await transit.status("POST", "restore/copy", **backup) == status
+
+
+async def test_a_signature_without_a_hash(transit: Mounted) -> None:
+    await transit.write("keys/app", type=RSA)
+    body = {"input": DATA, "hash_algorithm": "none", "prehashed": True, "signature_algorithm": "pkcs1v15"}
+    signature = (await transit.write("sign/app", **body))["signature"]
+    assert (await transit.write("verify/app", signature=signature, **body))["valid"]
+    assert not (await transit.write("verify/app", signature=signature, **body | {"input": zeros(6)}))["valid"]
+    for field, value in {"prehashed": False, "signature_algorithm": "pss", "input": zeros(246)}.items():
+        assert field in await transit.refusal("sign/app", **body | {field: value})

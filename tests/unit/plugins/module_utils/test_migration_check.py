@@ -68,9 +68,9 @@ def node(monkeypatch):
     monkeypatch.setattr(reader, "read_node", lambda leader: leader.node)
 
 
-def checked(changes=(), to="openbao", leave_behind=(), **server):
+def checked(changes=(), to="openbao", leave_behind=(), to_version="", **server):
     with Vault(changes, **server) as vault:
-        report = Check(vault, to, leave_behind).report()
+        report = Check(vault, to, leave_behind, to_version=to_version).report()
     assert report["ok"] == (not report["refusals"])
     return report
 
@@ -181,7 +181,7 @@ SUBSCRIBES = {f"{POLICIES}web": {"policy": RULES.replace("read", "subscribe")}}
         ({"auth/people/users/": {"keys": ["ann"]}}, {}, "auth/people/users/ann cannot be read"),
         ({**templated("entity.name"), **entity()}, {}, ""),
         ({**templated("entity.name"), **entity("a/b")}, {}, "entity a/b. One of them is a deny rule"),
-        ({**templated("entity.name", "read"), **entity("a/b")}, {}, ""),
+        ({**templated("entity.name", "read"), **entity("a/b")}, {}, "would change template-values"),
         ({**templated("entity.id"), **entity("a/b")}, {}, ""),
         ({**templated("entity.metadata.team"), **entity(metadata={"team": "*"})}, {}, "is a deny rule"),
         ({**templated("entity.aliases.auth_1.name"), **entity(alias="a+b")}, {}, "is a deny rule"),
@@ -206,6 +206,81 @@ SUBSCRIBES = {f"{POLICIES}web": {"policy": RULES.replace("read", "subscribe")}}
 )
 def test_what_forbids_a_move(changes, given, refusal):
     assert [refusal in text for text in checked(changes, **given)["refusals"]] == ([True] if refusal else [])
+
+
+def web(text):
+    return {f"{POLICIES}web": {"policy": text}}
+
+
+def role(kind, **fields):
+    return {**mounted("m/", kind), "m/roles/": {"keys": ["r"]}, "m/roles/r": fields}
+
+
+def secret(answer):
+    return {**mounted("m/", "kv", options={"version": "2"}), "m/metadata/": {"keys": ["s"]}, "m/data/s": answer}
+
+
+DENIED_VALUE = web('path "a" { denied_parameters = { "policies" = ["admin"] } }')
+OWN_ENTITY = web('path "identity/entity/name/{{identity.entity.name}}" { capabilities = ["read"] }')
+SSH_ROLE = role("ssh", allowed_users="{{identity.entity.name}}", allowed_users_template=True)
+CERT = {"sys/auth": {"c/": {"type": "cert", "accessor": "auth_1"}}}
+CERT_TOKENS = {**CERT, "sys/leases/lookup/auth/c/": {"keys": ["login/"]}}
+LARGE = secret({"data": {str(number): "a" for number in range(500)}})
+
+
+@pytest.mark.parametrize(
+    ("changes", "move", "name"),
+    [
+        (DENIED_VALUE, {}, "parameter-values"),
+        (DENIED_VALUE, {"version": "1.19.0"}, ""),
+        (DENIED_VALUE, {"to": "vault"}, ""),
+        (DENIED_VALUE, {"version": "1.19.0", "to": "vault", "to_version": "2.0.1"}, "parameter-values"),
+        (web('{"path": [{"a": [{"allowed_parameters": [{"b": ["c"]}]}]}]}'), {}, "parameter-values"),
+        (web('path "a" { denied_parameters { b = ["c"] } denied_parameters { d = [] } }'), {}, "parameter-values"),
+        (web('path "a" { allowed_parameters = { b = [], ttl = ["1h"], c = [true] } }'), {}, ""),
+        (web('path "a/*" { policy = "read" } path "a/b/*" { policy = "deny" }'), {}, "list-rules"),
+        (web('path "a" { comment = <<END\ntext\nEND\n}'), {"version": "1.19.0"}, "list-rules"),
+        ({**templated("entity.name"), **entity("a+b")}, {"version": "2.0.1"}, ""),
+        ({**OWN_ENTITY, **entity("a/b")}, {}, ""),
+        ({**OWN_ENTITY, **entity("a/b")}, {"to_version": "2.7.3"}, "template-values"),
+        ({**SSH_ROLE, **entity()}, {}, ""),
+        ({**SSH_ROLE, **entity("a,b")}, {}, "role-templates"),
+        (transit("rsa-2048"), {}, "rsa-padding"),
+        (CERT, {}, ""),
+        (CERT_TOKENS, {}, "cert-renewal"),
+        ({**CERT_TOKENS, "auth/c/config": {"disable_binding": True}}, {}, ""),
+        ({**CERT, "sys/leases/lookup/auth/c/": (403,)}, {}, "cert-renewal"),
+        (role("pki", key_type="ec"), {}, "not-before"),  # The token may not patch the role.
+        (LARGE, {}, "request-limits"),
+        (LARGE, {"to": "holdfast"}, "request-limits"),
+        (secret((404,)), {}, ""),
+    ],
+)
+def test_a_change_of_behaviour_needs_consent(changes, move, name):
+    names = [name] if name else []
+    report = checked(changes, **move)
+    assert ([finding["name"] for finding in report["findings"]], report["ok"]) == (names, not name)
+    accepted = checked(changes, leave_behind=names, **move)
+    assert (accepted["refusals"], accepted["notes"]) == ([], report["notes"])
+
+
+def test_a_lost_grant_names_its_entity_and_the_setting_that_keeps_it():
+    [finding] = checked({**templated("entity.name", "read"), **entity("a/b")})["findings"]
+    assert "allow_slashes_in_identity_templates" in finding["what"]
+    assert "entity a/b" in finding["what"]
+
+
+def test_a_policy_that_the_later_version_cannot_parse_is_refused():
+    changes = web('path "a" { capabilities = ["read"] capabilities = ["list"] }')
+    assert "attribute twice" in checked(changes, "vault", version="1.19.0", to_version="2.0.1")["refusals"][0]
+
+
+def test_a_pki_role_keeps_its_behaviour_unless_the_change_is_accepted():
+    changes = {**role("pki", key_type="ec"), "sys/capabilities-self": dict.fromkeys([*NEEDS, "m/roles/r"], ("root",))}
+    report = checked(changes)
+    assert report["ok"]
+    assert report["changed_settings"] == [{"name": "m/roles/r", "field": "not_before_bound", "value": "forbid"}]
+    assert checked(changes, leave_behind=["not-before"])["changed_settings"] == []
 
 
 def test_a_template_counts_as_denying_if_any_of_its_own_rules_does():
@@ -236,7 +311,7 @@ def test_only_accepted_mounts_that_openbao_cannot_serve_are_removed():
             "set issuer in identity/oidc/config",
         ),
         ({"identity/oidc/client/": {"keys": ["c"]}}, "An OIDC provider without an issuer"),
-        ({**templated("entity.name", "read"), **entity("a/b")}, "allow_slashes_in_identity_templates"),
+        (CERT, "must log in again"),
     ],
 )
 def test_what_the_operator_is_told(changes, note):

@@ -141,13 +141,14 @@ def data_key(key: Key, item: Item) -> Record:
     return body
 
 
-def _hash(item: Item) -> hashes.HashAlgorithm:
+def _hash_field(item: Item) -> str:
     if item.get("urlalgorithm"):
-        field = "urlalgorithm"
-    elif item.get("hash_algorithm"):
-        field = "hash_algorithm"
-    else:
-        field = "algorithm"
+        return "urlalgorithm"
+    return "hash_algorithm" if item.get("hash_algorithm") else "algorithm"
+
+
+def _hash(item: Item) -> hashes.HashAlgorithm:
+    field = _hash_field(item)
     name = fields.string(item, field) or "sha2-256"
     if name not in _HASHES:
         raise ApiError(400, f"invalid {field.removeprefix('url')}: it must be {', '.join(_HASHES)}")
@@ -183,6 +184,10 @@ def _scheme(version: Version, item: Item, *, verifies: bool) -> tuple[Any, ...]:
         raise ApiError(400, f"key type {version.kind.name} does not support signing")
     if version.kind.family == "ed25519":
         return ()
+    if version.kind.family == "rsa" and fields.string(item, _hash_field(item)) == "none":
+        if not fields.boolean(item, "prehashed") or fields.string(item, "signature_algorithm") != "pkcs1v15":
+            raise ApiError(400, "hash_algorithm=none needs prehashed=true and signature_algorithm=pkcs1v15")
+        return padding.PKCS1v15(), utils.NoDigestInfo()
     algorithm = _hash(item)
     hashed = utils.Prehashed(algorithm) if fields.boolean(item, "prehashed") else algorithm
     if version.kind.family == "ec":

@@ -37,3 +37,8 @@ def test_the_proof_says_what_it_has_not_compared() -> None:
         "not compared (expired: 1)",
         "not compared, so test them yourself: the contents of ldap/, team/",
     ]
+
+
+def test_what_moves_is_not_called_left_behind():
+    report = {"left_behind": [{"name": name, "what": "Text."} for name in ("role-templates", "aws/")]}
+    assert conversion.describe(report) == ["differs: role-templates (Text)", "left behind: aws/ (Text)"]
