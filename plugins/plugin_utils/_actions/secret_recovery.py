@@ -82,9 +82,9 @@ class RecoveryTask:
         if failed_names := [entry.name for entry in objects if entry.state == FAILED]:
             message = (
                 f"{shortened(failed_names, MAX_FAILED_NAMES)} cannot be recovered, which does not affect the rest. "
-                "The report has the reasons. Correct them, or set holdfast_items_before or holdfast_items_to"
+                "Correct the causes above, or set holdfast_items_before or holdfast_items_to"
             )
-            result.update(failed=True, msg=message)
+            result.update(failed=True, msg="\n".join([*lines, message]))  # No later task shows the report.
         return result
 
     def _write(self, recovery: Recovery, journal: Journal, before: int) -> None:

@@ -249,7 +249,7 @@ def test_a_refused_secret_fails_the_run_after_the_rest_is_written(cluster):
     cluster.errors["v1/app"] = ApiError("bad name", 400, "")
     result = cluster.recover(f"v1/app,{POLICY}")
     assert (result["failed"], result["changed"], cluster.written_paths) == (True, True, [POLICY])
-    assert "  failed: v1/app (bad name)" in result["lines"]
+    assert "  failed: v1/app (bad name)" in result["msg"].splitlines()
     assert not list(cluster.home.iterdir())
 
 
