@@ -130,17 +130,40 @@ def test_the_reset_of_a_role_is_predicted_and_shown(server, filled, warnings):
             assert f"{verb} {names[0]} (was " in warnings[-1]
 
 
+def limited_token(server, path, **limit):
+    rules = {"path": {path: {"capabilities": ["read", "update"], **limit}}}
+    server.call("sys/policies/acl/limited", policy=json.dumps(rules))
+    return server.call("auth/token/create", policies=["limited"])["auth"]["client_token"]
+
+
 @pytest.mark.parametrize("limit", [{}, {"denied_parameters": {"usage": []}}])
 @pytest.mark.parametrize("reference", ["default", "root"])
 def test_an_issuer_keeps_its_fields_with_a_limited_token(server, reference, limit):
     path = f"pki/issuer/{reference}"
     server.call(path, issuer_name="root", crl_distribution_points="https://ca.example/own")
     before = stored(server, path)
-    rules = {"path": {path: {"capabilities": ["read", "update"], **limit}}}
-    server.call("sys/policies/acl/issuer", policy=json.dumps(rules))
-    token = server.call("auth/token/create", policies=["issuer"])["auth"]["client_token"]
+    token = limited_token(server, path, **limit)
     settles(server, entry(path, leaf_not_after_behavior="permit"), token=token)
     assert stored(server, path) == before | {"leaf_not_after_behavior": "permit"}
+
+
+def test_an_issuer_does_not_lose_the_name_in_its_entrys_path(server):
+    path = "pki/issuer/root"
+    before = stored(server, path)
+    token = limited_token(server, path, allowed_parameters={"issuing_certificates": []})
+    with pytest.raises(ModuleFailed, match="allow this token to send issuer_name"):
+        apply(server, entry(path, issuing_certificates=["https://ca.example/new"]), token=token)
+    assert stored(server, path) == before
+
+
+@pytest.mark.parametrize("denied", [["token_policies"], ["token_policies", "bound_audiences"]])
+def test_a_forbidden_field_does_not_hold_back_a_required_one(server, denied):
+    path = "auth/ci/role/delegated"
+    server.call(path, role_type="jwt", user_claim="sub", bound_audiences="a", token_policies="a", token_ttl=60)
+    before = stored(server, path)
+    token = limited_token(server, path, denied_parameters={name: [] for name in denied})
+    settles(server, entry(path, **TTL), token=token)
+    assert stored(server, path) == before | TTL
 
 
 def test_a_write_keeps_what_an_earlier_entry_has_written(server):
@@ -199,6 +222,34 @@ def test_single_sign_on_is_not_switched_off_unnoticed(server, warnings, provider
     settles(server, entry(path, {"oidc_client_secret": PASSWORD}, default_role="r"))
     settles(server, entry(path, oidc_discovery_url=provider, bound_issuer="b"))
     assert 'oidc_client_secret (was "(hidden)").' in warnings[-1]
+
+
+def test_a_declared_client_id_does_not_erase_its_secret_unnoticed(server, warnings, provider):
+    path = "auth/sso/config"
+    client = {"oidc_discovery_url": provider, "oidc_client_id": "a"}
+    server.call(path, **client, oidc_client_secret=PASSWORD, bound_issuer="kept")
+    with pytest.raises(ModuleFailed, match="oidc_client_secret cannot be read"):
+        apply(server, entry(path, oidc_client_id="a", default_role="r"))
+    if server.program != HOLDFAST:  # The others have no client without a secret.
+        return
+    result = settles(server, entry(path, **client, default_role="r"))
+    assert "oidc_client_secret: (reset)" in result["diff"][0]["after"]
+    assert "has reset oidc_client_secret" in warnings[-1]
+    assert server.read(path)["bound_issuer"] == "kept"
+    warnings.clear()
+    settles(server, entry(path, {"oidc_client_secret": ""}, **client, default_role="other"))
+    assert warnings == []
+
+
+def test_a_field_that_follows_another_is_not_fixed_at_its_old_value(server, warnings):
+    for mount in ("by-hand", "declared"):
+        server.call(f"sys/mounts/{mount}", type="pki")
+        server.call(f"{mount}/config/auto-tidy", enabled=True, tidy_revoked_certs=True, safety_buffer=7200)
+    for data in ({"interval_duration": 600}, {"safety_buffer": 9000}):
+        server.call("by-hand/config/auto-tidy", **data)
+        settles(server, entry("declared/config/auto-tidy", **data))
+    assert server.read("declared/config/auto-tidy") == server.read("by-hand/config/auto-tidy")
+    assert warnings == []
 
 
 def test_stored_fields_do_not_complete_an_entry_that_would_erase_a_secret(server, warnings):

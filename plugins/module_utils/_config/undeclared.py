@@ -17,6 +17,8 @@ from ansible_collections.holdfast.raft.plugins.module_utils._config.path_help im
 
 # Names of one setting, apart from the pairs such as `ttl` and `token_ttl`, and those that a path's help gives.
 SYNONYMS = {**values.RENAMED, "lease": "ttl", "rules": "policy", "method_name": "name"}
+# Fields that a server returns with the value of another field, until they are written.
+FOLLOWS = {"revoked_safety_buffer": "safety_buffer"}
 # What a server may choose for a PKI or SSH role that leaves these fields out.
 CHOSEN_FOR_ROLES = {"key_type": ("rsa",), "key_bits": (256, 2048), "signature_bits": (256,), "port": (22,)}
 
@@ -31,6 +33,7 @@ def of(stored: Fields, declared: Fields, described: PathHelp) -> Fields:
     """Return the stored fields that are not declared under any of their names."""
     settings = {_setting(str(name), described) for name in declared}
     settings.update([f"{name}_set" for name in settings])  # Such a flag shows that a secret is stored.
+    settings.update(name for name, source in FOLLOWS.items() if stored.get(name) == stored.get(source))
     fields = {name: value for name, value in stored.items() if _setting(name, described) not in settings}
     if all(map(values.is_empty, stored.values())):  # Settings that were never written are empty despite their defaults.
         return {name: value for name, value in fields.items() if isinstance(value, bool)}

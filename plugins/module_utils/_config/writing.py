@@ -27,11 +27,12 @@ from ansible_collections.holdfast.raft.plugins.module_utils._config.entries impo
     Fields,
     texts_in,
 )
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, Refused
 
 CAS_REQUIRED = "check-and-set parameter required"
 # A policy may forbid a field, and some engines report an invalid one with the status 500.
 REFUSALS = (400, 403, 500)
+OIDC_SECRET = "oidc_client_secret"  # Every write without it erases it, and no read shows that.
 RESET_ROLES = ("pki/roles/{}", "ssh/roles/{}")
 
 
@@ -74,6 +75,7 @@ class Write:
         self._entry = entry
         self._table = table
         self._help = path_help.PathHelp()
+        self._stored: Fields = {}
         self._undeclared: Fields = {}
         self._sent: Fields = {}  # The undeclared fields of the last accepted request.
         self._keeps_fields = _route(entry, table) not in RESET_ROLES
@@ -85,13 +87,15 @@ class Write:
             return
         if not _is_replaced_whole(self._entry, self._table):
             self._read_undeclared()
-        fields = undeclared.at_risk(self._undeclared, self._help) if self._keeps_fields else {}
-        secrets = self._secrets_behind(self._undeclared)
+        at_risk = undeclared.at_risk(self._undeclared, self._help) if self._keeps_fields else {}
+        fields = at_risk
+        secrets = self._secrets_behind(self._stored)
         while fields and not secrets:
             error = self._attempt(fields)
             if error is None:
                 return
-            words = set(re.findall(r"\w+", " ".join(error.errors)))
+            self._protect_issuer_name(fields, error)
+            words = _words(error)
             secrets = [name for name in SECRET_FIELDS if name in words and self._is_missing(name)]
             fields = self._fewer(fields, words)
         # Stored fields must not complete an entry that would then erase a secret.
@@ -102,12 +106,26 @@ class Write:
                 exc.args = (
                     f"{exc}. The stored {secrets[0]} cannot be read, and so cannot be kept; add it to write_only",
                 )
-            raise
+                raise
+            required = {name: value for name, value in at_risk.items() if name in _words(exc)}
+            if exc.status not in REFUSALS or not required or self._attempt(required):
+                raise
+
+    def _protect_issuer_name(self, refused: Fields, error: ApiError) -> None:
+        """Raise Refused if the next attempt would erase the name by which the entry finds its issuer."""
+        path = self._entry.path
+        if error.status == 403 and list(refused) == ["issuer_name"] and path.endswith(f"/{refused['issuer_name']}"):
+            raise Refused(
+                f"{path}: permission denied. A write without the issuer's name would erase it, so allow this token to "
+                "send issuer_name and the declared fields"
+            )
 
     def finish(self) -> Change:
         """Write back what the object has lost. Return a new comparison, with the fields that stay lost."""
         self._state = self._compare()
         erased = dict.fromkeys(self._secrets_behind(self._lost()), HIDDEN)
+        if OIDC_SECRET in self._secrets_behind(self._stored):
+            erased[OIDC_SECRET] = HIDDEN
         if self._keeps_fields and self._state.actual is not None:
             fields = undeclared.sendable(self._lost(), self._help)
             unsent = {name: value for name, value in fields.items() if name not in self._sent}
@@ -126,6 +144,7 @@ class Write:
         stored = self._compare().actual
         if not stored or objects.SENT_TO in stored:
             return
+        self._stored = stored
         self._help = path_help.read(self._client, self._entry.path)
         self._undeclared = undeclared.of(stored, self._entry.body, self._help)
         for name, value in undeclared.without_secrets(self._undeclared, self._help).items():
@@ -184,6 +203,10 @@ class Write:
                 raise
             self._client.put(path, {**body, **_check_and_set(self._client, self._state)})
         self._sent = fields
+
+
+def _words(error: ApiError) -> set[str]:
+    return set(re.findall(r"\w+", " ".join(error.errors)))
 
 
 def _check_and_set(client: Client, change: Change) -> Fields:
