@@ -323,6 +323,26 @@ def test_the_consent_for_logins_excuses_nothing_else(server: SingleServer, tmp_p
     assert not server.request(*lookup).ok
 
 
+def test_a_child_token_may_expire_with_its_parent(server: SingleServer, tmp_path: pathlib.Path) -> None:
+    path = tmp_path / "inventory"
+    enable_jwt(server, "parents")
+    call(server, "sys/policies/acl/parent", {"policy": 'path "auth/token/create" { capabilities = ["update"] }'})
+    call(server, "auth/parents/role/r", {"role_type": "jwt", "token_policies": ["parent"]})
+    parent = jwt_login(server, "parents")
+    as_parent = Client(server.url, Settings(parent["client_token"], user_urls=(server.url,)))
+    child = as_parent.put("auth/token/create", {"ttl": "20m"}).body["auth"]
+    proof(server, "recorded", path)
+    earlier = record.load(str(path))
+    as_parent.put("auth/token/renew-self", {"increment": 1})
+    until(lambda: not server.request("POST", "auth/token/lookup-accessor", {"accessor": child["accessor"]}).ok)
+    assert set(differences(server, path, None)) == {parent["accessor"], child["accessor"]}
+
+    (recorded_parent,) = (item for item in earlier.items if item.name == parent["accessor"])
+    recorded_parent.expires[record.WHOLE] = int(time.time())  # This saves waiting for a longer TTL.
+    record.save(earlier, str(path))
+    assert differences(server, path, None) == {}
+
+
 def test_each_change_is_one_difference(server: SingleServer, tmp_path: pathlib.Path) -> None:
     names, path = fill(server), tmp_path / "inventory"
     assert proof(server, "recorded", path)["counts"]["secret"] == 10

@@ -110,6 +110,7 @@ class Comparison:
         self.excused: t.Counter[str] = collections.Counter()
         self.stale_tokens: list[str] = []
         self._logins = Logins(old)
+        self._expired_children = self._logins.expired_with_parents(new, now)
         self._changed_policies: set[str] = set()
         before = {(item.kind, item.name): item for item in old.items}
         after = {(item.kind, item.name): item for item in new.items}
@@ -182,6 +183,8 @@ class Comparison:
             return "built in"
         if item.kind == "audit device" and new:
             return "added by the configuration"
+        if old and old.name in self._expired_children:
+            return "expired with a parent"
         return "expired" if old and self._has_expired(old, WHOLE) else ""
 
     def _has_expired(self, item: Item, field: str) -> bool:

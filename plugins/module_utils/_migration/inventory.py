@@ -378,6 +378,8 @@ class Survey:
             owner=values["path"],
             policies=policies,
             created=int(values.get("creation_time") or 0),
+            entity=values["entity_id"],
+            has_parent=values.get("orphan") is False,
         )
 
     def _capabilities(self, accessor: str, paths: t.Sequence[str]) -> Json | None:

@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import collections
 import re
 import typing as t
 
@@ -40,6 +41,26 @@ def mark(inventory: Inventory, earlier: Inventory) -> None:
     # Groups are read after the entities, so they can have members that are newer still.
     entities = {item.name for item in (*earlier.items, *inventory.items) if item.kind == "entity"}
     inventory.recent += sorted({member for item in inventory.items for member in item.members} - entities)
+    tokens = {item.name: item for item in (*earlier.items, *inventory.items) if item.kind == "token"}
+    expired = [token for token in tokens.values() if _is_expired(token, inventory.ended)]
+    inventory.lapsed = sorted(_possible_children(expired, earlier.items))
+
+
+def _is_expired(token: Item, now: float) -> bool:
+    return WHOLE in token.expires and token.expires[WHOLE] <= now + CLOCK_TOLERANCE_S
+
+
+def _possible_children(parents: t.Iterable[Item], items: t.Iterable[Item]) -> set[str]:
+    """Return the tokens that `parents` may have made. No server shows a token's parent, but both have one entity."""
+    lifetimes = collections.defaultdict(list)
+    for parent in parents:
+        if parent.entity:
+            lifetimes[parent.entity].append((parent.created, parent.expires[WHOLE]))
+    children = set()
+    for item in items:
+        if item.has_parent and any(start <= item.created <= end for start, end in lifetimes[item.entity]):
+            children.add(item.name)
+    return children
 
 
 def _lasts_longer(token: Item, other: Item) -> bool:
@@ -56,6 +77,14 @@ class Logins:
         self._inventory = inventory
         self._recent = frozenset(inventory.recent)
         self._renewed = frozenset(inventory.renewed)
+        self._lapsed = frozenset(inventory.lapsed)
+
+    def expired_with_parents(self, new: Inventory, now: float) -> set[str]:
+        """Return the tokens that the new cluster may lack because their parents have expired there."""
+        lost_renewals = self._renewed - {item.name for item in new.items}
+        items = self._inventory.items
+        expired = [item for item in items if _is_expired(item, now) or item.name in lost_renewals]
+        return (_possible_children(expired, items) | self._lapsed) - self._recent
 
     def consent_for(self, old: Item | None, new: Item | None, fields: set[str]) -> str:
         """Return the consent that accepts a difference, or "" if there is none."""
@@ -72,11 +101,14 @@ class Logins:
         return ""
 
     def is_stale(self, old: Item | None, new: Item | None, fields: set[str]) -> bool:
-        """Return whether a token was made just before the snapshot, and was revoked or lost uses after it."""
+        """Return whether a recent or lapsed token has ended, or has lost uses or time, after the snapshot."""
         if new is None or new.kind != "token" or not self._inventory.busy_since:
             return False
         if old:
-            return old.name in self._recent and "num_uses" in fields
+            is_shortened = fields == {"expire_time"} and WHOLE in old.expires and _lasts_longer(new, old)
+            return old.name in self._recent and ("num_uses" in fields or is_shortened)
+        if new.name in self._lapsed:
+            return True
         return (
             self._inventory.busy_since - CLOCK_TOLERANCE_S <= new.created <= self._inventory.ended + CLOCK_TOLERANCE_S
         )

@@ -32,6 +32,8 @@ class Item(t.NamedTuple):
     - `created`: the Unix time at which a token was made.
     - `from_login`: whether an entity has nothing but what a login gives it.
     - `members`: the entities of an external group.
+    - `entity`: the ID of a token's entity.
+    - `has_parent`: whether a token ends when another one does.
     """
 
     kind: str
@@ -46,6 +48,8 @@ class Item(t.NamedTuple):
     created: int = 0
     from_login: bool = False
     members: t.Sequence[str] = ()
+    entity: str = ""
+    has_parent: bool = False
 
 
 @dataclasses.dataclass
@@ -59,6 +63,7 @@ class Inventory:
 
     If the cluster was in use, `busy_since` is the start of a reading before the snapshot. `recent` then names the
     tokens and the logins' entities that this reading lacked, and `renewed` the tokens that were renewed since.
+    `lapsed` names the tokens whose parents may have expired since.
     """
 
     product: str
@@ -74,6 +79,7 @@ class Inventory:
     busy_since: float = 0
     recent: list[str] = dataclasses.field(default_factory=list)
     renewed: list[str] = dataclasses.field(default_factory=list)
+    lapsed: list[str] = dataclasses.field(default_factory=list)
 
     @classmethod
     def of(cls, stored: t.Mapping[str, t.Any]) -> Inventory:

@@ -6,6 +6,7 @@ from __future__ import annotations
 import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._migration import logins
+from ansible_collections.holdfast.raft.plugins.module_utils._migration.comparison import Comparison, Expected
 from ansible_collections.holdfast.raft.plugins.module_utils._migration.record import WHOLE, Inventory, Item
 from ansible_collections.holdfast.raft.plugins.plugin_utils._migration import activity
 
@@ -97,3 +98,45 @@ def test_the_report_names_logins_and_limited_secret_ids():
     about_logins, about_roles = activity.notes(busy, report)
     assert "auth/ci/login: 1" in about_logins
     assert about_roles.startswith("must pause: the clients of auth/ci/role/once")
+
+
+def proof(before, after, restored):
+    """Return the comparison after the stop, for a move that was not refused."""
+    assert refusal(before, after, *activity.LOSSES) == ""
+    later = Inventory("vault", "", items=after, ended=NOW)
+    logins.mark(later, Inventory("vault", "", items=before, began=NOW - 20))
+    expected = Expected(accepted=frozenset(activity.LOSSES))
+    return Comparison(later, Inventory("openbao", "", items=restored), expected, NOW + 60)
+
+
+def parent(expires):
+    return token(expires)._replace(entity="job")
+
+
+def child(**attributes):
+    return token(created=2)._replace(**{"name": "child", "entity": "job", "has_parent": True, **attributes})
+
+
+def test_a_new_token_that_a_renewal_has_shortened_is_revoked():
+    comparison = proof([], [token(1500)], [token(2000)])
+    assert (comparison.differences, comparison.stale_tokens) == ([], ["t"])
+
+
+def test_a_child_token_may_end_with_its_parent_at_any_stage():
+    for before, after in (
+        (parent(NOW - 5), []),
+        (parent(NOW - 5), [child()]),
+        (parent(NOW + 30), [parent(NOW + 30), child()]),
+        (parent(NOW + 30), [parent(NOW + 300), child()]),
+    ):
+        assert proof([before, child()], after, []).differences == []
+
+
+def test_an_expired_token_hides_no_revocation_and_no_login():
+    expired = parent(NOW - 5)
+    assert proof([expired, child()], [], [child()]).stale_tokens == ["child"]
+    for unrelated in (child(has_parent=False), child(entity="other"), child(created=0), child(created=NOW - 30)):
+        assert "child was deleted or revoked" in refusal([parent(NOW - 40), unrelated], [])
+    assert "child was deleted or revoked" in refusal([token(NOW - 5), child(entity="")], [])
+    assert "child was deleted or revoked" in refusal([expired, child()], [parent(3000)])
+    assert "new-logins" in refusal([expired], [expired, child()])
