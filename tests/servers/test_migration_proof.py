@@ -72,7 +72,10 @@ def call(server: Api, path: str, body: object = None, method: str = "POST") -> J
 
 
 def started(program: str, home: pathlib.Path) -> SingleServer:
-    return SingleServer(program, home, settings={"unsafe_allow_api_audit_creation": True})
+    settings = {"unsafe_allow_api_audit_creation": True}
+    if program != HOLDFAST:
+        settings["raw_storage_endpoint"] = True  # The proof must not take the storage for settings.
+    return SingleServer(program, home, settings=settings)
 
 
 def certificate() -> str:

@@ -44,6 +44,7 @@ def _in(folder: str, kind: str = "role", exact: bool = False, area: str = "") ->
 # The starts of the paths that sys/ declares like settings, and that are not compared as such.
 NOT_SYSTEM_SETTINGS = (
     *("auth/", "mounts/", "namespaces/", "plugins/catalog/", "policies/acl/", "policy/"),  # These are read elsewhere.
+    "raw/",  # the whole storage, if a server offers that
     "rotate/keyring/config",  # another name of rotate/config
     "storage/raft/configuration",  # the members
     "workflows/",  # Only OpenBao has them, and 2.6 cannot list those in a folder. The converter reports their loss.
