@@ -11,13 +11,14 @@ import re
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 
-# Strings, comments, punctuation and bare words.
+# Strings, here documents, comments, punctuation and bare words.
 _TOKEN = re.compile(
     r"""\s* (?:
       (?P<text> "(?:[^"\\\n]|\\.)*" )
+    | (?P<document> <<-?(?P<marker>\w+)\r?\n (?:[^\n]*\n)*? [ \t]*(?P=marker)(?=\r?\n) )
     | (?P<comment> \#[^\n]* | //[^\n]* | /\*.*?\*/ )
     | (?P<sign> [{}\[\]=,:] )
-    | (?P<word> [^\s{}\[\]=,:"\#]+ )
+    | (?P<word> (?:(?!//|/\*)[^\s{}\[\]=,:"\#])+ )
     )""",
     re.VERBOSE | re.DOTALL,
 )
@@ -42,7 +43,7 @@ def tokens(policy: str) -> tuple[str, ...]:
         position = match.end()
         if match["comment"] or match["sign"] == ",":
             continue
-        word = match["word"]
+        word = match["word"] or match["document"]
         if not word:
             significant.append(match["sign"] or match["text"])
         elif word in ("true", "false", "null") or _is_number(word):

@@ -112,6 +112,8 @@ class Difference:
 
     def outcome(self, source: Server, target: Server) -> Outcome | Store:
         """Return the outcome in a move."""
+        if source.version and source == target:  # The version may be the placeholder of a build from source.
+            return Outcome.NONE
         if self.is_inward(source, target):
             outcome = self.inward
         elif False in self.deviates(source) and True in self.deviates(target):

@@ -165,6 +165,24 @@ IDENTITY_CASE = Difference(
     NAME_CASE.deviation,
     Outcome.NOTE,
 )
+COMBINED_NAME_CASE = Difference(
+    STRICT_MATCHING.name,
+    "a token with one policy for a policy, user or login role by its name, and one with a wider grant",
+    NAME_CASE.usual,
+    NAME_CASE.deviation,
+    Outcome.NOTE,
+    Outcome.NOTE,
+    NAME_CASE.releases,
+)
+COMBINED_IDENTITY_CASE = Difference(
+    STRICT_MATCHING.name,
+    "a token with one policy for an entity or group by its name, and one with a wider grant",
+    NAME_CASE.usual,
+    NAME_CASE.deviation,
+    Outcome.NOTE,
+    Outcome.NOTE,
+    IDENTITY_CASE.releases,
+)
 RULE_IN_CAPITALS = Difference(
     STRICT_MATCHING.name,
     "a policy whose path has the name of a policy, user or login role in capitals",

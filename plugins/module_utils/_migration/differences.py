@@ -93,7 +93,7 @@ class Differences:
             self._add(POLICIES + name, acl.of_policy(blocks[name]))
             self._add(POLICIES + name, {rows.REPEATED_ATTRIBUTE: parsed.repeats_attribute})
         types = {path: "kv2" if _kv.version(mount) == 2 else mount["type"] for path, mount in self._mounts.items()}
-        for row, name in acl.list_conflicts(blocks, types):
+        for row, name in (*acl.list_conflicts(blocks, types), *acl.name_conflicts(blocks)):
             self._add(POLICIES + name, {row: True})
 
     def _policy_templates(self, name: str, policy: Json) -> None:

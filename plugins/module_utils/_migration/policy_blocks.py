@@ -22,7 +22,7 @@ class Parsed(t.NamedTuple):
 
 
 def parse(policy: str) -> Parsed:
-    """Read a policy. Raise RaftError if it has a form that is not supported, such as a here document."""
+    """Read a policy. Raise RaftError if it has a form that is not supported, such as an escape that JSON lacks."""
     words = collections.deque(_policy.tokens(policy))
     is_json = bool(words) and words[0] == "{"
     if not is_json:
@@ -47,8 +47,6 @@ def _each(value: t.Any) -> list[t.Any]:
 def _value(words: collections.deque[str]) -> t.Any:
     """Remove the next value from `words`, and return it. An object is a tuple of pairs, as names may repeat."""
     word = words.popleft()
-    if word.startswith('"<<'):
-        raise ValueError
     if word not in ("[", "{"):
         return json.loads(word, strict=False)
     items = []
@@ -64,6 +62,8 @@ def _pair(words: collections.deque[str]) -> tuple[str, t.Any]:
     if words[0] in ("=", ":"):
         words.popleft()
     elif words[0] != "{":
+        while words[1] != "{":
+            del words[1]  # A server ignores further labels.
         return name, (_pair(words),)
     return name, _value(words)
 

@@ -25,6 +25,7 @@ def blocks(rules: dict[str, str]) -> list[acl.Block]:
         (rows.RSA_PADDING, "vault 1.18.5", "holdfast", Outcome.NONE),
         (rows.RSA_PADDING, "holdfast", "vault", Outcome.NONE),
         (rows.CERT_RENEWAL, "vault", "openbao 2.0.0-HEAD", Outcome.CONSENT),
+        (rows.PARAMETER_LISTS, "vault 0.0.0-HEAD", "vault 0.0.0-HEAD", Outcome.NONE),
         (rows.NOT_BEFORE, "vault", "openbao 2.2.0", Outcome.CONSENT),
     ],
 )
@@ -74,6 +75,48 @@ def test_the_rows_of_a_policy(rules: dict[str, str], row: Difference | None) -> 
 def test_rules_that_disagree_about_a_list(rules: dict[str, str], other_rules: dict[str, str], row: object) -> None:
     policies = {"p": blocks(rules), "other": blocks(other_rules)}
     assert set(acl.list_conflicts(policies, {"secret/": "kv2"})) == ({(row, "p")} if row else set())
+
+
+@pytest.mark.parametrize(
+    ("wide", "denied", "differs"),
+    [
+        ("*", "auth/*", False),
+        ("*", "sys/*", False),
+        ("*", "sys/leases/revoke/*", False),
+        ("*", "sys/policies/acl/*", True),
+        ("*", "old/*", True),
+        ("*", "secret/a/*", False),
+        ("*", "secret/metadata/*", True),
+        ("*", "secret/metadata/{{identity.entity.name}}/*", True),
+        ("secret/*", "secret/+/a", True),
+        ("*", "+/metadata/a", True),
+        ("*", "transit/keys/+/config", False),
+        ("*", "transit/keys/*", True),
+        ("auth/*", "auth/+/role/+/role-id", False),
+        ("auth/*", "auth/+/role/+/secret-id", True),
+    ],
+)
+def test_only_folders_with_a_list_count(wide: str, denied: str, differs: bool) -> None:
+    mounts = {"secret/": "kv2", "old/": "kv", "transit/": "transit", "auth/apps/": "approle"}
+    assert any(acl.list_conflicts({"p": blocks({wide: "list", denied: "deny"})}, mounts)) == differs
+
+
+@pytest.mark.parametrize(
+    ("path", "body", "row"),
+    [
+        ("identity/group/name/admins", {"policy": "write", "denied_parameters": {"a": []}}, rows.IDENTITY_CASE),
+        ("identity/group/name/admins", {"capabilities": []}, rows.IDENTITY_CASE),
+        ("identity/group/name/admins", {"policy": "read"}, rows.COMBINED_IDENTITY_CASE),
+        ("identity/group/name/admins", {"policy": "write"}, None),
+        ("identity/entity/name/{{identity.entity.name}}", {"policy": "read"}, None),
+        ("auth/approle/role/admin", {"policy": "read"}, rows.COMBINED_NAME_CASE),
+        ("auth/approle/role/app/role-id", {"policy": "read"}, None),
+        ("sys/policies/acl/admin", {"capabilities": []}, None),
+    ],
+)
+def test_a_name_that_another_policy_grants(path: str, body: dict[str, object], row: Difference | None) -> None:
+    policies = {"p": [acl.Block(path, body)], "wide": blocks({"identity/*": "update", "auth/*": "update"})}
+    assert list(acl.name_conflicts(policies)) == ([(row, "p")] if row else [])
 
 
 def test_each_limit_of_a_request() -> None:

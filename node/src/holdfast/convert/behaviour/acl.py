@@ -24,18 +24,31 @@ _CASELESS = re.compile(
     r"|(?P<identity>(?:identity|\+)/(?:entity|group|\+)/name|identity/(?:entity|group|\+)/\+))"
     r"/(?P<name>[^+*/][^*/]*)"
 )
+_COMBINED = {rows.NAME_CASE: rows.COMBINED_NAME_CASE, rows.IDENTITY_CASE: rows.COMBINED_IDENTITY_CASE}
 _OLD_LEASE_PATH = re.compile(r"sys/(renew|revoke|revoke-prefix|revoke-force)(/|\*|$)")
-# The folders that have no lists, by the type of their mount.
-_WITHOUT_LISTS = {
-    "kv2": ("data", "delete", "undelete", "destroy", "subkeys"),
-    "pki": ("issue", "sign", "sign-verbatim", "root", "intermediate", "config", "cert"),
-    "ssh": ("issue", "sign", "creds", "config"),
-    "transit": ("encrypt", "decrypt", "rewrap", "datakey", "sign", "verify", "hmac", "export", "backup", "restore"),
-    "database": ("creds", "static-creds", "rotate-role", "rotate-root"),
-    "system": ("mounts", "auth", "audit", "tools", "wrapping", "storage", "rekey", "rekey-recovery-key", "rotate"),
-    "identity": ("oidc/provider/+", "oidc/token"),
-    "token": ("create",),
+# The parameters that never take a list, so that an allowed value means the same everywhere.
+_SINGLE_VALUES = ("common_name", "format", "private_key_format", "key_type", "key_bits", "cert_type", "display_name")
+# The folders that a server can list, by the type of their mount. sys/raw is off by default, and does not count.
+_LISTS = {
+    "kv2": "metadata* detailed-metadata*",
+    "pki": "roles issuers keys certs certs/+ eab cel/roles acme/mgmt/*",
+    "ssh": "roles issuers",
+    "transit": "keys",
+    "database": "config roles static-roles",
+    "system": (
+        "config/* leases/lookup* managed-keys/+ mfa/method namespaces plugins/+/+ policies/+ policies/acl/* "
+        "policies/detailed/* policy* quotas/+ storage/raft/snapshot-auto/config version-history well-known workflows/*"
+    ),
+    "identity": "+/id +/name mfa/* oidc/assignment oidc/client oidc/key oidc/provider oidc/role oidc/scope",
+    "token": "accessors roles",
+    "approle": "role role/+/secret-id",
+    "userpass": "users",
+    "cert": "certs crls",
+    "jwt": "role cel/role",
+    "oidc": "role cel/role",
+    "kubernetes": "role roles",
 }
+_BUILT_IN_MOUNTS = {"sys/": "system", "identity/": "identity", "auth/token/": "token"}
 
 
 class Block:
@@ -99,8 +112,11 @@ def _limits_list_values(block: Block) -> bool:
         limits = block.body.get(attribute) or {}
         for parameters in limits if isinstance(limits, list) else [limits]:
             for name, values in parameters.items():
-                is_duration = name.endswith(("ttl", "period"))
-                if not is_duration and any(value not in (True, False, "true", "false") for value in values or ()):
+                if name.lower().endswith(("ttl", "period")):
+                    continue
+                if attribute == "allowed_parameters" and name.lower() in _SINGLE_VALUES:
+                    continue
+                if any(str(value).lower() not in ("true", "false") for value in values or ()):
                     return True
     return False
 
@@ -148,6 +164,46 @@ def of_policy(blocks: Sequence[Block]) -> dict[Difference, object]:
     return applies
 
 
+def name_conflicts(policies: Mapping[str, Sequence[Block]]) -> Iterator[tuple[Difference, str]]:
+    """Yield a row and a policy's name for each rule for a name that narrows the wildcard rule of another policy."""
+    wildcards = {}  # Equal blocks are kept once.
+    for blocks in policies.values():
+        for block in blocks:
+            if not block.is_exact and block.path.startswith(("sys", "auth", "identity", "+", "*")):
+                wildcards[block.path, frozenset(block.capabilities)] = block
+    for name, blocks in policies.items():
+        for block in blocks:
+            is_restriction = not block.capabilities or block.body.get("denied_parameters")
+            match = _CASELESS.match(block.path)
+            if not match or block.denies:
+                continue
+            # Most rules for the client's own name, or for an action such as role/NAME/secret-id, only mean to grant.
+            if not is_restriction and ("{{" in block.path or "/" in block.path[match.end() :]):
+                continue
+            for other in wildcards.values():
+                if other in blocks or not other.matches(block.example(other)):
+                    continue
+                if row := _row_for_capitals(block, [*blocks, other]):
+                    yield (row if is_restriction else _COMBINED[row]), name
+                    break
+
+
+def _can_be_listed(folder: str, mounts: Mapping[str, str]) -> bool:
+    """Return whether a server may have a list at a folder. That is assumed if its type of mount is not known."""
+    wanted = Block(re.sub(r"[^/]*\{\{[^/]*", "+", folder), {})
+    has_mount = False
+    for path, kind in {**_BUILT_IN_MOUNTS, **mounts}.items():
+        example = wanted.example(Block(path, {})) + "/"
+        if example.startswith(path) or path.startswith(example):
+            has_mount = True
+            if kind not in _LISTS and example.startswith(path):
+                return True
+            patterns = [Block(path + pattern, {}) for pattern in _LISTS.get(kind, "").split()]
+            if any(pattern.matches(wanted.example(pattern)) for pattern in patterns):
+                return True
+    return not has_mount
+
+
 def _list_conflict(blocks: Sequence[Block], folder: str) -> list[Block]:
     """Return the blocks that decide about a folder with and without its final slash, if only one form may be listed."""
     without_slash = _deciding(blocks, folder)
@@ -188,7 +244,6 @@ def list_conflicts(
 
     `mounts` has the type of each mount by its path, with `kv2` for a versioned one.
     """
-    without_lists = tuple(f"{path}{name}/" for path, kind in mounts.items() for name in _WITHOUT_LISTS.get(kind, ()))
     index = _Index()
     folders: set[tuple[str, str]] = set()
     for name, blocks in policies.items():
@@ -199,13 +254,14 @@ def list_conflicts(
                 if block.path.endswith("/*") or not block.path.endswith("*"):
                     folders.update((name, path.rstrip("/")) for path in _examples(block, blocks))
     for name, folder in folders:
-        if f"{folder}/".startswith(without_lists):
-            continue
         own_blocks = _deciding(policies[name], folder) + _deciding(policies[name], folder + "/")
+        applying = set()
         if _list_conflict(own_blocks, folder):
-            yield rows.LIST_RULES, name
-            continue
-        for other in index.candidates(folder.split("/")):
-            if conflict := _list_conflict([*own_blocks, other], folder):
-                has_deny = any(block.denies for block in conflict)
-                yield (rows.LIST_RULES if has_deny else rows.COMBINED_LIST_RULES), name
+            applying.add(rows.LIST_RULES)
+        else:
+            for other in index.candidates(folder.split("/")):
+                if conflict := _list_conflict([*own_blocks, other], folder):
+                    has_deny = any(block.denies for block in conflict)
+                    applying.add(rows.LIST_RULES if has_deny else rows.COMBINED_LIST_RULES)
+        if applying and _can_be_listed(folder, mounts):
+            yield from ((row, name) for row in applying)
