@@ -122,9 +122,10 @@ def test_a_dead_seal_allows_only_the_restart_that_repairs_it(program, tmp_path, 
             cluster.stop_all()
 
 
-@pytest.mark.parametrize("program", PRODUCTS[1:])
-def test_the_mounts_are_asked_within_the_global_rate_limit(program, tmp_path):
-    with SingleServer(program, tmp_path / "server") as server:
+@pytest.mark.live
+@pytest.mark.skipif(not LIVE, reason="holdfast has no quotas")
+def test_the_mounts_are_asked_within_the_global_rate_limit(tmp_path):
+    with SingleServer(LIVE, tmp_path / "server") as server:
         for number in range(40):
             server.request("POST", f"sys/mounts/kv{number}", {"type": "kv"}).raise_for_status()
         token = status_token(server)
