@@ -167,7 +167,7 @@ def test_a_harmful_change_is_named(host: Host, change: str, cause: str) -> None:
         "chmod -x bao; chmod 400 data/raft/raft.db log/audit.log",
         "rm log/audit.log; chmod 500 data",
         "mv data moved",
-        pytest.param("chown -R 0:0 data tls log", marks=pytest.mark.skipif(os.getuid() != 0, reason="needs root")),
+        pytest.param("chown -R 0:0 data tls log", marks=pytest.mark.root(reason="only root can change owners")),
     ],
 )
 def test_the_commands_repair_the_fault(host: Host, change: str) -> None:
