@@ -30,11 +30,13 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.vault_fil
     serve_cipher,
     with_decrypted_files,
 )
+from ansible_collections.holdfast.raft.plugins.plugin_utils._proxy.action import routes_despite_become, uses_proxy
 
 
 class ActionModule(NormalAction):  # type: ignore[misc]
     """Completes the task's arguments from `holdfast_api` and runs its module."""
 
+    @uses_proxy
     def run(self, tmp: str | None = None, task_vars: Values | None = None) -> Values:
         if self._task.action.endswith("api_action"):  # That module is only this plugin's documentation.
             return {"failed": True, "msg": "api_action does nothing by itself: call a module such as raft_info"}
@@ -49,13 +51,13 @@ class ActionModule(NormalAction):  # type: ignore[misc]
             self._task.args = with_decrypted_files(self._loader, self._task.args)
         if self._task.check_mode and _forecast.is_users_play(values):
             self._task.args["forecast"] = _forecast.read()
-        with serve_cipher(self):
+        with serve_cipher(self), routes_despite_become(self):
             result: Values = super().run(tmp, values)
         if result.get("needs_converter") and is_local:
             try:
                 variables = RunVariables(Templated(values, self._templar.template))
                 self._task.args["converter"] = _converter.install(variables)
-                with serve_cipher(self):
+                with serve_cipher(self), routes_despite_become(self):
                     result = super().run(tmp, values)
             except RaftError as exc:
                 result["msg"] = f"{result['msg']}; {exc}"

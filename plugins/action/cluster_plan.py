@@ -35,6 +35,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.policies impor
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import PlanResult, with_released_keys
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.task_variables import TaskVariables
 from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks import find_playbook, variables_of_run
+from ansible_collections.holdfast.raft.plugins.plugin_utils._proxy.action import uses_proxy
 from ansible_collections.holdfast.raft.plugins.plugin_utils._steps.runner import (
     is_first_step,
     returns_plan,
@@ -52,6 +53,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
 
     spec: t.ClassVar[Values] = SPEC
 
+    @uses_proxy
     def run(self, tmp: str | None = None, task_vars: Values | None = None) -> Values:
         result: Values = super().run(tmp, task_vars)
         values = task_vars or {}

@@ -11,11 +11,13 @@ import typing as t
 from ansible.plugins.action.normal import ActionModule as NormalAction
 
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.vault_files import serve_cipher
+from ansible_collections.holdfast.raft.plugins.plugin_utils._proxy.action import uses_proxy
 
 
 class ActionModule(NormalAction):  # type: ignore[misc]
     """The usual action, with access to encrypted files."""
 
+    @uses_proxy
     def run(self, tmp: str | None = None, task_vars: dict[str, t.Any] | None = None) -> dict[str, t.Any]:
         with serve_cipher(self):
             return dict(super().run(tmp, task_vars))

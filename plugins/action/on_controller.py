@@ -14,6 +14,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.key_files i
 from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import Values, use_controller
 from ansible_collections.holdfast.raft.plugins.plugin_utils._forked import fork_modules
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.vault_files import serve_cipher
+from ansible_collections.holdfast.raft.plugins.plugin_utils._proxy.action import uses_proxy
 
 MODULES = {"command": "ansible.builtin.command", "file": "ansible.builtin.file", "pki": "holdfast.raft.holdfast_pki"}
 
@@ -21,6 +22,7 @@ MODULES = {"command": "ansible.builtin.command", "file": "ansible.builtin.file",
 class ActionModule(ActionBase):  # type: ignore[misc]
     """Runs the module that the task's only option names."""
 
+    @uses_proxy
     def run(self, tmp: str | None = None, task_vars: Values | None = None) -> Values:
         result: Values = super().run(tmp, task_vars)
         self.validate_argument_spec(argument_spec=SPEC, mutually_exclusive=[list(SPEC)], required_one_of=[list(SPEC)])

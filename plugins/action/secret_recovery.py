@@ -27,6 +27,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.secret_reco
 from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import Templated, Values, with_api_defaults
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory import vault_files
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import RunVariables
+from ansible_collections.holdfast.raft.plugins.plugin_utils._proxy.action import uses_proxy
 from ansible_collections.holdfast.raft.plugins.plugin_utils._sandbox_host import SandboxHost
 from ansible_collections.holdfast.raft.plugins.plugin_utils._snapshot_search import Opener, Snapshot, search
 
@@ -37,6 +38,7 @@ MAX_SNAPSHOTS = 24
 class ActionModule(ActionBase):  # type: ignore[misc]
     """Recovers holdfast_items."""
 
+    @uses_proxy
     def run(self, tmp: str | None = None, task_vars: Values | None = None) -> Values:
         result: Values = super().run(tmp, task_vars)
         self._values = task_vars or {}

@@ -24,6 +24,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import (
 )
 from ansible_collections.holdfast.raft.plugins.plugin_utils._host_python import explain_old_python
 from ansible_collections.holdfast.raft.plugins.plugin_utils._packages import install_package
+from ansible_collections.holdfast.raft.plugins.plugin_utils._proxy.action import uses_proxy
 
 POLICY = pathlib.Path(__file__).resolve().parents[2] / "playbooks" / "files" / "policies" / "snapshot.hcl"
 
@@ -33,6 +34,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
 
     _connection: t.Any
 
+    @uses_proxy
     def run(self, tmp: str | None = None, task_vars: Values | None = None) -> Values:
         result: Values = super().run(tmp, task_vars)
         try:

@@ -18,7 +18,7 @@ notes:
     C(become=false)), which has the credentials and the CA.
   - If the variable C(holdfast_api) is set, the module runs on the controller automatically, unless the task has
     C(delegate_to). The variable is a dictionary with C(url), C(ca_cert), C(tls_server_name), C(token), C(token_file),
-    C(token_command), C(shares_file) and C(shares_command). It supplies the options that the task does not set.
+    C(token_command), C(shares_file), C(shares_command) and C(proxy). It supplies the options that the task omits.
   - Servers report the addresses of their leader and of each other. The module sends no token or key to a reported
     C(http) address, unless O(url) includes that address or has only C(http) addresses. If this rules out the leader,
     its requests go through the server that reported it.
@@ -78,6 +78,14 @@ options:
       - Defaults to E(BAO_CLIENT_TIMEOUT) or E(VAULT_CLIENT_TIMEOUT), which also accept a duration such as C(60s).
     type: float
     default: 30.0
+  proxy:
+    description:
+      - The URL of an HTTP or SOCKS5 proxy, such as C(http://proxy.example.com:3128) or
+        C(socks5://user:password@proxy.example.com:1080). It takes precedence over O(use_proxy).
+      - The proxy resolves the servers' names. TLS is still verified between the module and the server.
+      - Without it, a module on the controller follows the variable C(holdfast_proxy), which can also be V(ssh).
+    type: str
+    version_added: 0.5.0
   use_proxy:
     description:
       - Whether to use the environment's proxy settings and C(.netrc). A cluster's API addresses are nearly always

@@ -74,6 +74,15 @@ options:
       - name: VAULT_TLS_SERVER_NAME
       - name: BAO_TLS_SERVER_NAME
     version_added: 0.3.0
+  proxy:
+    description:
+      - The URL of an HTTP or SOCKS5 proxy, such as C(socks5://proxy.example.com:1080). It resolves the servers' names.
+      - The hosts do not get it as a variable, because it may contain a password. Set C(holdfast_proxy) for the
+        playbooks.
+    type: str
+    env:
+      - name: HOLDFAST_INVENTORY_PROXY
+    version_added: 0.5.0
   timeout:
     description: Seconds to wait for a response before an address counts as unreachable.
     type: float
@@ -121,6 +130,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._api.client import C
 from ansible_collections.holdfast.raft.plugins.module_utils._api.models import NON_VOTER, ClusterView, role_of
 from ansible_collections.holdfast.raft.plugins.module_utils._api.session import Cluster, read_nodes
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import Forbidden, RaftError, Unreachable
+from ansible_collections.holdfast.raft.plugins.module_utils._proxy.url import Proxy
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import (
     describe_missing,
     from_file,
@@ -238,7 +248,9 @@ class InventoryModule(BaseInventoryPlugin, Constructable, Cacheable):  # type: i
             token = token_in(content)
             if not token:
                 raise RaftError(f"{self.get_option('token_file')} {describe_missing(content, 'token')}")
+        proxy = self.get_option("proxy")
         return Settings(
+            proxy=Proxy.parse(str(proxy)) if proxy else None,
             token=word(token, "token"),
             ca_cert=self._option("ca_cert", "CACERT"),
             tls_server_name=self._option("tls_server_name", "TLS_SERVER_NAME"),
@@ -256,7 +268,8 @@ class InventoryModule(BaseInventoryPlugin, Constructable, Cacheable):  # type: i
         address_pairs = {
             server.node_id: (reported_addresses[server.node_id], server.address) for server in view.servers
         }
-        addresses = own_api_addresses(address_pairs, urls, _ips)
+        # Behind a proxy, a name may have other addresses than here.
+        addresses = own_api_addresses(address_pairs, urls, (lambda host: {host}) if settings.proxy else _ips)
         unknown = [server.node_id for server in view.servers if server.node_id not in addresses]
         if view.unlisted:
             detail = f", which does not show those of {', '.join(unknown)}" if unknown else ""

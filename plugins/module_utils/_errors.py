@@ -50,6 +50,10 @@ class OutcomeUnknown(Unreachable):
     """A request was sent but no response arrived, so it may or may not have taken effect."""
 
 
+class ProxyError(RaftError):
+    """A proxy's settings are wrong, or it forbids a connection. That says nothing about the server behind it."""
+
+
 class ApiError(RaftError):
     """An error status from a server. `status`, `url` and `errors` describe the response."""
 

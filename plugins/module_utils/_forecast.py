@@ -21,6 +21,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._api.client import S
 from ansible_collections.holdfast.raft.plugins.module_utils._api.models import ClusterView, Node, Server
 from ansible_collections.holdfast.raft.plugins.module_utils._api.session import probe_nodes, read_nodes
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import Untrusted
+from ansible_collections.holdfast.raft.plugins.module_utils._proxy.url import Proxy
 
 TLS_FILES = ("ca_cert", "ca_path", "client_cert", "client_key")
 JOINER_FILES = ("leader_client_cert_file", "leader_client_key_file")
@@ -129,7 +130,11 @@ def prepare(module: AnsibleModule) -> list[str]:
         urls += params["peers"]
     elif params.get("leader_api_addr"):
         urls.append(params["leader_api_addr"])
-    nodes = probe_nodes(urls, Settings(timeout=params["timeout"], use_proxy=params["use_proxy"]))
+    if params["proxy"]:
+        settings = Settings(timeout=params["timeout"], proxy=Proxy.parse(params["proxy"]))
+    else:
+        settings = Settings(timeout=params["timeout"], use_proxy=params["use_proxy"])
+    nodes = probe_nodes(urls, settings)
     is_serving = any(node.untrusted or (node.initialized and not node.sealed) for node in nodes)
     if is_serving or not any(map(forecast.explains, nodes)):
         return []

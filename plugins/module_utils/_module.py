@@ -33,6 +33,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
     Untrusted,
 )
 from ansible_collections.holdfast.raft.plugins.module_utils._lists import UNKNOWN_HOME, tidy
+from ansible_collections.holdfast.raft.plugins.module_utils._proxy.url import Proxy
 from ansible_collections.holdfast.raft.plugins.module_utils._seal import pgp
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import (
     damaged_line,
@@ -106,6 +107,7 @@ def connection(many: bool = True) -> Spec:
         "tls_server_name": {"type": "str", "fallback": env("TLS_SERVER_NAME")},
         "validate_certs": {"type": "bool", "default": True, "fallback": (_verify_from_env, env("SKIP_VERIFY")[1])},
         "timeout": {"type": "float", "default": 30.0, "fallback": (_timeout_from_env, env("CLIENT_TIMEOUT")[1])},
+        "proxy": {"type": "str", "no_log": True},
         "use_proxy": {"type": "bool", "default": False},
         "decrypted_files": {"type": "dict", "no_log": True},
         "forecast": {"type": "dict"},
@@ -193,7 +195,8 @@ def settings_of(module: AnsibleModule, needs_token: bool = True, extra_urls: t.I
         validate_certs=params["validate_certs"],
         namespace=word(params.get("namespace"), "namespace"),
         timeout=params["timeout"],
-        use_proxy=params["use_proxy"],
+        use_proxy=params["use_proxy"] and not params["proxy"],
+        proxy=Proxy.parse(params["proxy"]) if params["proxy"] else None,
         user_urls=(*urls, *extra_urls),
         deadline=time.monotonic() + params.get("wait_timeout", RATE_LIMIT_TIMEOUT_S),
     )

@@ -496,7 +496,7 @@ class PlannedRun:
         if params["ca_cert"] and not params["new_ca"]:
             ca = ca_checks.ControllerCa(params["ca_cert"], params["ca_key"] or "", params["ca_common_name"])
             certificates = [_host_certificates(entry, params) for entry in params["hosts"]]
-            ca_checks.check(ca, certificates)
+            ca_checks.check(ca, certificates, self.settings.proxy)
         self.certificates_due = _check_certificates(params)
 
     def find_work(self) -> None:

@@ -65,8 +65,7 @@ def with_api_defaults(module: str, arguments: t.Mapping[str, t.Any], api: t.Mapp
     An empty token is left out, so that the environment applies.
     """
     wanted = set(API_OPTIONS.get(module, CONNECTION_OPTIONS))
-    if api.get("tls_server_name"):  # Otherwise the environment applies.
-        wanted.add("tls_server_name")
+    wanted.update(name for name in ("proxy", "tls_server_name") if api.get(name))  # Otherwise their defaults apply.
     for sources in (TOKEN, (*SHARES, "shares")):
         if set(sources) & set(arguments):
             wanted -= set(sources)

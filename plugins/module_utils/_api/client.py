@@ -36,6 +36,8 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
     Unreachable,
     Untrusted,
 )
+from ansible_collections.holdfast.raft.plugins.module_utils._proxy.connect import connect, has_routes
+from ansible_collections.holdfast.raft.plugins.module_utils._proxy.url import Proxy
 
 MAX_REDIRECTS = 3
 RECENT_S = 2.0
@@ -76,6 +78,7 @@ class Settings:
     namespace: str | None = None
     timeout: float = 30.0
     use_proxy: bool = False
+    proxy: Proxy | None = None
     user_urls: tuple[str, ...] = ()
     deadline: float = dataclasses.field(default_factory=lambda: time.monotonic() + RATE_LIMIT_TIMEOUT_S, compare=False)
     sessions: dict[tuple[object, ...], t.Any] = dataclasses.field(default_factory=dict, compare=False, repr=False)
@@ -89,7 +92,7 @@ class Settings:
         Settings share one only if they verify and identify in the same way.
         """
         files = (self.ca_cert, self.ca_path, self.client_cert, self.client_key)
-        key = (url, *files, self.tls_server_name, self.validate_certs, self.use_proxy)
+        key = (url, *files, self.tls_server_name, self.validate_certs, self.use_proxy, self.proxy)
         return self.sessions.get(key) or self.sessions.setdefault(key, _session(self))
 
     def refuses(self, url: str) -> bool:
@@ -293,8 +296,8 @@ class Client:
 class BulkConnection:
     """One connection for very many small requests, which costs a fraction of the processor time of `Client`.
 
-    It knows no redirects, proxies or rate limits. The caller repeats a request with `Client` if the response is not a
-    plain answer.
+    It knows no redirects, proxy variables or rate limits. The caller repeats a request with `Client` if the response
+    is not a plain answer.
     """
 
     def __init__(self, url: str, settings: Settings) -> None:
@@ -328,8 +331,7 @@ class BulkConnection:
         port = self._url.port or default_port
         connection = http.client.HTTPConnection(host, port)
         connection.auto_open = 0  # It would reconnect without TLS.
-        stream = socket.create_connection((host, port), settings.timeout)
-        stream.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        stream = connect(host, port, settings.timeout, settings.proxy)
         if secure:
             context = _context(settings)
             context.check_hostname = settings.validate_certs
@@ -439,9 +441,34 @@ def _session(settings: Settings) -> t.Any:
     session = requests.Session()
     session.trust_env = settings.use_proxy
     session.mount("https://", Adapter())
+    if settings.proxy or has_routes():
+        for adapter in session.adapters.values():
+            manager = t.cast(t.Any, adapter).poolmanager
+            pools = manager.pool_classes_by_scheme.items()
+            manager.pool_classes_by_scheme = {scheme: _proxied(pool, settings.proxy) for scheme, pool in pools}
     if not settings.validate_certs:
         urllib3.disable_warnings(urllib3.exceptions.InsecureRequestWarning)
     return session
+
+
+class _NoConnection(Exception):
+    """The reason why a proxy made no connection. It is no OSError, so that urllib3 passes it on unchanged."""
+
+
+def _proxied(pool_class: t.Any, proxy: Proxy | None) -> type:
+    """Return a subclass of one of urllib3's pools that gets its sockets from `connect`. TLS is not affected."""
+
+    class Connection(pool_class.ConnectionCls):  # type: ignore[misc]
+        def _new_conn(self) -> socket.socket:
+            try:
+                return connect(self.host, self.port, self.timeout, proxy)
+            except (OSError, ValueError) as exc:
+                raise _NoConnection(_reason(exc)) from None
+
+    class Pool(pool_class):  # type: ignore[misc]
+        ConnectionCls = Connection
+
+    return Pool
 
 
 @contextlib.contextmanager
@@ -452,6 +479,8 @@ def _transport_errors(url: str, has_ca: bool = True) -> t.Iterator[None]:
 
     try:
         yield
+    except _NoConnection as exc:
+        raise Unreachable(f"no connection to {url}: {exc}", url=url) from None
     except requests.exceptions.SSLError as exc:
         reason = _reason(exc)
         if not has_ca and "certificate verify failed" in reason:

@@ -21,6 +21,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._api.workers import 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
     ApiError,
     NotFound,
+    ProxyError,
     RaftError,
     Sealed,
     Unreachable,
@@ -102,6 +103,8 @@ def cut_off(urls: t.Sequence[str], settings: Settings) -> dict[str, str]:
     def ask(url: str) -> str:
         try:
             Client(url, anonymous).get("sys/seal-status")
+        except ProxyError:
+            raise
         except RaftError as exc:
             summary, _separator, reason = str(exc).partition(": ")
             if summary.startswith("no connection") and "refused" not in reason:

@@ -27,6 +27,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._products import (
     UNMANAGED_PLAYBOOKS,
     version_numbers,
 )
+from ansible_collections.holdfast.raft.plugins.module_utils._proxy import connect
 from ansible_collections.holdfast.raft.plugins.module_utils._raft.join import taken
 from ansible_collections.holdfast.raft.plugins.module_utils._raft.planner import check_restart, plan
 from ansible_collections.holdfast.raft.plugins.module_utils._raft.restart_check import ClusterObservation, name_of
@@ -294,11 +295,10 @@ def check_reachable(
             if advice and host.host in advice:
                 commands += f"\n{advice[host.host]}"
     if failures:
-        raise Refused(
-            f"this controller cannot reach {', '.join(failures)}; {outcome}. The playbooks call each server's API "
-            "directly from the controller, not through SSH: open its port, run them on a machine that reaches it, such "
-            f"as the jump host, or set another address (holdfast_node_api_addr){commands}"
-        )
+        remedy = "The playbooks call each server's API from the controller: check its address, and open its port"
+        if not connect.has_routes():
+            remedy += f". {connect.ADVICE}"
+        raise Refused(f"this controller cannot reach {', '.join(failures)}; {outcome}. {remedy}{commands}")
 
 
 def shares_problem(work: Work, shares: t.Sequence[str], place: str) -> str:

@@ -20,6 +20,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.finding i
 )
 from ansible_collections.holdfast.raft.plugins.module_utils._host.log import EXIT_LINES, MAX_QUOTE, SETUP_FAILED
 from ansible_collections.holdfast.raft.plugins.module_utils._products import KINDS
+from ansible_collections.holdfast.raft.plugins.module_utils._proxy import connect
 
 MIN_FREE_BYTES = 16 << 20  # OpenBao and Vault grow their files in steps of this size.
 SPARE_DESCRIPTORS = 8
@@ -165,7 +166,8 @@ def quorum_lost(evidence: Evidence) -> t.Iterator[Diagnosis]:
         return
     if len(unreached) == len(evidence.servers):
         cause = f"no server can be reached from this controller ({unreached[0].node.error})"
-        yield Diagnosis("", cause, "Check the addresses in the inventory and the network, and start the hosts")
+        remedy = "Check the addresses in the inventory and the network, and start the hosts"
+        yield Diagnosis("", cause, remedy if connect.has_routes() else f"{remedy}. {connect.ADVICE}")
         return
     states = ", ".join(lost)
     cause = (

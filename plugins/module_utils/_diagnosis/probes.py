@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
-import socket
 import ssl
 import typing as t
 
@@ -25,10 +24,11 @@ from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.evidence 
     Probe,
     lagging,
 )
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import Forbidden, NotFound, RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import Forbidden, NotFound, ProxyError, RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._host.probing import Probes
 from ansible_collections.holdfast.raft.plugins.module_utils._pki import x509
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST
+from ansible_collections.holdfast.raft.plugins.module_utils._proxy.connect import connect
 from ansible_collections.holdfast.raft.plugins.module_utils._raft import replication
 from ansible_collections.holdfast.raft.plugins.module_utils._seal import health as seal_health
 
@@ -40,8 +40,8 @@ def listener(url: str, settings: Settings) -> Probe:
     """Connect to an API address and read its certificate. Nothing is sent, so the certificate need not be trusted."""
     host, port = endpoint(url, 443 if url.startswith("https:") else 80)
     try:
-        connection = socket.create_connection((host, port), timeout=min(settings.timeout, LISTENER_TIMEOUT_S))
-    except (OSError, ValueError) as exc:
+        connection = connect(host, port, min(settings.timeout, LISTENER_TIMEOUT_S), settings.proxy)
+    except (OSError, ProxyError, ValueError) as exc:
         return Probe("refused" if isinstance(exc, ConnectionRefusedError) else "silent")
     context = unverified_context()
     with connection, contextlib.suppress(OSError, ValueError):

@@ -14,7 +14,6 @@ import dataclasses
 import hashlib
 import os
 import re
-import socket
 import ssl
 import typing as t
 from concurrent.futures import ThreadPoolExecutor
@@ -25,6 +24,8 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import Refus
 from ansible_collections.holdfast.raft.plugins.module_utils._pki import certificate as pki_certificate
 from ansible_collections.holdfast.raft.plugins.module_utils._pki import x509 as pki_x509
 from ansible_collections.holdfast.raft.plugins.module_utils._pki.x509 import issued_by
+from ansible_collections.holdfast.raft.plugins.module_utils._proxy.connect import connect
+from ansible_collections.holdfast.raft.plugins.module_utils._proxy.url import Proxy
 
 try:
     from cryptography import x509
@@ -73,7 +74,7 @@ class HostCertificates:
     key: str = ""
 
 
-def check(ca: ControllerCa, hosts: t.Sequence[HostCertificates]) -> None:
+def check(ca: ControllerCa, hosts: t.Sequence[HostCertificates], proxy: Proxy | None = None) -> None:
     """Raise Refused if the cluster already has a CA and the controller's CA (`ca`) is missing or is a different one.
 
     If a host's certificate files are unknown, for example because it is outside the run, the certificate at its API
@@ -81,7 +82,7 @@ def check(ca: ControllerCa, hosts: t.Sequence[HostCertificates]) -> None:
     """
     pki_x509.require_library()
     unknown_urls = [evidence.url for evidence in hosts if not evidence.ca and not evidence.certificate]
-    served = dict(zip(unknown_urls, _classify_served_certificates(unknown_urls, _read(ca.cert))))
+    served = dict(zip(unknown_urls, _classify_served_certificates(unknown_urls, _read(ca.cert), proxy)))
     built_hosts = []
     for evidence in hosts:
         serves_tls = served.get(evidence.url, NONE) != NONE
@@ -188,10 +189,10 @@ def check_switched(ca_cert: str, servers: t.Sequence[t.Mapping[str, t.Any]]) -> 
         )
 
 
-def _classify_served_certificates(urls: t.Sequence[str], trusted: str) -> list[str]:
+def _classify_served_certificates(urls: t.Sequence[str], trusted: str, proxy: Proxy | None = None) -> list[str]:
     """Classify the certificates at several addresses in parallel."""
     with ThreadPoolExecutor(max_workers=16) as pool:
-        return list(pool.map(lambda url: _classify_served_certificate(url, trusted), urls))
+        return list(pool.map(lambda url: _classify_served_certificate(url, trusted, proxy), urls))
 
 
 def _any_issued_by(chain: t.Sequence[x509.Certificate], authorities: t.Collection[x509.Certificate]) -> bool:
@@ -235,7 +236,7 @@ def _difference(ca: ControllerCa, evidence: HostCertificates) -> str:
     return ""
 
 
-def _classify_served_certificate(url: str, trusted: str) -> str:
+def _classify_served_certificate(url: str, trusted: str, proxy: Proxy | None) -> str:
     """Classify the certificate at `url`.
 
     Return NONE without a TLS listener, FOREIGN if no CA in `trusted` (PEM) issued it, or else OWN.
@@ -251,8 +252,7 @@ def _classify_served_certificate(url: str, trusted: str) -> str:
     except (ValueError, ssl.SSLError):  # `trusted` has no certificates
         context.verify_mode = ssl.CERT_NONE
     try:
-        address = (parts.hostname, parts.port or 443)
-        with socket.create_connection(address, timeout=CONNECT_TIMEOUT_S) as plain, context.wrap_socket(plain):
+        with connect(parts.hostname, parts.port or 443, CONNECT_TIMEOUT_S, proxy) as plain, context.wrap_socket(plain):
             return OWN
     except ssl.SSLCertVerificationError as exc:
         return FOREIGN if exc.verify_code in ISSUER_ERROR_CODES else OWN

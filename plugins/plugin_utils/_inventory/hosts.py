@@ -51,7 +51,7 @@ class Member:
                 "without control characters"
             )
         cluster = _plain(host, values, "holdfast_node_cluster_addr")
-        address = url(_plain(host, values, "holdfast_node_api_addr") or _plain(host, values, "ansible_host") or host)
+        address = api_address(host, values)
         return cls(
             host=host,
             node_id=node_id,
@@ -60,6 +60,11 @@ class Member:
             non_voter=flag(values.get("holdfast_node_non_voter"), False),
             names=_certificate_names(values, address),
         )
+
+
+def api_address(host: str, values: Variables) -> str:
+    """Return the URL of a host's server."""
+    return url(_plain(host, values, "holdfast_node_api_addr") or _plain(host, values, "ansible_host") or host)
 
 
 def check_role_only_variables(host: str, values: Variables) -> None:

@@ -57,6 +57,12 @@ SETTINGS = {
         "Run a [test cluster](molecule.md) on the controller, without root or systemd, and keep all its files in this "
         "directory. Set it in the inventory, with `ansible_connection: local`.",
     ),
+    "holdfast_proxy": Setting(
+        "str",
+        "The [way to the servers' API](bastion.md): `ssh` for each host's SSH connection, or the URL of an HTTP or "
+        "SOCKS5 proxy.",
+        default="a direct connection",
+    ),
     # Files on the controller
     "holdfast_home": Setting(
         "path", "Directory of keys, certificates and snapshots, on the controller.", default="~/.holdfast/NAME"
@@ -412,6 +418,7 @@ LOCATION_VARIABLES = (
 COMMON_VARIABLES = (
     *LOCATION_VARIABLES,
     "holdfast_token",
+    "holdfast_proxy",
     "holdfast_postgresql_url",
     "holdfast_wait_timeout",
     "holdfast_adopt_home",
@@ -425,6 +432,7 @@ ADDED_AFTER_0_2 = (
     "holdfast_accept_policies",
     "holdfast_adopt_home",
     "holdfast_persistent_paths",
+    "holdfast_proxy",
     "holdfast_back",
     "holdfast_convert",
     "holdfast_leave_behind",

@@ -11,8 +11,6 @@ import contextlib
 import json
 import os
 import socketserver
-import tempfile
-import threading
 import typing as t
 
 from ansible.errors import AnsibleError
@@ -20,10 +18,9 @@ from ansible.parsing.vault import AnsibleVaultFormatError, VaultLib
 
 from ansible_collections.holdfast.raft.plugins.module_utils import _secret_files
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import KeyStoreError
+from ansible_collections.holdfast.raft.plugins.plugin_utils._task_socket import serve, task_environment
 
 OPTIONS = ("shares_file", "token_file", "seal_key_file", "previous_seal_key_file")
-LONGEST_SOCKET_PARENT = 70  # bytes; the whole path of a socket is limited to about 100
-POLL_INTERVAL_S = 0.02
 
 
 class VaultCipher:
@@ -108,28 +105,8 @@ def serve_cipher(action: t.Any) -> t.Iterator[None]:
         yield
         return
     use_passwords(action._loader)
-    environment = action._task.environment
-    layers = environment if isinstance(environment, list) else [environment or {}]
-    with _cipher_socket() as address:
-        action._task.environment = [*layers, {_secret_files.SOCKET_VARIABLE: address}]
-        try:
-            yield
-        finally:
-            action._task.environment = environment
-
-
-@contextlib.contextmanager
-def _cipher_socket() -> t.Iterator[str]:
-    """Serve the cipher in a directory that only this user can enter, and yield the socket's path."""
-    parent = None if len(tempfile.gettempdirb()) <= LONGEST_SOCKET_PARENT else "/tmp"
-    with tempfile.TemporaryDirectory(prefix="holdfast-", dir=parent) as directory:
-        address = os.path.join(directory, "cipher")
-        with socketserver.UnixStreamServer(address, _CipherHandler) as server:
-            threading.Thread(target=server.serve_forever, args=(POLL_INTERVAL_S,), daemon=True).start()
-            try:
-                yield address
-            finally:
-                server.shutdown()
+    with serve(_CipherHandler) as address, task_environment(action._task, {_secret_files.SOCKET_VARIABLE: address}):
+        yield
 
 
 def with_decrypted_files(loader: t.Any, options: t.Mapping[str, t.Any]) -> dict[str, t.Any]:

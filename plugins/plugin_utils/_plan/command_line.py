@@ -84,7 +84,8 @@ def _repeatable_values(extra_vars: str) -> list[str]:
         return []
     values = []
     for name, value in (variables or {}).items():
-        if name not in LOCATION_VARIABLES or value in ("", None):
+        is_proxy_without_password = name == "holdfast_proxy" and "@" not in str(value)
+        if not (name in LOCATION_VARIABLES or is_proxy_without_password) or value in ("", None):
             continue
         if isinstance(value, str) and shlex.quote(value) == value:
             values.append(f"{name}={value}")

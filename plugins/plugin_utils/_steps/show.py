@@ -24,6 +24,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.finding i
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.rules import diagnose
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import KeyStoreError, RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, KINDS, Product
+from ansible_collections.holdfast.raft.plugins.module_utils._proxy.connect import has_routes
 from ansible_collections.holdfast.raft.plugins.module_utils._results import ClusterInfo
 from ansible_collections.holdfast.raft.plugins.module_utils._seal import pgp
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import from_file
@@ -159,7 +160,10 @@ def _commands(plan: Plan, earlier: PlanResult) -> Shell:
 
     sources = list(map(str, plan.variables.value("ansible_inventory_sources") or ()))
     playbook = functools.partial(command_line.command, playbooks=plan.variables.text("playbook_dir"), sources=sources)
-    return Shell(playbook, module_options, command_line.program("ansible"))
+    ansible = command_line.program("ansible")
+    if has_routes():  # A module finds holdfast_proxy and the hosts' SSH settings in the inventory.
+        ansible += command_line.options(sources)
+    return Shell(playbook, module_options, ansible)
 
 
 def _stored_keys(plan: Plan) -> key_summary.StoredKeys:

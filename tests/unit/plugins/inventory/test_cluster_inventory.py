@@ -13,6 +13,7 @@ import typing as t
 import pytest
 import yaml
 from framework import COLLECTIONS
+from framework.proxies import FakeProxy
 
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import FakeCluster, Lab
 
@@ -68,6 +69,15 @@ def source(lab: Lab, tmp_path: pathlib.Path) -> Source:
     cluster.members["n3"].voter, cluster.members["n3"].permanent = False, True
     lab.nodes["n2"].sealed = True
     return Source(lab, cluster, tmp_path)
+
+
+def test_members_are_read_through_a_proxy_whose_password_stays_hidden(source: Source) -> None:
+    with FakeProxy() as proxy:
+        source.content["proxy"] = proxy.url("socks5")
+        inventory, messages = source.listed()
+    assert proxy.targets == {url.partition("//")[2] for url in source.content["url"]}
+    assert len(inventory["holdfast"]["hosts"]) == 3
+    assert "s3cr" not in f"{inventory} {messages} {source.listed()}"
 
 
 def test_members_and_groups(source: Source) -> None:
