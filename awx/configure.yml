@@ -23,6 +23,9 @@
     ca: "{{ lookup('ansible.builtin.file', holdfast_awx_ca) if holdfast_awx_ca | default('', true) else '' }}"
     image: "{{ holdfast_awx_image | default('', true) }}"
     claim: "{{ holdfast_awx_volume_claim | default('', true) }}"
+    fs_group: "{{ '' if holdfast_awx_fs_group | default(none) is none else holdfast_awx_fs_group }}"
+    repository_credential: "{{ holdfast_awx_repository_credential | default('', true) }}"
+    registry_credential: "{{ holdfast_awx_registry_credential | default('', true) }}"
     named_group: "{{ holdfast_awx_instance_group | default('', true) }}"
     instance_group: "{{ called if claim else named_group }}"
     # A list that is given with -e name=value arrives as a string with commas.
@@ -56,6 +59,24 @@
         fail_msg: Set only one of holdfast_awx_volume_claim and holdfast_awx_instance_group; nothing was changed
         quiet: true
 
+    - name: Check the volume's group
+      ansible.builtin.assert:
+        that:
+          - claim is truthy
+          - fs_group | string is match('(auto|[0-9]+)$')
+          - fs_group | int < 2 ** 31
+        fail_msg: Set holdfast_awx_fs_group to a group ID or to auto, and only with holdfast_awx_volume_claim; nothing
+          was changed
+        quiet: true
+      when: fs_group != ''
+
+    - name: Require the image for a registry's credential
+      ansible.builtin.assert:
+        that: image is truthy
+        fail_msg: holdfast_awx_registry_credential needs holdfast_awx_image. Set both; nothing was changed
+        quiet: true
+      when: registry_credential is truthy
+
     - name: Check the switches of the schedules
       ansible.builtin.assert:
         that: scheduled.values() | map('string') | map('lower') | difference(['true', 'false', 'yes', 'no']) | length ==
@@ -70,6 +91,7 @@
           credentials: {path: credentials}
           notification_templates: {path: notification_templates}
           instance_groups: {path: instance_groups}
+          execution_environments: {path: execution_environments, filter: {name: "{{ called }}"}}
           inventories: {path: inventories, filter: {name: "{{ called }}"}}
           job_templates: {path: job_templates, filter: {name__startswith: "{{ called }} - "}}
 
@@ -85,6 +107,7 @@
           {{ lookup('ansible.builtin.vars', 'found_' ~ item.0.kind) | selectattr('name', 'eq', item.1) | length }}
         needed:
           - {kind: credentials, names: "{{ [called ~ ' hosts'] + further_credentials }}"}
+          - {kind: credentials, names: "{{ [repository_credential, registry_credential] | select }}"}
           - {kind: instance_groups, names: "{{ [named_group] | select }}"}
           # awx.awx also accepts IDs and named URLs, and checks those itself.
           - {kind: notification_templates,
@@ -93,22 +116,62 @@
       loop_control:
         label: "{{ item.1 }}"
 
-    - name: Set up the project
-      awx.awx.project:
-        name: "{{ called }}"
-        organization: "{{ organization }}"
-        scm_type: git
-        scm_url: "{{ holdfast_awx_repository }}"
-        scm_update_on_launch: true
-        notification_templates_error: "{{ on_failure }}"
-      register: project
+    - name: Check the types of the credentials for the repository and the registry
+      ansible.builtin.assert:
+        that: (found_credentials | selectattr('name', 'eq', item.name) | first).kind == item.kind
+        fail_msg: >-
+          The credential "{{ item.name }}" has the wrong type. Name one of the type {{ item.type }} in
+          holdfast_awx_{{ item.purpose }}_credential; nothing was changed
+        quiet: true
+      loop:
+        - {purpose: repository, name: "{{ repository_credential }}", kind: scm, type: Source Control}
+        - {purpose: registry, name: "{{ registry_credential }}", kind: registry, type: Container Registry}
+      loop_control:
+        label: "{{ item.purpose }}"
+      when: item.name is truthy
 
-    # AWX refuses a job template whose playbook was not in the repository at the project's last update.
-    - name: Update the project from the repository
-      awx.awx.project_update:
-        name: "{{ called }}"
-        organization: "{{ organization }}"
-      when: not ansible_check_mode
+    - name: Refuse credentials that AWX does not give to jobs
+      ansible.builtin.assert:
+        that: item.kind not in places
+        fail_msg: >-
+          A job cannot have the credential "{{ item.name }}". It belongs in {{ places.get(item.kind) }}; nothing was
+          changed
+        quiet: true
+      vars:
+        places:
+          scm: holdfast_awx_repository_credential
+          registry: holdfast_awx_registry_credential
+          galaxy_api_token: the organization's Galaxy credentials
+      loop: "{{ found_credentials | selectattr('name', 'in', [called ~ ' hosts'] + further_credentials) }}"
+      loop_control:
+        label: "{{ item.name }}"
+
+    - name: Connect the repository
+      block:
+        - name: Set up the project
+          awx.awx.project:
+            name: "{{ called }}"
+            organization: "{{ organization }}"
+            scm_type: git
+            scm_url: "{{ holdfast_awx_repository }}"
+            credential: "{{ repository_credential or omit }}"
+            scm_update_on_launch: true
+            notification_templates_error: "{{ on_failure }}"
+          register: project
+
+        # AWX refuses a job template whose playbook was not in the repository at the project's last update.
+        - name: Update the project from the repository
+          awx.awx.project_update:
+            name: "{{ called }}"
+            organization: "{{ organization }}"
+          when: not ansible_check_mode
+      rescue:
+        - name: Explain the failure of the project
+          ansible.builtin.fail:
+            msg: >-
+              AWX could not set up or update the project "{{ called }}". See the error above, and the project's last
+              update in AWX. A private repository needs a Source Control credential that can read it, named in
+              holdfast_awx_repository_credential; nothing but the project was changed
 
     - name: Read the project's playbooks
       ansible.builtin.import_tasks: tasks/read.yml
@@ -145,27 +208,13 @@
         name: "{{ called }}"
         organization: "{{ organization }}"
         image: "{{ image }}"
+        credential: "{{ registry_credential or omit }}"
+        # The module's default would replace a policy that was chosen in AWX.
+        pull: "{{ found_execution_environments[0].pull | default(omit, true) }}"
       when: image is truthy
 
-    # AWX merges this into its default pod, and adds the image and the command. Lists are replaced, so its resource
-    # requests are repeated.
-    - name: Set up the container group that mounts the volume
-      awx.awx.instance_group:
-        name: "{{ called }}"
-        is_container_group: true
-        pod_spec_override: "{{ pod | to_nice_yaml(indent=2) | trim }}"
-      vars:
-        pod:
-          apiVersion: v1
-          kind: Pod
-          spec:
-            containers:
-              - name: worker
-                resources: {requests: {cpu: 250m, memory: 100Mi}}
-                volumeMounts: [{name: holdfast, mountPath: /var/lib/holdfast-controller}]
-            volumes:
-              - name: holdfast
-                persistentVolumeClaim: {claimName: "{{ claim }}"}
+    - name: Set up the container group
+      ansible.builtin.import_tasks: tasks/container_group.yml
       when: claim is truthy
 
     - name: Set up the inventory
@@ -335,6 +384,11 @@
               Neither holdfast_awx_volume_claim nor holdfast_awx_instance_group is set. If you expose holdfast_home as a
               path on shared nodes, every job of every organization there can read the unseal keys. Set one of the two
               variables.
+          - name: fs_group
+            applies: "{{ claim is truthy and fs_group == '' and security_context.fsGroup is undefined }}"
+            text: >-
+              The container group's pod has no fsGroup, so jobs may be unable to write to a new volume. Set
+              holdfast_awx_fs_group to 1000. Set it to auto on OpenShift, or if the jobs can already write.
           - name: notifications
             applies: "{{ not notifications }}"
             text: holdfast_awx_notify is empty, so a scheduled job may fail unnoticed. Set it to the names of your

@@ -25,6 +25,7 @@ dependencies:
   system:
     - openssh-clients [platform:rpm]
     - sshpass [platform:rpm]
+    - gnupg2 [platform:rpm]  # gpgv verifies the releases of OpenBao and Vault.
     # For clusters whose data is in a database: pg_dump refuses a server that is newer than itself.
     - postgresql18 [platform:rpm]
 additional_build_steps:

@@ -24,6 +24,9 @@ DEFAULTS: dict[str, dict[str, t.Any]] = {  # The fields that an object has even 
     "inventory_sources": {"execution_environment": None, "overwrite_vars": False},
     "job_templates": {"execution_environment": None, "prevent_instance_group_fallback": False},
     "credentials": {"inputs": {}},
+    "projects": {"credential": None},
+    "execution_environments": {"credential": None, "pull": ""},
+    "instance_groups": {"pod_spec_override": ""},
 }
 Item = t.Dict[str, t.Any]
 
@@ -33,12 +36,15 @@ class StandIn:
 
     def __init__(self, playbooks: list[str]) -> None:
         self.playbooks = playbooks  # The repository's playbooks. A project sees them at its next update.
+        self.repository_credential: int | None = None  # If set, a project needs it for its updates.
         self.items: dict[str, dict[int, Item]] = {}
         self.related: dict[str, t.Any] = {}  # Maps a path to a survey or to the IDs of associated objects.
         self._numbers = itertools.count(1)
         self.add("organizations", name="Default")
         self.add("credential_types", name="Machine", namespace="ssh")
         self.add("credential_types", name="Vault", namespace="vault")
+        self.add("credential_types", name="Source Control", namespace="scm")
+        self.add("credential_types", name="Container Registry", namespace="registry")
         stand_in = self
 
         class Handler(BaseHTTPRequestHandler):
@@ -124,10 +130,12 @@ class StandIn:
             self.related[path] = body
             return 200, {}
         if action == "update":
-            self.related[f"{item['url']}playbooks/"] = list(self.playbooks)
+            failed = self.repository_credential not in (None, item["credential"])
+            status = "failed" if failed else "successful"
+            self.related[f"{item['url']}playbooks/"] = [] if failed else list(self.playbooks)
             times = {"started": "now", "finished": "now", "elapsed": 0}
             return 202, self.add(
-                "project_updates", status="successful", failed=False, event_processing_finished=True, **times
+                "project_updates", status=status, failed=failed, event_processing_finished=True, **times
             )
         if action == "create_approval_template":
             made = self.add("workflow_approval_templates", **{"name": body["name"], "timeout": body.get("timeout", 0)})

@@ -30,6 +30,7 @@ TEMPLATES = {
 }
 OWN_CREDENTIALS = {"holdfast hosts", "holdfast cluster"}
 IMAGE = "registry.example/holdfast-ee:1"
+POLICY = {"fsGroupChangePolicy": "OnRootMismatch"}
 
 pytestmark = pytest.mark.skipif(not PLACE, reason="HOLDFAST_AWX_COLLECTIONS names no directory with awx.awx")
 
@@ -100,6 +101,10 @@ def first_question(awx: Awx, template: Item) -> str:
     return str(awx.call("GET", template["related"]["survey_spec"])["spec"][0]["variable"])
 
 
+def read_pod(awx: Awx) -> Item:
+    return dict(yaml.safe_load(awx.named("instance_groups")["holdfast"]["pod_spec_override"]))
+
+
 def check_token(awx: Awx, token: str) -> None:
     """Check the cluster's credential. Only the fake reveals the token."""
     credential = awx.named("credentials")["holdfast cluster"]
@@ -167,6 +172,7 @@ def test_one_run_creates_all_objects(awx: Awx, tmp_path: pathlib.Path) -> None:
     group = awx.named("instance_groups")["holdfast"]
     pod = yaml.safe_load(group["pod_spec_override"])["spec"]
     assert group["is_container_group"]
+    assert pod["securityContext"] == {"fsGroup": 1000, **POLICY}
     assert pod["volumes"] == [{"name": "holdfast", "persistentVolumeClaim": {"claimName": "keys"}}]
     assert (
         f"holdfast_home: {pod['containers'][0]['volumeMounts'][0]['mountPath']}/"
@@ -205,7 +211,16 @@ def test_mistakes_are_refused_before_any_change(awx: Awx, tmp_path: pathlib.Path
         "0 instance groups named": {"instance_group": "missing"},
         "0 credentials named": {"credentials": "missing"},
         "0 notification templates named": {"notify": ["missing"]},
+        "0 credentials named .+no git": {"repository_credential": "no git"},
+        "0 credentials named .+no registry": {"registry_credential": "no registry", "image": IMAGE},
+        "of the type Source Control": {"repository_credential": "holdfast hosts"},
+        "of the type Container Registry": {"registry_credential": "git", "image": IMAGE},
+        "needs holdfast_awx_image": {"registry_credential": "git"},
+        "belongs in holdfast_awx_repository_credential": {"credentials": ["git"]},
+        "to a group ID or to auto": {"volume_claim": "keys", "fs_group": "staff"},
+        "only with holdfast_awx_volume_claim": {"fs_group": 0},
     }
+    awx.add_credential("git", "Source Control")
     for message, settings in mistakes.items():
         with pytest.raises(AssertionError, match=message):
             configure(awx, tmp_path, **settings)
@@ -231,3 +246,45 @@ def test_completes_an_older_setup(fake: StandIn, tmp_path: pathlib.Path) -> None
     assert "holdfast - a drill every night" not in awx.named("schedules")
     assert set(awx.named("credentials", build)) == OWN_CREDENTIALS
     assert awx.named("tokens") == {}, "a login with a password leaves no token behind"
+
+
+def test_private_repository_and_registry(fake: StandIn, tmp_path: pathlib.Path) -> None:
+    awx = prepare(Awx(fake.url, "planted-login"))
+    fake.playbooks = ["seal.yml"]
+    fake.repository_credential = awx.add_credential("git", "Source Control")["id"]
+    registry = awx.add_credential("registry", "Container Registry", host="registry.example")
+    with pytest.raises(AssertionError, match="named in holdfast_awx_repository_credential"):
+        configure(awx, tmp_path)
+
+    settings = {"image": IMAGE, "volume_claim": "keys"}
+    configure(awx, tmp_path, repository_credential="git", registry_credential="registry", **settings)
+    environment = awx.named("execution_environments")["holdfast"]
+    assert environment["credential"] == registry["id"]
+    assert read_pod(awx)["spec"]["securityContext"] == {"fsGroup": 1000, **POLICY}
+
+    awx.call("PATCH", environment["url"], pull="always")
+    edited_pod = "# Our own group\n" + yaml.safe_dump(read_pod(awx)).replace("1000", "2000")
+    awx.call("PATCH", awx.named("instance_groups")["holdfast"]["url"], pod_spec_override=edited_pod)
+    assert configure(awx, tmp_path, **settings) == ([], {"playbooks"}), "what is set in AWX stays"
+
+
+def test_keeps_an_edited_pod(fake: StandIn, tmp_path: pathlib.Path) -> None:
+    awx = prepare(Awx(fake.url, "planted-login"))
+    fake.playbooks = ["seal.yml"]
+    claim = {"claimName": "old"}
+    mounts = [{"name": "ca", "mountPath": "/ca"}, {"name": "home", "mountPath": "/var/lib/holdfast-controller"}]
+    spec = {
+        "containers": [{"name": "worker", "volumeMounts": mounts}, {"name": "logs"}],
+        "volumes": [{"name": "home", "persistentVolumeClaim": claim}, {"name": "ca", "configMap": {"name": "ca"}}],
+        "imagePullSecrets": [{"name": "ours"}],
+        "securityContext": {"runAsNonRoot": True},
+    }
+    pod = {"apiVersion": "v1", "kind": "Pod", "metadata": {"annotations": {"agent": "{{ .Data }}"}}, "spec": spec}
+    awx.add("instance_groups", name="holdfast", is_container_group=True, pod_spec_override=json.dumps(pod))
+
+    claim["claimName"] = "keys"
+    for fs_group, expected in ((None, {}), ("0", {"fsGroup": 0}), ("auto", {})):
+        run = configure(awx, tmp_path, volume_claim="keys", fs_group=fs_group)
+        spec["securityContext"] = {"runAsNonRoot": True, **POLICY, **expected}
+        assert read_pod(awx) == pod
+        assert ("fs_group" in run.warnings) == (fs_group is None)
