@@ -3,27 +3,31 @@
 
 from __future__ import annotations
 
+import functools
 import json
 import math
 import pathlib
 import re
-import runpy
+import secrets
+import shutil
 import subprocess
 import threading
 import time
 import typing as t
 
 import requests
+from framework import used_vault
+from framework.release_mirror import Mirror
 from health.cases import of_seed
 from health.cluster import Cluster
 from health.trial import Trials
 
-from . import jobs
+from . import jobs, speed
 from .bucket import Bucket
 from .detector import Detector
 from .lab import NETWORK, OURS, Lab
 from .ledger import Span
-from .packages import ROOT, THEIRS, publish
+from .packages import THEIRS, publish
 from .waits import Waits
 
 
@@ -59,6 +63,7 @@ class Actions:
         self._origin = (Span(0, 0), Span(0, 0))  # When the cluster's data was saved, and when it was restored.
         self._waits = Waits()
         self._bucket: Bucket | None = None
+        self._mirrors: list[Mirror] = []
         self._every = 0
         self.longest = Outage(0, 0)
 
@@ -95,7 +100,34 @@ class Actions:
     def mirror(self, release: str) -> None:
         """Publish an OpenBao or Vault release on a signed mirror, and let later plays install it by its version."""
         self.release(release)
-        self._lab.variables.update(publish(self._lab.packages.archives[release], self._lab.place / f"mirror-{release}"))
+        place, bastion = self._lab.place / f"mirror-{release}", self._lab.bastion
+        mirror = bastion.call_outside(lambda: Mirror(place)) if bastion else Mirror(place)
+        self._mirrors.append(mirror)
+        self._lab.variables.update(publish(self._lab.packages.archives[release], place, mirror.url))
+
+    def offline(self, cache: str) -> None:
+        """Delete this directory in the administrator's home, stop the mirrors, and take away the server's archive."""
+        if (self._lab.home / cache).exists():
+            shutil.rmtree(self._lab.home / cache)
+        while self._mirrors:
+            self._mirrors.pop().close()
+        self._lab.offline = True
+
+    def sshd(self, setting: str) -> None:
+        """Give the members' sshd this setting in place of the previous one, and make Ansible log in again."""
+        for name in self._lab.members:
+            machine = self._lab.machines[name]
+            (machine.root / "etc/ssh/sshd_config.d/scenario.conf").write_text(f"{setting}\n")
+            machine.shell("systemctl reload ssh")
+            machine.wait()
+        self._lab.disconnect()
+
+    def compare(self, playbook: str, rounds: int = 5, changed: int | None = None) -> None:
+        """Stop the clients, and print how much longer a playbook takes through the bastion than directly."""
+        if not self._lab.bastion:
+            raise Unexpected("compare needs a scenario with a bastion")
+        self._detector.follow({})
+        print(speed.compare(self._lab, playbook, rounds, changed), flush=True)
 
     def succeed(self, cluster: str) -> None:
         """Stop the clients, make the cluster the group `old`, and name the cluster that later steps move to."""
@@ -105,17 +137,23 @@ class Actions:
 
     def use(self, host: str) -> None:
         """Fill the cluster through this host with every engine and auth method of tests/framework/used_vault.py."""
+        used_vault.fill(functools.partial(self._write, host))
+
+    def fill(self, megabytes: int) -> None:
+        """Store this much random data in a new KV mount."""
+        host = self._lab.members[0]
+        self._write(host, "sys/mounts/filled", type="kv")
+        for number in range(4 * megabytes):
+            self._write(host, f"filled/{number}", value=secrets.token_hex(125_000))
+
+    def _write(self, host: str, /, path: str, **body: t.Any) -> t.Any:
         headers = {"X-Vault-Token": json.loads(self._lab.keys.read_text())["root_token"]}
-
-        def write(path: str, **body: t.Any) -> t.Any:
-            with requests.Session() as session:
-                session.trust_env, session.verify = False, str(self._lab.ca)
-                response = session.post(f"{self._lab.url(host)}/v1/{path}", json=body, headers=headers, timeout=60)
-            if not response.ok:
-                raise Unexpected(f"{path} was not written: {response.text}")
-            return response.json() if response.content else {}
-
-        runpy.run_path(str(ROOT / "tests" / "playbooks" / "used_vault.py"))["fill"](write)
+        with requests.Session() as session:
+            session.trust_env, session.verify = False, str(self._lab.ca)
+            response = session.post(f"{self._lab.url(host)}/v1/{path}", json=body, headers=headers, timeout=60)
+        if not response.ok:
+            raise Unexpected(f"{path} was not written: {response.text}")
+        return response.json() if response.content else {}
 
     def controller(self, name: str) -> None:
         """Switch to the named controller. A new controller has no files, not even the keys or the CA."""

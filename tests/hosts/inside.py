@@ -25,6 +25,8 @@ def main(scenario: Scenario, packages: Packages, place: pathlib.Path, report: pa
     for directory in (str(place), "/run"):
         call("mount", "-t", "tmpfs", "-o", "mode=755", "tmpfs", directory)
     lab = Lab(place, packages, scenario.service)
+    if scenario.bastion:
+        lab.add_bastion(scenario.bastion)
     actions = Actions(lab, scenario.outage)
     began = time.monotonic()
     try:

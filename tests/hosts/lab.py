@@ -16,6 +16,7 @@ import typing as t
 import yaml
 
 from . import jobs
+from .bastion import DOMAIN, Bastion
 from .example import Example
 from .images import ADMIN
 from .machine import BRIDGE, Machine, call
@@ -59,6 +60,9 @@ class Lab:
         self.former: dict[str, t.Any] = {}  # The inventory group of the cluster that a migration leaves.
         self.controller = "first"
         self.release = THIS  # The server release that plays install.
+        self.offline = False  # Plays get neither the server's archive nor a package index.
+        self.bastion: Bastion | None = None
+        self.direct = False  # Plays run in the servers' network, although there is a bastion.
         self._example: Example | None = None
         self._built = 0
         self._key = place / "id_ed25519"
@@ -67,6 +71,11 @@ class Lab:
         call("ip", "link", "add", BRIDGE, "type", "bridge")
         call("ip", "address", "add", f"{NETWORK}1/24", "dev", BRIDGE)
         call("ip", "link", "set", BRIDGE, "up")
+
+    def add_bastion(self, suite: str) -> None:
+        """Let plays reach the machines only through a bastion. Call this before the first machine is built."""
+        machine = Machine("bastion", f"{NETWORK}2", [self.packages.images[suite]], self.place / "bastion", self._key)
+        self.bastion = Bastion(machine, self.place)
 
     def build(self, name: str, suite: str) -> Machine:
         """Create a bare machine. If it replaces a lost machine of the same name, it gets that machine's address."""
@@ -77,6 +86,9 @@ class Lab:
             layers.insert(0, self.packages.live)
         machine = Machine(name, address, layers, self.place / f"machine-{self._built}", self._key)
         self.machines[name] = machine
+        if self.bastion:
+            self.bastion.publish_names(self.machines.values())
+            self.bastion.check_isolation(machine)
         machine.start()
         return machine
 
@@ -122,7 +134,24 @@ class Lab:
         return self.home / "ca.pem" if self.service != OURS else self._holdfast_home / "pki" / "ca.pem"
 
     def url(self, name: str) -> str:
-        return f"https://{self.machines[name].address}:8200"
+        return f"https://{self._address(name)}:8200"
+
+    def _address(self, name: str) -> str:
+        return f"{name}.{DOMAIN}" if self.bastion else self.machines[name].address
+
+    @property
+    def _ssh_sockets(self) -> pathlib.Path:
+        """Return the directory for Ansible's shared SSH connections, which differs for each route.
+
+        A socket below the home can exceed the limit for its path. Each scenario has its own /run.
+        """
+        suffix = "-direct" if self.direct else ""
+        return pathlib.Path(f"/run/ansible-{self.controller}{suffix}")
+
+    def disconnect(self) -> None:
+        """Close the SSH connections that Ansible keeps open. They may also expire meanwhile."""
+        for path in self._ssh_sockets.glob("*"):
+            subprocess.run(["ssh", "-S", str(path), "-O", "exit", "localhost"], capture_output=True, check=False)
 
     def play(self, playbook: str, variables: dict[str, t.Any], fails: bool = False, check: bool = False) -> Play:
         """Run a playbook of the installed collection, or a file, as an administrator would, and wait for it."""
@@ -133,6 +162,8 @@ class Lab:
             json.dumps(variables),
             *["--check"] * check,
         ]
+        if self.bastion and not self.direct:
+            command = self.bastion.command_outside(command)
         began = time.monotonic()
         done = subprocess.run(
             command,
@@ -212,7 +243,7 @@ class Lab:
 
     def _hosts(self) -> dict[str, t.Any]:
         def group(names: list[str]) -> dict[str, t.Any]:
-            return {"hosts": {name: {"ansible_host": self.machines[name].address} for name in names}}
+            return {"hosts": {name: {"ansible_host": self._address(name)} for name in names}}
 
         common = {
             "ansible_user": ADMIN,
@@ -230,7 +261,14 @@ class Lab:
                 self.packages.archives[self.release]
             )
             children["holdfast_retired"] = group(self.retired)
-        return {"all": {"vars": {**common, **self.variables}, "children": children}}
+        variables = {**common, **self.variables}
+        if self.offline:
+            variables.pop("holdfast_node_archive", None)
+        if self.direct:
+            variables.pop("holdfast_proxy", None)
+        elif self.bastion:
+            variables["ansible_ssh_common_args"] += f" {self.bastion.ssh_arguments}"
+        return {"all": {"vars": variables, "children": children}}
 
     def environment(self) -> dict[str, str]:
         """Return the environment of the administrator's shell on the current controller."""
@@ -239,6 +277,9 @@ class Lab:
             for name, value in os.environ.items()
             if not name.startswith(("ANSIBLE_", "VAULT_", "BAO_", "HOLDFAST_"))
         }
+        if self.offline:
+            kept.pop("PIP_FIND_LINKS", None)
+            kept.update(PIP_NO_INDEX="1", PIP_CONFIG_FILE=os.devnull)
         return {
             **kept,
             "HOME": str(self.home),
@@ -246,8 +287,7 @@ class Lab:
             "ANSIBLE_COLLECTIONS_PATH": str(self.packages.collections_of(self.release)),
             # Only examples have it. Naming it hides this machine's configuration.
             "ANSIBLE_CONFIG": str(self.home / "ansible.cfg"),
-            # A socket below the home can exceed the limit for its path. Each scenario has its own /run.
-            "ANSIBLE_SSH_CONTROL_PATH_DIR": f"/run/ansible-{self.controller}",
+            "ANSIBLE_SSH_CONTROL_PATH_DIR": str(self._ssh_sockets),
             "ANSIBLE_PIPELINING": "true",
             "ANSIBLE_NOCOLOR": "1",
             "ANSIBLE_DIFF_ALWAYS": "true",

@@ -18,7 +18,7 @@ import tarfile
 import zipfile
 
 from framework import ROOT
-from framework.release_mirror import Mirror, Signer
+from framework.release_mirror import Signer
 from released.versions import COMMITS
 
 from tools.live_server import release as release_file
@@ -107,8 +107,8 @@ def install(checkout: pathlib.Path, work: pathlib.Path) -> None:
     done([galaxy, "collection", "install", "--offline", "--force", "-p", str(work / "collections"), str(artefact)])
 
 
-def publish(file: pathlib.Path, place: pathlib.Path) -> dict[str, str]:
-    """Serve a release file from `place` in its publisher's layout, and return the variables that install it."""
+def publish(file: pathlib.Path, place: pathlib.Path, url: str) -> dict[str, str]:
+    """Put a release file into `place` in its publisher's layout, and return the variables to install it from `url`."""
     program, version = file.name.split("_")[:2]
     product, processor = program.replace("bao", "openbao"), {"x86_64": "amd64", "aarch64": "arm64"}[platform.machine()]
     stem = f"{product}_{version}_linux_{processor}"
@@ -124,7 +124,7 @@ def publish(file: pathlib.Path, place: pathlib.Path) -> dict[str, str]:
         (place / "key.asc").write_bytes(signer.key)
     return {
         "holdfast_release": f"{product} {version}",
-        "holdfast_release_mirror": Mirror(place).url,
+        "holdfast_release_mirror": url,
         "holdfast_release_key": f"{place}/key.asc",
     }
 

@@ -44,12 +44,14 @@ class Scenario:
     outage: float  # The maximum number of seconds without a successful write, unless a step overrides it.
     steps: list[Step]
     service: str = OURS  # For unmanaged OpenBao or Vault servers, the name of their unit, group and program.
+    bastion: str = ""  # The Debian suite of a bastion, through which alone the plays reach the hosts.
     ci: bool = False  # CI runs the scenario. `make gates` runs the others.
 
     @property
     def suites(self) -> set[str]:
         """Return the Debian suites that the scenario's machines run."""
-        return {suite for step in self.steps if step.action == "hosts" for suite in step.value.values()}
+        suites = {suite for step in self.steps if step.action == "hosts" for suite in step.value.values()}
+        return suites | {self.bastion} if self.bastion else suites
 
     @property
     def releases(self) -> set[str]:
