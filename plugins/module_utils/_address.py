@@ -49,12 +49,12 @@ def _bracketed(text: str, has_scheme: bool) -> str:
     if authority.count(":") < 2 or "[" in authority:
         return text
     host, _colon, port = authority.rpartition(":")
-    if has_scheme and port.isdecimal() and _is_ip(host):
+    if has_scheme and port.isdecimal() and is_ip(host):
         return f"[{host}]:{port}{slash}{path}"
     return f"[{authority}]{slash}{path}"
 
 
-def _is_ip(text: str) -> bool:
+def is_ip(text: str) -> bool:
     try:
         ipaddress.ip_address(text)
     except ValueError:
@@ -80,6 +80,20 @@ def endpoint(address: str, port: int = DEFAULT_PORT) -> Endpoint:
         return str(ipaddress.ip_address(host)), port
     except ValueError:
         return host, port
+
+
+def covers(names: t.Iterable[str], host: str) -> bool:
+    """Return whether a certificate with these subject alternative names is valid for a host name or an IP address."""
+    if is_ip(host):
+        return ipaddress.ip_address(host) in [ipaddress.ip_address(name) for name in names if is_ip(name)]
+    host = host.lower().rstrip(".")
+    wildcard = f"*.{host.partition('.')[2]}"
+    return any(name.lower() in (host, wildcard) for name in names)
+
+
+def host_of(address: str) -> str:
+    """Return the host of a URL or `HOST:PORT`, as a client looks for it in a certificate."""
+    return urlsplit(url(address)).hostname or ""
 
 
 def overlap(first: Endpoint, second: Endpoint) -> bool:

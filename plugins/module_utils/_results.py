@@ -138,6 +138,9 @@ class Inspection(TaskResult, total=False):
     running: bool
     has_data: bool
     storage: str
+    api_addr: str
+    cluster_addr: str
+    network_id: str
     ca: str
     certificate: str
     log_command: str

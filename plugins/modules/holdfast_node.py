@@ -14,6 +14,7 @@ description:
   - Brings one node on a host to the state that the options describe, in a single task.
   - A running node keeps its old configuration and version until it is restarted (O(restart), O(state=restarted)). The
     new version validates the configuration first. If the node then fails to start, it is rolled back to the old files.
+  - A certificate that lacks a name of the installed one also waits for a pending restart, and is rolled back with it.
   - The contents of O(archive) determine the product. A new installation names its unit, account and directories after
     the product, such as C(openbao.service) and C(/etc/openbao).
   - Other software on the host is left alone. The task fails before it changes anything if another process holds a port
@@ -511,6 +512,26 @@ network:
   type: dict
   sample: {firewalls: [ufw], managed: true, root: true, listen: ["0.0.0.0:8200", "0.0.0.0:8201"], source: 192.0.2.11}
   version_added: 0.4.0
+api_addr:
+  description: The API address in the configuration that the task found or, with O(state=previous), has restored. Empty
+    if there is none.
+  returned: success
+  type: str
+  sample: https://192.0.2.11:8200
+  version_added: 0.5.0
+cluster_addr:
+  description: The cluster address in that configuration.
+  returned: success
+  type: str
+  sample: https://192.0.2.11:8201
+  version_added: 0.5.0
+network_id:
+  description: An ID that is equal for all hosts that share a loopback interface, until a reboot. Empty if it is
+    unknown.
+  returned: success
+  type: str
+  sample: 7d793037a076
+  version_added: 0.5.0
 log_command:
   description: The command that shows the node's log on its host.
   returned: success

@@ -209,6 +209,17 @@ def amend(backup_dir: str, file: str, edit: t.Callable[[str], str]) -> None:
             stream.write(after)
 
 
+def forget(backup_dir: str, files: t.Iterable[str]) -> None:
+    """Delete the backup copies of `files`, so that `restore_backup` leaves these files as they are."""
+    listing = os.path.join(backup_dir, LIST)
+    names = json.loads(text_of(listing) or "{}")
+    copies = [names.pop(file) for file in files if file in names]
+    if copies:
+        _files.write_credential(listing, json.dumps(names).encode(), 0o600)
+    for name in filter(None, copies):
+        os.unlink(os.path.join(backup_dir, name))
+
+
 def restore_backup(backup_dir: str) -> bool:
     """Restore the files that `keep` backed up, and return whether there was a backup. A second call does nothing."""
     try:

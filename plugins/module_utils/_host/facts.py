@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import dataclasses
 import glob
+import hashlib
 import json
 import mmap
 import os
@@ -78,6 +79,22 @@ def storage(configuration: str) -> str:
     if table:
         return f"{storage_type} {json.loads(table)}"
     return storage_type
+
+
+def setting(configuration: str, name: str) -> str:
+    """Return a top-level string of a configuration that this collection has written, or ""."""
+    match = re.search(rf'^{name}\s*=\s*"([^"]*)"', configuration, re.MULTILINE)
+    return match[1] if match else ""
+
+
+def network_id() -> str:
+    """Return an ID that all processes with this loopback interface share, or "" if it is unknown."""
+    boot_id = text_of("/proc/sys/kernel/random/boot_id")
+    try:
+        namespace = os.readlink("/proc/self/ns/net")
+    except OSError:
+        return ""
+    return hashlib.sha256(f"{boot_id}{namespace}".encode()).hexdigest()[:12]
 
 
 def text_of(path: str) -> str:

@@ -6,6 +6,9 @@
 
 The files on disk match the running process. An outdated node keeps its old files and version until it is deliberately
 restarted, because a crash would otherwise activate the new ones. A failed restart is rolled back.
+
+A certificate that drops a name is part of such a change, because clients may use that name until the change has
+succeeded. Any other certificate suits both configurations: it is loaded at once, and a rollback leaves it and the CA.
 """
 
 from __future__ import annotations
@@ -29,6 +32,7 @@ import typing as t
 from ansible.module_utils.basic import AnsibleModule
 
 from ansible_collections.holdfast.raft.plugins.module_utils import _progress
+from ansible_collections.holdfast.raft.plugins.module_utils._address import covers, host_of
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError, Refused
 from ansible_collections.holdfast.raft.plugins.module_utils._host import (
     audit,
@@ -41,10 +45,12 @@ from ansible_collections.holdfast.raft.plugins.module_utils._host import (
     logrotate,
 )
 from ansible_collections.holdfast.raft.plugins.module_utils._host.access import access_error
+from ansible_collections.holdfast.raft.plugins.module_utils._host.certificates import Certificate
 from ansible_collections.holdfast.raft.plugins.module_utils._host.changes import (
     Changes,
     Owner,
     amend,
+    forget,
     keep,
     kept_text,
     restore_backup,
@@ -119,12 +125,16 @@ class Node:
 
         `has_data` means that it has Raft state, `storage` is from `facts.storage`, and `ca` and `certificate` are PEM.
         """
+        configuration = facts.text_of(self.paths.configuration)
         return {
             "server": " ".join(self._release[:2]) or self.kind.name,
             "configuration": self.paths.configuration,
             "running": self._service.running() is not None,
             "has_data": facts.has_state(self.paths.data),
-            "storage": facts.storage(facts.text_of(self.paths.configuration)),
+            "storage": facts.storage(configuration),
+            "api_addr": facts.setting(configuration, "api_addr"),
+            "cluster_addr": facts.setting(configuration, "cluster_addr"),
+            "network_id": facts.network_id(),
             "ca": facts.certificates(self.paths.ca),
             "certificate": facts.certificates(self.paths.certificate),
             "log_command": self._service.log_command,
@@ -157,7 +167,7 @@ class Node:
         running = inspection["running"]
         reload_owed = running and os.path.exists(self.paths.owed)  # An earlier run was interrupted before the reload.
         if reload_owed and not self.changes.dry:
-            restore_backup(self.paths.kept)
+            self._restore()
             os.unlink(self.paths.owed)
         for warning in hardening.warnings(self.kind, config.audit_directories(self.options)):
             self._module.warn(warning)
@@ -166,23 +176,40 @@ class Node:
             if self.changes.dry:
                 inspection["archive_for"] = self._server.target
         self._prepare_host()
-        self._configure_logrotate()
 
         running_digest = self._service.running() or ""
         outdated = running and _is_outdated(running_digest, start.digest, inspection["has_data"])
         restarts = running and (always or (outdated and switch))
+        restart_pending = outdated and not restarts
+        reloads = running and not outdated and (reload_owed or self._differs(configuration))
+        may_roll_back = outdated or restarts or reloads
+        certificate_waits = may_roll_back and bool(self._lost_names())
+        self._write_ca()
+        if certificate_waits:
+            texts.update(self._certificate_texts())
+        else:
+            self._write_certificate()
+        if not may_roll_back or not os.path.exists(logrotate.path_of(self.paths)):
+            self._configure_logrotate()
+
         if restarts:
             self.changes.do("restart", lambda: self._switch(start, texts))
-            self.changes.preview(lambda: self._write(texts))
+        elif reloads:
+            self.changes.do("reload", lambda: self._reload(start, texts))
         elif not outdated:
-            self._update_files(start, texts, running, reload_owed)
-            if starts and (not running or not self._service.settled()):
-                self.changes.do("start", lambda: self._service.start(start))
-        has_loaded_files = restarts or "reload" in self.changes.done
-        if running and not has_loaded_files and self._serves_old_certificate():
+            self._write(texts)
+        if restarts or reloads:
+            self.changes.preview(lambda: self._write_change(texts))
+        if starts and not (outdated or restarts) and (not running or not self._service.settled()):
+            self.changes.do("start", lambda: self._service.start(start))
+        if running and not (restarts or reloads or certificate_waits) and self._serves_old_certificate():
             self.changes.do("reload", self._service.reload)
+        if restart_pending and certificate_waits:
+            self._module.warn(
+                f"the new certificate of {self.options['node_id']} lacks {', '.join(self._lost_names())}, so the "
+                "server keeps its old certificate and key until it is restarted with its new configuration"
+            )
 
-        restart_pending = outdated and not restarts
         inspection["restart"] = restart_pending
         inspection["pending_diff"] = []
         if restart_pending and self._module._diff:
@@ -226,14 +253,6 @@ class Node:
             self._server.install(archive, home)
             yield f"{home}/bin/{self.kind.program}"
 
-    def _update_files(self, start: Start, texts: t.Mapping[str, str], running: bool, reload_owed: bool) -> None:
-        """Write the files of a server that needs no restart, and reload it if they affect it."""
-        if running and (reload_owed or self._differs(texts[self.paths.configuration])):
-            self.changes.do("reload", lambda: self._reload(start, texts))
-            self.changes.preview(lambda: self._write(texts))
-        else:
-            self._write(texts)
-
     def _previous_version(self) -> str:
         """Return the installation that the service runs, or has last run. A newer one may be waiting for a restart."""
         service_text = facts.text_of(self._service.files[0])
@@ -252,7 +271,7 @@ class Node:
             if old_text == new_text:
                 continue
             diff = []
-            if path != self.paths.environment:
+            if path in (self.paths.configuration, self.paths.unit_file):
                 hide = str if path == self.paths.unit_file else config.hidden
                 old_lines = hide(old_text).splitlines()
                 new_lines = hide(new_text).splitlines()
@@ -301,7 +320,14 @@ class Node:
         inspection = self.inspect()
         if not inspection["certificate"]:
             raise Refused(f"there is no {self.paths.certificate} to renew. Install the server first")
-        self._write_certificates()
+        host = host_of(inspection["api_addr"])
+        if covers(self._lost_names(), host) and not covers(self._new_certificate.valid_names(self._ca), host):
+            raise Refused(
+                f"the new certificate lacks {host}, which is the address that the server is configured with. It was "
+                "not installed. To change the address or the certificate's names, run the playbook build"
+            )
+        self._write_ca()
+        self._write_certificate()
         if inspection["running"] and self._serves_old_certificate():
             self.changes.do("reload", self._service.reload)
             deadline = time.monotonic() + RELOAD_TIMEOUT_S
@@ -322,8 +348,28 @@ class Node:
             self.changes.do("back", self._roll_back)
         return self.inspect()
 
+    def _back_up(self, texts: t.Mapping[str, str]) -> None:
+        """Copy every file that `_write_change` or a restart may replace."""
+        files = {*texts, *self._service.files}
+        rotation = logrotate.path_of(self.paths)
+        if self._is_system_service and facts.text_of(rotation).startswith(config.MANAGED):
+            files.add(rotation)
+        keep(self.paths.kept, sorted(files))
+
+    def _restore(self) -> bool:
+        """Restore the backup, except for a certificate that clients would reject by now. Return whether it existed."""
+        paths = self.paths
+        previous = Certificate(kept_text(paths.kept, paths.certificate), kept_text(paths.kept, paths.key))
+        if previous.chain and not previous.valid_names(facts.text_of(paths.ca)):
+            forget(paths.kept, [paths.certificate, paths.key])
+            self._module.warn(
+                "the previous certificate was not restored, because it has expired or its CA is no longer trusted. "
+                "Run the playbook build to install one for the server's address"
+            )
+        return restore_backup(paths.kept)
+
     def _roll_back(self) -> None:
-        if restore_backup(self.paths.kept):
+        if self._restore():
             _progress.record("restored the previous files")
             self._service.again()
 
@@ -535,12 +581,11 @@ class Node:
             return wanted
 
     def _prepare_host(self) -> None:
-        """Create the account, directories, certificates, the needrestart exclusion and the link to the CLI."""
+        """Create the account, directories, the needrestart exclusion and the link to the CLI."""
         options = self.options
         if options["create_user"]:
             self.changes.account(options["user"], options["group"] or options["user"], options["data_dir"])
         self._create_directories()
-        self._write_certificates()
         if self._systemd:
             self._configure_needrestart()
             self._link_command()
@@ -591,15 +636,36 @@ class Node:
         if not exists and os.path.isdir(COMMANDS):
             self.changes.do(self._command, lambda: os.symlink(self._program, self._command))
 
-    def _write_certificates(self) -> None:
-        contents = {
-            self.paths.ca: self.options["tls_ca_content"],
-            self.paths.certificate: self.options["tls_cert_content"],
-            self.paths.key: self.options["tls_key_content"],
-        }
-        for path, content in contents.items():
-            if content:
-                self.changes.file(path, content, self._owner(0o640))
+    @property
+    def _ca(self) -> str:
+        """Return the CAs that are trusted after this run, in PEM."""
+        return str(self.options["tls_ca_content"] or facts.text_of(self.paths.ca))
+
+    @property
+    def _new_certificate(self) -> Certificate:
+        key = self.options["tls_key_content"] or facts.text_of(self.paths.key)
+        return Certificate(self.options["tls_cert_content"] or "", key)
+
+    def _lost_names(self) -> list[str]:
+        """Return the names for which clients accept the installed certificate, but not the new one."""
+        installed = Certificate(facts.text_of(self.paths.certificate), facts.text_of(self.paths.key))
+        return installed.lost_names(self._new_certificate, self._ca)
+
+    def _certificate_texts(self) -> dict[str, str]:
+        return {self.paths.certificate: self._new_certificate.chain, self.paths.key: self._new_certificate.key}
+
+    def _write_ca(self) -> None:
+        if self.options["tls_ca_content"]:
+            self.changes.file(self.paths.ca, self._ca, self._owner(0o640))
+
+    def _write_certificate(self) -> None:
+        """Install the certificate for good. No rollback may bring back an earlier key, which may have leaked."""
+        if not self._new_certificate.chain:
+            return
+        texts = self._certificate_texts()
+        for path, text in texts.items():
+            if text and self.changes.file(path, text, self._owner(0o640)) and not self.changes.dry:
+                forget(self.paths.kept, texts)
 
     @property
     def _is_system_service(self) -> bool:
@@ -667,14 +733,14 @@ class Node:
     def _reload(self, start: Start, texts: t.Mapping[str, str]) -> None:
         """Write and validate the new files, then reload the server. The old files are restored if validation fails."""
         paths = self.paths
-        keep(paths.kept, [paths.configuration, paths.environment, *self._service.files])
+        self._back_up(texts)
         with open(paths.owed, "w", encoding="utf-8"):
             pass
         try:
-            self._write(texts)
+            self._write_change(texts)
             self._process.check(start)
         except (RaftError, OSError) as exc:
-            restore_backup(paths.kept)
+            self._restore()
             os.unlink(paths.owed)
             raise RaftError(f"{NOT_SWITCHED}, and runs with the old ones. The reason: {exc}") from exc
         _progress.record(f"file {paths.configuration}")
@@ -687,11 +753,18 @@ class Node:
         wanted = config.certificate_digest(self.options["tls_cert_content"] or "")
         return bool(wanted) and served(config.Addresses.of(self.options).listen) not in ("", wanted)
 
+    def _write_change(self, texts: t.Mapping[str, str]) -> None:
+        """Write the files that a running server gets only with a restart or a reload."""
+        self._write(texts)
+        self._configure_logrotate()
+
     def _write(self, texts: t.Mapping[str, str]) -> None:
         paths = self.paths
         for path, text in texts.items():
             if path == paths.unit_file:
                 self.changes.file(path, text, Owner("root", "root", 0o644), for_diff=str)
+            elif path in (paths.certificate, paths.key):
+                self.changes.file(path, text, self._owner(0o640))
             elif path == paths.environment:
                 if text:
                     self.changes.file(path, text, self._root_owner(0o600))
@@ -707,9 +780,9 @@ class Node:
     def _switch(self, start: Start, texts: t.Mapping[str, str]) -> None:
         paths = self.paths
         stopped = False
-        keep(paths.kept, [paths.configuration, paths.environment, *self._service.files])
+        self._back_up(texts)
         try:
-            self._write(texts)
+            self._write_change(texts)
             self._process.check(start)
             amend(paths.kept, paths.configuration, lambda old: blocks.for_rollback(old, texts[paths.configuration]))
             stopped = True
@@ -724,7 +797,7 @@ class Node:
                     "new cluster"
                 ) from exc
             outcome = "runs with the old ones"
-            if restore_backup(paths.kept) and stopped:
+            if self._restore() and stopped:
                 try:
                     self._service.again()
                 except RaftError as again:

@@ -16,6 +16,7 @@ import time
 import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._host import audit_blocks, hcl
+from ansible_collections.holdfast.raft.plugins.module_utils._host.certificates import shake_hands
 from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import text_of
 from ansible_collections.holdfast.raft.plugins.module_utils._host.next_start import permissions
 from ansible_collections.holdfast.raft.plugins.module_utils._host.next_start.launch import Launch, obstacle
@@ -25,7 +26,6 @@ READING_BLOCKS = ("storage", "backend", "ha_storage", "ha_backend", "seal", "ser
 FILE_SETTING = re.compile(r"\w+_file|tls_(ca_cert|ca_path|client_cert|client_key)|credentials")
 CA_SETTING = re.compile(r"_ca_(cert|file)")
 SEAL_KEY_BYTES = 32
-PARTIAL_CHAIN = 0x80000  # ssl.VERIFY_X509_PARTIAL_CHAIN, which Python 3.8 lacks
 INVALID_TIME = (9, 10)  # OpenSSL's codes for a certificate that is not yet valid, or has expired
 UNKNOWN_ISSUER = (7, 18, 19, 20, 21)
 
@@ -118,25 +118,11 @@ def _pair_error(launch: Launch, certificate: str, key: str) -> str:
     if paths and certificate == paths.certificate and os.path.isfile(paths.ca) and not _ca_error(paths.ca):
         ca = paths.ca
     try:
-        _shake_hands(server, ca)
+        shake_hands(server, ca)
     except ssl.SSLCertVerificationError as exc:
         if exc.verify_code in INVALID_TIME or (ca != certificate and exc.verify_code in UNKNOWN_ISSUER):
             return f"clients would reject its certificate {certificate} ({exc.verify_message})"
     return ""
-
-
-def _shake_hands(server: ssl.SSLContext, ca: str) -> None:
-    """Let a client that trusts `ca` verify the server's certificate, in memory."""
-    client = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-    client.check_hostname = False
-    client.verify_flags |= PARTIAL_CHAIN
-    client.load_verify_locations(ca)
-    requests = ssl.MemoryBIO()
-    responses = ssl.MemoryBIO()
-    ends = (client.wrap_bio(responses, requests), server.wrap_bio(requests, responses, server_side=True))
-    for end in ends * 3:
-        with contextlib.suppress(ssl.SSLWantReadError):
-            end.do_handshake()
 
 
 def _seal_sources(launch: Launch) -> t.Iterator[tuple[str, str]]:

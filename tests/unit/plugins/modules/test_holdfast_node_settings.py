@@ -88,8 +88,8 @@ def test_the_logrotate_file_follows_the_audit_devices(host: Host) -> None:
     wish = {**AS_ROOT, "audit": audit(log, "stdout")}
     host.run(**wish, check=True)
     assert not file.parent.exists()
-    for state, change in (("present", {"audit_log_days": 0}), ("present", {"audit": []}), ("absent", {})):
-        host.run(**wish)
+    for state, change in (("present", {"audit_log_days": 0}), ("restarted", {"audit": []}), ("absent", {})):
+        host.run(**wish, restart=True)
         assert f'\n"{log}" {{\n  su root root\n' in file.read_text()
         assert "\n  rotate -1\n" in file.read_text(), "no log is deleted unless the operator asks for it"
         host.run(state, **{**wish, **change})

@@ -1,0 +1,114 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Tests of the files that wait for a restart, and that a rollback restores."""
+
+from __future__ import annotations
+
+import json
+
+import pytest
+
+from ansible_collections.holdfast.raft.plugins.module_utils._host import instance, logrotate
+from ansible_collections.holdfast.raft.tests.unit.plugins.certificates import issued
+from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed
+from ansible_collections.holdfast.raft.tests.unit.plugins.modules.test_holdfast_node import GIVEN, Host
+
+OLD = "IP:127.0.0.1"
+NEW = "IP:127.0.0.2"
+MOVED = {"api_addr": "https://127.0.0.2:1"}
+
+
+@pytest.fixture
+def host(tmp_path):
+    return Host(tmp_path)
+
+
+def tls(host, *names, ca="pki", **options):
+    return {**issued(host.root / ca, *names, **options), "_given": {**GIVEN, "tls": True, "ca": True}}
+
+
+def has(host, options):
+    """Return whether the certificate, the key and the CA in `options` are installed."""
+    contents = [path.read_text() for path in (host.root / "config" / "a").iterdir() if path.is_file()]
+    return all(options[f"tls_{name}_content"] in contents for name in ("cert", "key", "ca"))
+
+
+@pytest.mark.parametrize("dropped", [OLD, "DNS:vault.example.com", "IP:2001:db8::1"])
+def test_a_certificate_that_drops_a_name_follows_the_configuration(host, dropped, monkeypatch):
+    old = tls(host, dropped)
+    new = tls(host, NEW)
+    host.run(**old)
+    monkeypatch.setattr(instance, "served", lambda _listen: "the old one")
+    pending = host.run(**new, **MOVED)
+    assert (pending["restart"], pending["done"]) == (True, [])
+    assert new["tls_key_content"].splitlines()[1] not in str(pending["pending_diff"])
+    assert has(host, old)
+    host.run("restarted", **new, **MOVED)
+    assert has(host, new)
+    restored = host.run("previous")
+    assert has(host, old)
+    assert (restored["api_addr"], restored["cluster_addr"]) == ("https://127.0.0.1:1", "https://127.0.0.1:2")
+
+
+@pytest.mark.parametrize(
+    "change",
+    [
+        {"cluster_name": "broken at check"},
+        {"cluster_name": "broken at start"},
+        {"settings": {"default_lease_ttl": "broken at check"}},
+    ],
+)
+def test_a_failed_restart_or_reload_restores_the_certificate(host, change):
+    old = tls(host, OLD)
+    host.run(**old)
+    with pytest.raises(ModuleFailed, match="runs with the old ones"):
+        host.run(restart=True, **tls(host, NEW), **change)
+    assert has(host, old)
+
+
+@pytest.mark.parametrize(
+    ("old_options", "names"), [({}, [OLD]), ({}, [OLD, NEW]), ({"age_days": 31}, [NEW]), ({"ca": "lost"}, [NEW])]
+)
+def test_a_certificate_that_locks_no_client_out_is_installed_for_good(host, old_options, names):
+    host.run(**tls(host, OLD, **old_options))
+    new = tls(host, *names)
+    host.run(**new, **MOVED)
+    assert has(host, new)
+    host.run("restarted", **new, **MOVED)
+    host.run("previous")
+    assert has(host, new)
+
+
+@pytest.mark.parametrize("retired", ["key", "ca"])
+def test_a_late_rollback_undoes_no_rotation(host, retired):
+    old = tls(host, OLD, ca="first")
+    new = tls(host, NEW)
+    both_cas = {"tls_ca_content": old["tls_ca_content"] + new["tls_ca_content"]}
+    host.run(**old)
+    host.run("restarted", **(new | both_cas), **MOVED)
+    rotated = tls(host, NEW) | both_cas if retired == "key" else new
+    host.run(**rotated, **MOVED)
+    assert host.run("previous")["changed"]
+    assert has(host, rotated)
+
+
+def test_a_renewal_does_not_apply_half_of_an_address_change(host):
+    old = tls(host, OLD)
+    host.run(**old)
+    with pytest.raises(ModuleFailed, match=r"lacks 127\.0\.0\.1"):
+        host.run("renewed", **tls(host, NEW), **MOVED)
+    assert has(host, old)
+
+
+def test_the_audit_log_in_use_stays_rotated(host, monkeypatch):
+    monkeypatch.setattr(logrotate, "DIRECTORY", str(host.root / "logrotate.d"))
+    monkeypatch.setattr(instance.Node, "_is_system_service", True)
+
+    def rotated_after(state, name):
+        device = {"type": "file", "path": name, "options": {"file_path": f"{host.root}/audit/{name}.log"}}
+        host.run(state, cluster_name=name, audit=json.dumps([device]))
+        return next((host.root / "logrotate.d").iterdir()).read_text()
+
+    assert "old.log" in rotated_after("present", "old")
+    assert "old.log" in rotated_after("present", "new")
+    assert "new.log" in rotated_after("restarted", "new")
+    assert "old.log" in rotated_after("previous", "new")
