@@ -135,7 +135,8 @@ class Expected:
 
     - `service`: the systemd unit of an unmanaged server.
     - `cluster_addr`: for an unmanaged server, this is a guess, which is good enough to match it with a member.
-    - `certificate_expiry`: of this host's certificate on the controller.
+    - `certificate_expiry`, `certificate_names`: of this host's certificate on the controller.
+    - `built_names`: the names in the certificate that the playbook build would install.
     """
 
     url: str
@@ -145,6 +146,8 @@ class Expected:
     non_voter: bool = False
     service: str = ""
     certificate_expiry: float | None = None
+    certificate_names: t.Sequence[str] | None = None
+    built_names: t.Sequence[str] | None = None
     report: HostReport = dataclasses.field(default_factory=HostReport)
 
 
@@ -158,6 +161,7 @@ class Controller:
     - `in_database`: the data is in PostgreSQL, and Raft only elects the leader.
     - `has_schedule`: the inventory asks for scheduled snapshots, and `snapshot_target` is its place for them.
     - `certificate_days`: the operator's own limit for a certificate's remaining time, if there is one.
+    - `server_name`: the name that is expected in every certificate, instead of the server's address.
     - `missing_files`: the CA and token files that are needed and do not exist.
     - `wrong_keys`: the stored keys that the cluster does not accept. `old_keys`: the directory of earlier keys.
     """
@@ -170,6 +174,7 @@ class Controller:
     has_schedule: bool = False
     snapshot_target: str = ""
     certificate_days: int | None = None
+    server_name: str = ""
     missing_files: t.Sequence[str] = ()
     wrong_keys: t.Sequence[str] = ()
     old_keys: str = ""

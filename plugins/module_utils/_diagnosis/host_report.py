@@ -27,6 +27,7 @@ class HostReport:
     open_files_limit: int = 0
     open_files_hard_limit: int = 0
     certificate_expiry: float | None = None  # of the file on the host
+    certificate_names: t.Sequence[str] | None = None  # of that file
     log: t.Sequence[str] = ()
     errors: t.Sequence[str] = ()
     commands: t.Mapping[str, str] = dataclasses.field(default_factory=dict)

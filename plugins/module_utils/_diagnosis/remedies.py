@@ -18,6 +18,10 @@ from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.finding i
     playbook,
 )
 
+REPLACE_TUNNEL = (
+    "The inventory has the local end of a tunnel: put the server's own address there, and set holdfast_proxy: ssh"
+)
+
 
 def systemctl(server: ServerFacts, verb: str) -> Command:
     """Return the command that starts, restarts, stops or reloads a server on its host."""

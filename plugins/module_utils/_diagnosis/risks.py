@@ -11,10 +11,11 @@ import statistics
 import time
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._address import endpoint
+from ansible_collections.holdfast.raft.plugins.module_utils._address import endpoint, host_of
 from ansible_collections.holdfast.raft.plugins.module_utils._backup import record
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.names import file_safe
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis import remedies
+from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.certificate_names import names_behind_tunnel
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.evidence import (
     Evidence,
     Probe,
@@ -167,6 +168,8 @@ def _wrong_api_addr(server: ServerFacts, address: str, reason: str) -> Diagnosis
         f"{server.label} advertises the API address {address}, {reason}. Clients are redirected there while it is the "
         "leader"
     )
+    if host_of(address) in names_behind_tunnel(server):
+        return Diagnosis(server.name, cause, remedies.REPLACE_TUNNEL)
     if server.service:
         remedy = "Correct api_addr in its configuration, and restart it"
     else:

@@ -14,6 +14,7 @@ import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis import (
     availability,
+    certificate_names,
     connections,
     membership,
     plugins,
@@ -70,8 +71,12 @@ RULES = (
     Rule("out_of_descriptors", "problem", _each(availability.out_of_descriptors)),
     Rule("cannot_start", "problem", _each(startup.cannot_start)),
     Rule("restart_would_fail", "problem", _each(startup.restart_would_fail)),
+    Rule("certificate_lacks_address", "problem", _each(certificate_names.certificate_lacks_address)),
     Rule(
-        "certificate_not_loaded", "problem", _each(risks.certificate_not_loaded), ("cannot_start", "restart_would_fail")
+        "certificate_not_loaded",
+        "problem",
+        _each(risks.certificate_not_loaded),
+        ("cannot_start", "restart_would_fail", "certificate_lacks_address"),
     ),
     Rule(
         "certificate_rejected",
@@ -175,7 +180,7 @@ def diagnose(evidence: Evidence) -> list[Finding]:
     for rule in RULES:
         causes = [finding for finding in matched if finding.rule in rule.hidden_by]
         for diagnosis in rule.check(evidence):
-            finding = Finding(rule.name, rule.severity, *diagnosis)
+            finding = Finding(rule.name, rule.severity, *certificate_names.with_safe_remedy(evidence, diagnosis))
             matched.append(finding)
             if not any(_hides(cause, finding) for cause in causes):
                 findings.append(finding)

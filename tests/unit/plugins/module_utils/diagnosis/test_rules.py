@@ -45,6 +45,10 @@ HANGING = {**LOST, "node": {**DOWN, "error": "no response in time; the request m
 AUTO_SEALED = {"node": {**SEALED["node"], "seal_type": "static"}}
 DAMAGED = {**STOPPED, "report": {"log": ["Error: wal-1 is damaged; wipe this server and join it again"]}}
 SOON = {"probe": {"certificate_expiry": NOW + 3 * DAY}}
+NAMED = {"probe": {"certificate_names": ["10.0.0.3", "127.0.0.1"]}}
+LOCAL_ONLY = {"certificate_names": ["127.0.0.1"]}
+WRONG_FILE = {"report": {**LOCAL_ONLY, "certificate_expiry": NOW + 90 * DAY}}
+TUNNEL = "https://127.0.0.1:8230"
 MOVED = {"member": {**DEAD, "address": "10.9.9.9:8201"}}
 LEAVE, MOVE = "shrink -e holdfast_remove=n3 -e holdfast_wipe=false", "(cd DATA_DIR && mkdir before-rejoin-"
 REJOIN = [LEAVE, "systemctl stop holdfast", MOVE, "build"]
@@ -437,6 +441,48 @@ CASES = {
         {**VAULT, "n3": {**SOON, "report": {"certificate_expiry": NOW + 90 * DAY}}},
         ["certificate_not_loaded n3"],
         ["systemctl reload vault"],
+    ),
+    "a certificate file lacks the address": (
+        {"n3": {**NAMED, **WRONG_FILE}},
+        ["certificate_lacks_address n3"],
+        ["build"],
+    ),
+    "the controller's certificate lacks the address too": (
+        {"n3": {**NAMED, **WRONG_FILE, "expected": {"built_names": ["other"]}}},
+        ["certificate_lacks_address n3"],
+        [],
+    ),
+    "a start would load a certificate without the address": (
+        {**VAULT, "n3": {**STOPPED, **WRONG_FILE}},
+        ["certificate_lacks_address n3", "stopped n3"],
+        [],
+    ),
+    "a rolling restart would load another server's wrong file": (
+        {**VAULT, "n2": {"node": {"version": "2.1"}}, "n3": {**NAMED, **WRONG_FILE}},
+        ["certificate_lacks_address n3", "mixed_versions "],
+        [],
+    ),
+    "a rolling restart would install a certificate without the address": (
+        {"n3": {**NAMED, "member": {"api_address": "https://127.0.0.1:8200"}, "expected": LOCAL_ONLY}},
+        ["wrong_api_addr n3"],
+        ["build"],
+    ),
+    "a certificate has only the service's name": (
+        {
+            **VAULT,
+            "n3": {**STOPPED, "report": {"certificate_names": ["*.example.com"]}},
+            "controller": {"server_name": "vault.example.com"},
+        },
+        ["stopped n3"],
+        ["systemctl start vault", "unseal"],
+    ),
+    "the inventory has a tunnel": (
+        {
+            "n3": {"node": {"url": TUNNEL}, **WRONG_FILE, "expected": {"built_names": ["127.0.0.1"]}},
+            "observed": {"probes": {TUNNEL: Probe(**NAMED["probe"]), URL["n3"]: Probe("refused")}},
+        },
+        ["certificate_lacks_address n3", "wrong_api_addr n3"],
+        [],
     ),
     "a certificate is not installed": (
         {"n3": {"expected": {"certificate_expiry": NOW + 90 * DAY}}},
