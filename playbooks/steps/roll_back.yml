@@ -18,15 +18,23 @@
       vars:
         holdfast_node_state: previous
 
+    - name: Find the server, which may have its previous address again
+      holdfast.raft.cluster_plan:
+        step: locate_rolled_back
+        result:
+          host: "{{ inventory_hostname }}"
+      register: _hf_previous
+
     - name: Unseal it
       holdfast.raft.raft_unseal:
-        url: "{{ _hf_member.url }}"
+        url: "{{ _hf_previous.url }}"
         wait_timeout: "{{ _hf_wait_timeout }}"
       when: not _hf_leave_sealed
 
     - name: Wait for the key holders to unseal it
       holdfast.raft.raft_gate: &serving
-        members: "{{ holdfast_plan.url_of }}"
+        url: "{{ _hf_previous.urls }}"
+        members: "{{ _hf_previous.url_of }}"
         node_id: "{{ _hf_member.node_id }}"
         state: serving
         wait_timeout: "{{ _hf_wait_timeout }}"

@@ -30,6 +30,13 @@
 
     - name: Bring it back into service, and stop
       block:
+        - name: Find the server, which may have its previous address again
+          holdfast.raft.cluster_plan:
+            step: locate_rolled_back
+            result:
+              host: "{{ inventory_hostname }}"
+          register: _hf_previous
+
         - name: Bring it back into service after the rollback
           ansible.builtin.include_tasks: serve.yml
       always:

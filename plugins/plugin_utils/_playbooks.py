@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.variables import role_variables
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import validation, written_paths
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import addresses, validation, written_paths
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.playbook import Home, Lock, Playbook
 from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import (
@@ -64,6 +64,7 @@ CONFIG_VARIABLES = (
 )
 
 SERVER_RULES = (
+    addresses.check_loopback,
     validation.check_unique_settings,
     validation.check_ca_change_covers_all,
     validation.check_pgp_keys_with_seal,
@@ -279,6 +280,7 @@ RECOVER_QUORUM = Playbook[Plan](
         validation.check_removed_hosts_cluster,
         validation.check_recovery_covers_all,
         validation.check_recovery_confirmation,
+        addresses.check_loopback,
         validation.check_unique_settings,
         validation.check_ca_is_present,
         validation.check_snapshot_storage,
@@ -312,6 +314,7 @@ ROTATE_CERTIFICATES = Playbook[Plan](
         validation.check_managed_servers,
         validation.check_own_certificates,
         validation.check_ca_to_rotate,
+        addresses.check_loopback,
         validation.check_unique_settings,
         validation.check_ca_change_covers_all,
         validation.check_schedule,

@@ -59,6 +59,33 @@ def test_a_configuration_that_fails_to_start_is_rolled_back(cluster: LocalCluste
         assert cluster.get("kv/a", name)["data"] == {"v": "kept"}, "none is sealed"
 
 
+@pytest.mark.gate
+def test_a_failed_change_of_address_is_undone_whole(cluster: LocalCluster, tmp_path: pathlib.Path) -> None:
+    """First all servers would lose a name. Then one starts, but does not listen at its new address."""
+    cluster.play("build", "-e", "holdfast_pki_subject_alt_names=DNS:old.example.com")
+    files = [*cluster.state.glob("cluster/etc/*/*.pem"), *cluster.state.rglob("pki/n?.pem")]
+    before = [path.read_text() for path in files]
+    cluster.play("build", *settings(pid_file="/proc/nowhere/pid"), fails=True)
+    assert [path.read_text() for path in files] == before
+
+    host = next(name for name in NAMES if name != cluster.leader())
+    kept = {"holdfast_pki_subject_alt_names": ["DNS:old.example.com"]}
+    moved = {
+        "holdfast_pki_subject_alt_names": [],
+        "holdfast_node_api_addr": cluster.url(host).replace("127.0.0.1", "127.0.0.2"),
+        "holdfast_node_listen_address": cluster.url(host).removeprefix("https://"),
+    }
+    inventory = tmp_path / "moved.yml"
+    inventory.write_text(json.dumps({"all": {"vars": kept, "hosts": {host: moved}}}))
+    run = cluster.play("build", "-i", str(inventory), "-e", "holdfast_wait_timeout=15", fails=True)
+    assert "Roll back to the previous configuration" in run.output, run.output
+    assert len(files) == 9
+    assert [path.read_text() for path in files] == before
+    for name in NAMES:
+        assert cluster.get("kv/a", name)["data"] == {"v": "kept"}, "none is sealed"
+    cluster.play("status")
+
+
 @pytest.mark.parametrize(
     ("old", "new", "reason"),
     [

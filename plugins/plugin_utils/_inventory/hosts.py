@@ -16,7 +16,15 @@ from urllib.parse import urlsplit
 from ansible.errors import AnsibleError, AnsibleFilterError
 from jinja2 import Undefined
 
-from ansible_collections.holdfast.raft.plugins.module_utils._address import Endpoint, endpoint, listener, overlap, url
+from ansible_collections.holdfast.raft.plugins.module_utils._address import (
+    Endpoint,
+    endpoint,
+    is_ip,
+    listener,
+    overlap,
+    url,
+)
+from ansible_collections.holdfast.raft.plugins.module_utils._network.routes import is_loopback
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.registered import Registered
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import Variables, absolute, flag, names
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.variables import (
@@ -122,6 +130,30 @@ def conflicts(servers: t.Sequence[tuple[Member, Variables]]) -> list[str]:
                 errors.append(f"{host} ({label}) and {other_host} ({other_label})")
     errors += _shared(servers)
     return list(dict.fromkeys(errors))
+
+
+def are_on_several_machines(servers: t.Sequence[tuple[Member, Variables]]) -> bool:
+    """Return whether the servers certainly do not all share one loopback interface.
+
+    Different host names or SSH ports may lead to one machine. Then only the hosts' inspection can tell, unless two
+    servers have the same directory.
+    """
+    network_ids = set()
+    ips = set()
+    machines_by_directory: dict[Endpoint, set[str]] = {}
+    for member, values in servers:
+        if network_id := Registered(values).inspection.get("network_id"):
+            network_ids.add(network_id)
+        address = endpoint(str(values.get("ansible_host") or member.host))[0]
+        machine = _machine(member.host, values)
+        if is_loopback(address):  # Only a forwarded SSH port leads elsewhere.
+            machine = machine.replace(address, "loopback")
+        elif is_ip(address) and machine != "local":
+            ips.add(address)
+        for kind, _place, directory, _label in _unique_settings(member, values):
+            if kind == "directory":
+                machines_by_directory.setdefault(directory, set()).add(machine)
+    return any(len(machines) > 1 for machines in (network_ids, ips, *machines_by_directory.values()))
 
 
 def _check(host: str, values: Variables) -> None:

@@ -26,7 +26,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._results import (
     ClusterInfo,
     HostInfo,
 )
-from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import absolute
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import addresses
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import (
     MemberEntry,
@@ -54,6 +54,7 @@ def gather(plan: Plan, info: ClusterInfo, earlier: PlanResult) -> Evidence:
         has_schedule=plan.schedule_state == "present",
         snapshot_target=snapshot_target,
         certificate_days=days,
+        server_name=addresses.server_name(plan),
         missing_files=missing_files(earlier["api"]),
         wrong_keys=earlier.get("wrong_keys", ()),
         old_keys=plan.paths.old_keys if glob.glob(f"{glob.escape(plan.paths.old_keys)}/*") else "",
@@ -67,9 +68,13 @@ def gather(plan: Plan, info: ClusterInfo, earlier: PlanResult) -> Evidence:
 def _expected(plan: Plan, member: MemberEntry) -> Expected:
     host = member["host"]
     service = plan.service_of(member["host"])
-    issued = f"{plan.paths.certificates.directory}/{host}.pem"
-    certificate = "" if service else certificates(absolute(plan.hostvars[host].get("holdfast_tls_cert")) or issued)
+    certificate = "" if service else certificates(addresses.certificate_file(plan, host))
     report = _report(plan, host)
+    installed = report.get("certificate", "")
+    installed_facts = {
+        "certificate_expiry": describe_certificate(installed)[0],
+        "certificate_names": addresses.names_in(installed),
+    }
     return Expected(
         url=member["url"],
         host=host,
@@ -78,9 +83,9 @@ def _expected(plan: Plan, member: MemberEntry) -> Expected:
         non_voter=member["non_voter"],
         service=service,
         certificate_expiry=describe_certificate(certificate)[0],
-        report=from_mapping(
-            HostReport, {**report, "certificate_expiry": describe_certificate(report.get("certificate", ""))[0]}
-        ),
+        certificate_names=addresses.names_in(certificate),
+        built_names=None if service else addresses.built_names(plan, host),
+        report=from_mapping(HostReport, {**report, **installed_facts}),
     )
 
 

@@ -20,7 +20,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import KeySt
 from ansible_collections.holdfast.raft.plugins.module_utils._items.names import Wanted, parse_time
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.hosts import conflicts
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import absolute
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import jobs
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import addresses, jobs
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
 
 
@@ -195,7 +195,7 @@ def check_seal_key_rotation(plan: Plan) -> str:
     elif storage_error := _ephemeral.loss_error(plan.seal_key):
         reason = f"would lose the new key: {storage_error}"
     else:
-        return check_managed_servers(plan) or check_unique_settings(plan)
+        return check_managed_servers(plan) or addresses.check_loopback(plan) or check_unique_settings(plan)
     return f"holdfast_rotate_seal_key {reason}. Nothing was changed"
 
 

@@ -18,6 +18,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._results import Pref
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.hosts import preflight_host
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.unmanaged import unit_error
 from ansible_collections.holdfast.raft.plugins.plugin_utils._lock import holder
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import addresses
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule, raft_preflight
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import (
     REBOOT_LOCK_S,
@@ -40,6 +41,7 @@ PKI = ("ca_common_name", "ca_valid_days", "valid_days", "renew_before_days")
 
 def build(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResult:
     """Plan build, grow, upgrade or rotate_certificates. Raise RaftError if the run could not be finished."""
+    _check_addresses(plan, issues=True)
     pki = pki_options(plan) if plan.paths.certificates.issued_by_us else {}
     hosts = _preflight_hosts(plan)
     for entry in hosts:
@@ -93,6 +95,12 @@ def grow(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
             "No server of the inventory is initialised; build the cluster first, with the playbook holdfast.raft.build."
         )
     return build_plan
+
+
+def _check_addresses(plan: Plan, issues: bool) -> None:
+    """Raise RaftError if the hosts' inspection shows that clients could not use a server after the run."""
+    if error := addresses.check_loopback(plan) or addresses.check_certificates(plan, issues):
+        raise RaftError(error)
 
 
 def _closed_ports(plan: Plan, hosts: list[Options]) -> Options:
@@ -195,6 +203,8 @@ def rolling_restart(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> 
                 raise RaftError(f"{host}: {error}. Nothing was changed")
     hosts = [{**host, "restart": True} for host in _preflight_hosts(plan)]
     installs = not (service or reboots)
+    if installs:
+        _check_addresses(plan, issues=False)
     audit = installs and bool(plan.variables.value("holdfast_audit"))
     preflight = raft_preflight(run_module, **_options(plan), hosts=hosts, restart=True, installs=installs, audit=audit)
     sealed_hosts = preflight["unsealing"]
@@ -235,6 +245,7 @@ def check_recovery(plan: Plan, run_module: RunModule, hosts: list[Options], keyl
 
     `keyless` is true if the run needs no unseal keys.
     """
+    _check_addresses(plan, issues=True)
     pki = pki_options(plan) if not plan.service and plan.paths.certificates.issued_by_us else {}
     options = {
         **_options(plan),

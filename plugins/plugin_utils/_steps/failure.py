@@ -13,6 +13,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftE
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, PlanResult
+from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import rollback
 
 # A refusal explains itself. These failures do not, because only the server knows their cause.
 UNEXPLAINED = re.compile(r"timed out|no leader|no server is active|answered 5\d\d|has not responded|log of that server")
@@ -31,8 +32,12 @@ def find_logs(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> Modul
 
 
 def fail(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> ModuleResult:
-    """Raise RaftError with the error that `find_logs` has returned, and with the errors in the logs."""
-    raise RaftError(with_logs(plan, plan.result["fault"], plan.result["inspecting"]))
+    """Raise RaftError with the error that `find_logs` has returned, and with the errors in the logs.
+
+    The controller first gets back the certificates of the servers that the change has not reached.
+    """
+    message = with_logs(plan, plan.result["fault"], plan.result["inspecting"])
+    raise RaftError(". ".join([message, *rollback.restore_certificates(plan)]))
 
 
 def with_logs(plan: Plan, message: str, inspected: t.Iterable[str]) -> str:

@@ -21,6 +21,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation imp
 from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import (
     failure,
     ports,
+    rollback,
     seal_check,
     show,
     version_change,
@@ -38,6 +39,7 @@ SHARED_STEPS: dict[str, Step[Plan]] = {
     "check_seals": seal_check.check_seals,
     "report_rollback_snapshot": version_change.report_rollback_snapshot,
     "show": show.show,
+    "locate_rolled_back": rollback.locate,
     "find_logs": failure.find_logs,
     "fail": failure.fail,
 }

@@ -9,6 +9,8 @@ argument_specs:
       - A running node keeps its old configuration and version until it is restarted (C(restart),
         C(state=restarted)). The new version validates the configuration first. If the node
         then fails to start, it is rolled back to the old files.
+      - A certificate that lacks a name of the installed one also waits for a pending restart,
+        and is rolled back with it.
       - The contents of C(archive) determine the product. A new installation names its unit,
         account and directories after the product, such as C(openbao.service) and C(/etc/openbao).
       - Other software on the host is left alone. The task fails before it changes anything

@@ -1,0 +1,108 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The addresses and the certificates that a run would give the servers, and the rules for them."""
+
+from __future__ import annotations
+
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._address import covers, host_of
+from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.probes import describe_certificate
+from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import certificates
+from ansible_collections.holdfast.raft.plugins.module_utils._network.routes import is_loopback
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.hosts import are_on_several_machines
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import absolute
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
+
+
+def issues_certificate(plan: Plan, host: str) -> bool:
+    """Return whether the playbooks issue a host's certificate."""
+    return plan.paths.certificates.issued_by_us and not plan.hostvars[host].get("holdfast_tls_cert")
+
+
+def certificate_file(plan: Plan, host: str) -> str:
+    """Return the path of a host's certificate on the controller."""
+    return absolute(plan.hostvars[host].get("holdfast_tls_cert")) or f"{plan.paths.certificates.directory}/{host}.pem"
+
+
+def stored_names(plan: Plan, host: str) -> list[str] | None:
+    """Return the names in a host's certificate on the controller, or None if it cannot be read."""
+    return names_in(certificates(certificate_file(plan, host)))
+
+
+def names_in(pem: str) -> list[str] | None:
+    """Return the names in a certificate, or None if it cannot be read."""
+    expiry, names, _lifetime = describe_certificate(pem)
+    return None if expiry is None else names
+
+
+def built_names(plan: Plan, host: str) -> list[str] | None:
+    """Return the names in the certificate that the playbook build would install, or None if they are unknown."""
+    if issues_certificate(plan, host) and host in plan.members:
+        return [name.partition(":")[2] for name in plan.members[host].names]
+    return stored_names(plan, host)
+
+
+def server_name(plan: Plan) -> str:
+    """Return the name that the controller expects in every certificate, or "" if it expects each server's address."""
+    from_environment = plan.environment.get("BAO_TLS_SERVER_NAME") or plan.environment.get("VAULT_TLS_SERVER_NAME")
+    return plan.variables.text("holdfast_tls_server_name") or from_environment or ""
+
+
+def check_loopback(plan: Plan) -> str:
+    """Refuse to give loopback addresses to servers on several machines. The hosts' inspection makes this more exact."""
+    only_reboots = "holdfast_reboot" in plan.playbook.variables and plan.reboots
+    if plan.service or only_reboots:  # No configuration is written.
+        return ""
+    settings = []
+    for host, member in plan.members.items():
+        if host not in plan.play_hosts:
+            continue
+        if is_loopback(host_of(member.url)) and not _advertises_other_address(plan, host):
+            settings.append(f"{host} (holdfast_node_api_addr {member.url})")
+        elif is_loopback(host_of(member.cluster_addr)):
+            settings.append(f"{host} (holdfast_node_cluster_addr {member.cluster_addr})")
+    servers = [(member, plan.hostvars[host]) for host, member in plan.members.items()]
+    if not settings or not are_on_several_machines(servers):
+        return ""
+    return (
+        "The servers run on several machines, so neither their clients nor the other servers could reach them at a "
+        f"loopback address: {', '.join(settings)}. Nothing was changed. Give each server its address in the hosts' "
+        "network. If this controller reaches the hosts only through SSH, also set holdfast_proxy: ssh"
+    )
+
+
+def _advertises_other_address(plan: Plan, host: str) -> bool:
+    """Return whether a server's own settings name an API address that other machines can use."""
+    settings = plan.hostvars[host].get("holdfast_node_settings")
+    if not isinstance(settings, t.Mapping) or not settings.get("api_addr"):
+        return False
+    return not is_loopback(host_of(settings["api_addr"]))
+
+
+def check_certificates(plan: Plan, issues: bool) -> str:
+    """Refuse to replace a certificate that has a server's address by one that lacks it.
+
+    `issues` is true if the run first brings the certificates on the controller up to date.
+    """
+    for host, member in plan.members.items():
+        name = server_name(plan) or host_of(member.url)
+        installed = names_in(plan.registered(host).inspection.get("certificate") or "")
+        if host not in plan.play_hosts or not covers(installed or (), name):
+            continue
+        new_names = built_names(plan, host) if issues else stored_names(plan, host)
+        if new_names is None or covers(new_names, name):
+            continue
+        if not issues_certificate(plan, host):
+            remedy = "Provide one with that name (holdfast_tls_cert), or set holdfast_tls_server_name"
+        elif issues:
+            remedy = "Add that name to holdfast_pki_subject_alt_names"
+        else:
+            remedy = "Run the playbook build first, which issues one for the inventory's address"
+        return (
+            f"{host} would get a certificate that lacks {name}, and its clients would reject it "
+            f"({certificate_file(plan, host)}). Nothing was changed. {remedy}"
+        )
+    return ""
