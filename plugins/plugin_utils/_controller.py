@@ -13,10 +13,10 @@ import typing as t
 from ansible.errors import AnsibleUndefinedVariable
 from ansible.plugins.action import ActionBase
 
-from ansible_collections.holdfast.raft.plugins.module_utils._ephemeral import PERSISTENT
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.plugin_utils._forked import fork_modules
-from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import RunVariables, absolute
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.paths import export_persistent_paths
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import RunVariables
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.vault_files import serve_cipher, use_passwords
 
 Values = t.Dict[str, t.Any]
@@ -83,8 +83,7 @@ def use_controller(action: ActionBase, values: Values) -> Values:
     fork_modules(action)
     use_passwords(action._loader)
     variables = RunVariables(Templated(values, action._templar.template))
-    if paths := variables.names("holdfast_persistent_paths"):
-        os.environ[PERSISTENT] = os.pathsep.join(map(absolute, paths))  # This process ends with the task.
+    export_persistent_paths(variables)
     return {**values, "ansible_python_interpreter": sys.executable}
 
 

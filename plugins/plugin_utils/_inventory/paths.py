@@ -17,7 +17,7 @@ import typing as t
 from ansible_collections.holdfast.raft.plugins.module_utils import _ephemeral, _installed
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.blocks import PREVIOUS_KEY_FILE
 from ansible_collections.holdfast.raft.plugins.module_utils._secret_files import same_content
-from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import RunVariables
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import RunVariables, absolute
 
 DEFAULT_HOMES = "~/.holdfast"
 PLAYBOOKS = pathlib.Path(__file__).resolve().parents[3] / "playbooks"
@@ -223,6 +223,12 @@ class ControllerPaths:
 def home_of(variables: RunVariables, name: str) -> str:
     """Return the directory of the cluster `name` on the controller."""
     return _existing(variables.path("holdfast_home", f"{DEFAULT_HOMES}/{name}"))
+
+
+def export_persistent_paths(variables: RunVariables) -> None:
+    """Make holdfast_persistent_paths known to this process, which ends with the task, and to its modules."""
+    if paths := variables.names("holdfast_persistent_paths"):
+        os.environ[_ephemeral.PERSISTENT] = os.pathsep.join(map(absolute, paths))
 
 
 def playbook_dir_variants(path: str) -> list[str]:
