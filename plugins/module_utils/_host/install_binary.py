@@ -6,7 +6,6 @@
 
 from __future__ import annotations
 
-import fcntl
 import os
 import platform
 import shutil
@@ -17,10 +16,12 @@ from ansible.module_utils.basic import AnsibleModule
 from ansible_collections.holdfast.raft.plugins.module_utils import _files
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError, Refused
 from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import Installed, in_use, text_of
+from ansible_collections.holdfast.raft.plugins.module_utils._host.installer import locked, make_current
 from ansible_collections.holdfast.raft.plugins.module_utils._host.release import Release, read
 from ansible_collections.holdfast.raft.plugins.module_utils._products import KINDS
 
 MARK = ".complete"
+CHECKSUM = ".checksum"
 
 
 class Program:
@@ -28,7 +29,8 @@ class Program:
 
     It implements `installer.Server`.
 
-    An installation's marker file, `.complete`, contains the hash of its binary.
+    An installation's marker file, `.complete`, contains the hash of its binary. `.checksum` contains that of the
+    release file.
     """
 
     target = ""
@@ -38,6 +40,7 @@ class Program:
         package = module.params["_given"]
         self._release = Release(*package["release"])
         self._kind = KINDS[self._release.server]
+        self._module = module
         self._prefix = prefix
         self._supervisor = package.get("supervisor", "")
 
@@ -64,13 +67,12 @@ class Program:
 
     def install(self, archive: str, home: str) -> None:
         prefix = os.path.dirname(home)
-        with open(f"{prefix}/.lock", "w", encoding="utf-8") as lock:
-            fcntl.flock(lock, fcntl.LOCK_EX)  # several instances of one host may install at the same time
+        with locked(prefix):
             if not os.path.exists(f"{home}/{MARK}"):
                 self._fill(archive, home)
             before = Installed.below(prefix)
             if before.current != os.path.basename(home):
-                _point(f"{prefix}/current", os.path.basename(home))
+                make_current(home)
                 for name in before.complete:
                     if name not in (os.path.basename(home), before.current) and not in_use(f"{prefix}/{name}"):
                         shutil.rmtree(f"{prefix}/{name}")
@@ -85,16 +87,9 @@ class Program:
         os.chmod(program, 0o755)
         _files.sync(program)
         shutil.copyfile(self._supervisor, f"{home}/libexec/supervise.py")
+        with open(f"{home}/{CHECKSUM}", "w", encoding="utf-8") as record:
+            record.write(self._module.sha256(archive))
         with open(f"{home}/{MARK}", "w", encoding="utf-8") as mark:
             mark.write(self._release.digest)
             mark.flush()
             os.fsync(mark.fileno())
-
-
-def _point(link: str, name: str) -> None:
-    """Point the symbolic link `link` to `name` atomically."""
-    partial = f"{link}.new"
-    if os.path.lexists(partial):
-        os.unlink(partial)
-    os.symlink(name, partial)
-    os.replace(partial, link)

@@ -19,6 +19,7 @@ import typing as t
 from ansible.module_utils.basic import AnsibleModule
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._host.installer import locked, make_current
 
 MIN_PYTHON = (3, 11)
 DEFAULT_PYTHON = "python3"
@@ -159,6 +160,10 @@ class Holdfast:
     def install(self, archive: str, home: str) -> None:
         """Run the archive's installer with the interpreter that the node will use."""
         prefix = os.path.dirname(home)
+        if not archive:
+            with locked(prefix):
+                make_current(home)
+            return
         with tempfile.TemporaryDirectory(dir=prefix, prefix=".installer-") as directory:
             with tarfile.open(archive) as tar:
                 source = tar.extractfile("install.py")

@@ -2,10 +2,13 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""The interface through which holdfast_node installs a product."""
+"""The interface through which holdfast_node installs a product, and the steps that all installers share."""
 
 from __future__ import annotations
 
+import contextlib
+import fcntl
+import os
 import typing as t
 
 
@@ -31,4 +34,25 @@ class Server(t.Protocol):
         """Return whether the installation in `home` can run."""
 
     def install(self, archive: str, home: str) -> None:
-        """Install into `home`, write the marker file `.complete` last, and point the link `current` to it."""
+        """Install into `home`, write the marker file `.complete` last, and point the link `current` to it.
+
+        A version that is complete already needs no `archive`.
+        """
+
+
+@contextlib.contextmanager
+def locked(prefix: str) -> t.Iterator[None]:
+    """Lock a prefix, because several instances of one host may install at the same time."""
+    with open(f"{prefix}/.lock", "w", encoding="utf-8") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        yield
+
+
+def make_current(home: str) -> None:
+    """Point the link `current` beside an installation to it atomically."""
+    prefix, name = os.path.split(home)
+    partial = f"{prefix}/current.new"
+    if os.path.lexists(partial):
+        os.unlink(partial)
+    os.symlink(name, partial)
+    os.replace(partial, f"{prefix}/current")

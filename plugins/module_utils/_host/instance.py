@@ -173,7 +173,7 @@ class Node:
             self._module.warn(warning)
         if not self._is_installed(start.home):
             self._install(start.home)
-            if self.changes.dry:
+            if self.changes.dry and not self._has_version(start.home):
                 inspection["archive_for"] = self._server.target
         self._prepare_host()
 
@@ -238,7 +238,7 @@ class Node:
     def wanted_program(self) -> t.Iterator[str]:
         """Provide the wanted version's executable, from a temporary installation if needed. May raise ArchiveNeeded."""
         start, _texts = self._wanted()
-        if self._is_installed(start.home):
+        if self._has_version(start.home):
             yield f"{start.home}/bin/{self.kind.program}"
             return
         archive = self.options["_given"]["path"]
@@ -514,15 +514,17 @@ class Node:
         return start, texts
 
     def _is_installed(self, home: str) -> bool:
-        name = os.path.basename(home)
-        installed = facts.Installed.below(self.prefix)
-        return name in installed.complete and installed.current == name and self._works(home)
+        return facts.Installed.below(self.prefix).current == os.path.basename(home) and self._has_version(home)
+
+    def _has_version(self, home: str) -> bool:
+        """Return whether `home` is a working installation. It may be the one before the current one."""
+        return os.path.basename(home) in facts.Installed.below(self.prefix).complete and self._works(home)
 
     def _install(self, home: str) -> None:
         if not self._only_inspects:
             hardening.check_fapolicyd(self._module, self.kind, self.prefix)
         archive = self.options["_given"]["path"]
-        if not archive and not self.changes.dry:
+        if not archive and not self.changes.dry and not self._has_version(home):
             raise ArchiveNeeded(self._server.target)
         self.changes.do(f"version {os.path.basename(home)}", lambda: self._run_installer(archive, home))
 

@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import hashlib
 import os
 import pathlib
 import platform
@@ -49,6 +50,7 @@ def test_from_a_bare_host_to_an_upgrade_and_back_to_a_bare_host(host: Host) -> N
     home = pathlib.Path(host.prefix, "openbao-2.6.2")
     assert os.access(home / "bin" / "bao", os.X_OK)
     assert (home / ".complete").read_text() == given["release"].digest
+    assert (home / ".checksum").read_text() == hashlib.sha256(pathlib.Path(given["path"]).read_bytes()).hexdigest()
     assert not host.run(_given=given)["changed"]
     host.calls()
     later = [release(host, version) for version in ("2.6.3", "2.6.4")]
@@ -224,3 +226,16 @@ def test_product_specific_settings_are_written_only_for_that_product() -> None:
     ]
     assert [kind.name for kind, (_configuration, unit) in texts.items() if "AF_NETLINK" in unit] == ["OpenBao", "Vault"]
     assert "ExecStart=/opt/x/bin/bao server -config=/etc/openbao/default/openbao.hcl\n" in texts[OPENBAO][1]
+
+
+@pytest.mark.parametrize("is_holdfast", [False, True])
+def test_the_version_before_the_current_one_needs_no_archive(tmp_path: pathlib.Path, is_holdfast: bool) -> None:
+    host = Host(tmp_path)
+    package = GIVEN if is_holdfast else release(host)
+    version = host.run(_given=package)["version"]
+    current = pathlib.Path(host.prefix, "current")
+    current.unlink()
+    current.symlink_to("newer")
+    assert "archive_for" not in host.run("planned", _given={**package, "path": ""})
+    assert host.run(_given={**package, "path": ""})["done"] == [f"version {version}"]
+    assert os.readlink(current) == version
