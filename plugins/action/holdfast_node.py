@@ -26,6 +26,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._packages import (
     install_package,
     package_offered,
 )
+from ansible_collections.holdfast.raft.plugins.plugin_utils._role import installations
 
 MODULE = "holdfast.raft.holdfast_node"
 
@@ -53,14 +54,12 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             task.check_role_variables(options)
         return task.run(options, self._task.args)
 
-    def processor(self) -> str:
-        process = self._low_level_execute_command("uname -m", sudoable=False)
-        if process["rc"] or not process["stdout"].split():
-            raise RaftError(
-                f"this host does not tell its processor with `uname -m`: {process['stderr'].strip()}. Nothing was "
-                "changed"
-            )
-        return str(process["stdout"].split()[-1])
+    def list_installations(self, prefix: str) -> str:
+        process = self._low_level_execute_command(installations.command(prefix))
+        if process["rc"]:
+            reason = process["stderr"].strip() or process["stdout"].strip()
+            raise RaftError(f"the versions on this host cannot be listed: {reason}. Nothing was changed")
+        return str(process["stdout"])
 
     def execute(self, arguments: Values) -> Values:
         return dict(self._execute_module(MODULE, arguments, task_vars=self._task_vars))

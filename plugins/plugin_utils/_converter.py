@@ -16,6 +16,7 @@ import sys
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._host.install_holdfast import MIN_PYTHON, PROBE_SCRIPT
 from ansible_collections.holdfast.raft.plugins.module_utils._host.release import is_release
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.cache import DEFAULT_CACHE, prepare_cache
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import RunVariables
 from ansible_collections.holdfast.raft.plugins.plugin_utils._role.package import COLLECTION, Packages
 
@@ -33,9 +34,10 @@ def install(variables: RunVariables) -> str:
         path = variables.path("holdfast_node_archive")
         if path and not is_release(path):
             archive = path
-    cache = variables.path("holdfast_node_archive_cache", "~/.cache/holdfast")
+    cache = variables.path("holdfast_node_archive_cache", DEFAULT_CACHE)
     python = json.loads(_python("-c", PROBE_SCRIPT))
-    package = Packages(archive, [], cache).built(python["target"])
+    # A job keeps only the archive in the home. The installation depends on the Python of its image.
+    package = Packages(archive, [], prepare_cache(variables, cache)).built(python["target"])
     _python(INSTALLER, f"{cache}/converter", package.version, "--archive", package.path)
     return f"{cache}/converter/{package.version}-{python['soabi']}/bin/holdfast"
 

@@ -18,12 +18,13 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import KeySt
 from ansible_collections.holdfast.raft.plugins.module_utils._host import config
 from ansible_collections.holdfast.raft.plugins.module_utils._host.plugins import PluginSetup
 from ansible_collections.holdfast.raft.plugins.module_utils._module import read_shares
-from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST
+from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, KINDS
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import seal_key_in, share_bytes
 from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import Values
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory import vault_files
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.cache import prepare_cache
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import RunVariables
-from ansible_collections.holdfast.raft.plugins.plugin_utils._role import download
+from ansible_collections.holdfast.raft.plugins.plugin_utils._role import download, installations
 from ansible_collections.holdfast.raft.plugins.plugin_utils._role.checksum import verify
 from ansible_collections.holdfast.raft.plugins.plugin_utils._role.package import Packages
 
@@ -98,29 +99,26 @@ def new_version(options: Values, server: Values, variables: RunVariables) -> tup
     if not options["package"]:
         return "", []
     path = options["package"]
-    if download.is_download(path):
-        version = download.version_in(path)
-        if version and (version.product.name, version.number) == (server["product"], server["version"]):
+    _product, installed_version = installations.identify(server["installation"])
+    for version in filter(None, (server["version"], installed_version)):
+        if not os.path.isfile(path) and installations.is_named(path, KINDS[server["product"]], version):
             return "", []  # The routine drill needs no download.
+    cache = prepare_cache(variables, options["archive_cache"])
+    if download.is_download(path):
         source = download.Source(
             release=path,
             checksum=options["package_checksum"],
             mirror=variables.text("holdfast_release_mirror"),
             key=variables.text("holdfast_release_key"),
         )
-        path = download.fetch(source, server["processor"], options["archive_cache"])
-    packages = Packages(path, options["extras"], options["archive_cache"])
+        path = download.fetch(source, server["processor"], cache)
+    packages = Packages(path, options["extras"], cache)
     wanted = packages.described()
-    installation = server["installation"]
     product = wanted.release.server if wanted.release else HOLDFAST.name
     if product != server["product"]:
         return "", [
             f"no upgrade was rehearsed, because the inventory names {product} and the host runs {server['product']}"
         ]
-    if wanted.release:
-        installed_version = installation.partition("-")[2]
-    else:
-        installed_version = installation.partition("-cpython")[0]
     if wanted.version in (server["version"], installed_version):
         return "", []
     if wanted.release and wanted.release.processor != server["processor"]:
@@ -128,9 +126,14 @@ def new_version(options: Values, server: Values, variables: RunVariables) -> tup
             f"holdfast_release is for the processor {wanted.release.processor}, and this host has "
             f"{server['processor']}. Set it to the file for this host, as a host variable"
         )
-    if options["package_checksum"] and options["package"] != "auto":
+    if options["package_checksum"] and path != "auto" and not download.is_download(options["package"]):
         verify(path, options["package_checksum"])
-    return packages.built(server["target"]).path, []
+    try:
+        return packages.built(server["target"]).path, []
+    except RaftError as exc:
+        if path != "auto":
+            raise
+        return "", [f"no upgrade was rehearsed, because {exc}"]
 
 
 def new_plugins(variables: RunVariables) -> Values:

@@ -64,12 +64,14 @@ class Mirror(http.server.ThreadingHTTPServer):
     """A server for a directory.
 
     It records each path with its Authorization header, and ends the transfer of the file `cut` early.
+    `failures` are what the next requests get: a status, `closed`, `silent`, `cut`, or None for the file.
     """
 
     def __init__(self, directory: pathlib.Path) -> None:
         super().__init__(("127.0.0.1", 0), functools.partial(_Handler, directory=str(directory)))
         self.url, self.cut = f"http://127.0.0.1:{self.server_port}", ""
         self.requests: list[tuple[str, str | None]] = []
+        self.failures: list[int | str | None] = []
         threading.Thread(target=self.serve_forever, args=[0.02], daemon=True).start()
 
     def close(self) -> None:
@@ -79,6 +81,19 @@ class Mirror(http.server.ThreadingHTTPServer):
 
 class _Handler(http.server.SimpleHTTPRequestHandler):
     server: Mirror
+
+    def do_GET(self) -> None:
+        failure = self.server.failures.pop(0) if self.server.failures else None
+        if failure is None:
+            super().do_GET()
+        elif isinstance(failure, int):
+            self.send_response(failure)
+            self.send_header("Retry-After", "3600")
+            self.end_headers()
+        elif failure == "cut":
+            self.wfile.write(b"HTTP/1.0 200 OK\r\nContent-Length: 9000\r\n\r\n" + b"x" * 8000)
+        elif failure == "silent":
+            self.rfile.read()
 
     def copyfile(self, source: t.Any, outputfile: t.Any) -> None:
         outputfile.write(source.read(10 if self.path.endswith(f"/{self.server.cut}") else -1))

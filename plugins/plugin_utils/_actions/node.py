@@ -20,6 +20,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftE
 from ansible_collections.holdfast.raft.plugins.module_utils._host.install_holdfast import PYTHON_PACKAGE
 from ansible_collections.holdfast.raft.plugins.plugin_utils import _forecast
 from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.node_options import validate
+from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.node_package import HostPackage
 from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.node_secrets import (
     check_certificate,
     read_pem,
@@ -27,14 +28,14 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.node_secret
 )
 from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import Templated, Values
 from ansible_collections.holdfast.raft.plugins.plugin_utils._host_python import explain_old_python
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.cache import prepare_cache
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.extra_vars import cut_value_errors
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.templates import check_templates
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.unknown import ignored_variable_warnings
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import RunVariables
 from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks import BUILD, PLAYBOOKS
 from ansible_collections.holdfast.raft.plugins.plugin_utils._role import download
-from ansible_collections.holdfast.raft.plugins.plugin_utils._role.checksum import verify
-from ansible_collections.holdfast.raft.plugins.plugin_utils._role.package import SUPERVISOR, Packages
+from ansible_collections.holdfast.raft.plugins.plugin_utils._role.package import SUPERVISOR, Package
 
 TLS = ("tls_ca", "tls_cert", "tls_key")
 # Options that are used on the controller and not passed to the module.
@@ -47,6 +48,8 @@ CONTROLLER_OPTIONS = (
     "previous_seal_key_src",
     *(f"{name}_src" for name in TLS),
 )
+# These playbooks install a new version only because they restart the servers anyway.
+REPAIRS = ("recover_quorum", "rekey", "rolling_restart", "rotate_certificates")
 # A random key for this run, shared by the forked workers. It keeps secrets from being guessed from the digest in a
 # result.
 SALT = secrets.token_bytes(32)
@@ -64,8 +67,8 @@ class Host(t.Protocol):
     def read_mounts(self, arguments: Values) -> Values:
         """Run the module mount_info on the controller, and return its result."""
 
-    def processor(self) -> str:
-        """Return the kernel's name for the processor."""
+    def list_installations(self, prefix: str) -> str:
+        """Run `installations.command`, and return its output."""
 
     def offers(self, package: str) -> bool:
         """Return whether the package manager is known to have a package."""
@@ -87,6 +90,7 @@ class NodeTask:
     templar: t.Any
     loader: t.Any
     warn: t.Callable[[str], None]
+    _listings: dict[str, str] = dataclasses.field(default_factory=dict)
 
     def check_role_variables(self, options: Values) -> None:
         """Validate the variables of a user's play that calls the role. The collection's playbooks do that earlier."""
@@ -103,38 +107,56 @@ class NodeTask:
         arguments = {name: value for name, value in task_arguments.items() if name not in CONTROLLER_OPTIONS}
         if options["state"] in ("absent", "previous"):
             return self._call(arguments)
+        packages = self._packages(options, task_arguments.get("prefix") or options["prefix"])
+        result = self._apply(options, dict(arguments), packages)
+        plans_upgrade = options["state"] == "planned" and result.get("archive_for") and result.get("previous_version")
+        if plans_upgrade and not self._only_inspects(options) and packages.falls_back(result["archive_for"]):
+            result = self._apply(options, dict(arguments), packages)
+        if result.get("changed"):
+            return result
+        return {**result, "installations": self._listings}
+
+    def _packages(self, options: Values, prefix: str) -> HostPackage:
+        """Return the provider of the host's package. It reuses what an earlier task has listed below `prefix`."""
+        self._listings = dict((options["seen"] or {}).get("installations") or {})
+
+        def listing() -> str:
+            if prefix not in self._listings:
+                self._listings[prefix] = self.host.list_installations(prefix)
+            return self._listings[prefix]
+
+        variables = RunVariables(Templated(self.task_vars, self.templar.template))
+        source = download.Source(options["archive"], str(self._variable("holdfast_release_checksum") or ""))
+        if download.is_download(source.release):
+            mirror = variables.text("holdfast_release_mirror")
+            source = source._replace(mirror=mirror, key=variables.text("holdfast_release_key"))
+        plan = self.task_vars.get("holdfast_plan") or {}
+        playbook = self._variable("_hf_playbook") or plan.get("playbook")
+        return HostPackage(
+            source=source,
+            extras=_extras(options, bool(self._variable("holdfast_pgp_keys"))),
+            cache=prepare_cache(variables, options["archive_cache"]),
+            listing=listing,
+            is_repair=playbook in REPAIRS and not _forecast.is_users_play(self.task_vars),
+            warn=self.warn,
+        )
+
+    def _only_inspects(self, options: Values) -> bool:
+        """Return whether this is rolling_restart's inspection with holdfast_reboot, which installs nothing."""
+        return options["state"] == "planned" and bool(boolean(self._variable("holdfast_reboot") or False, strict=False))
+
+    def _apply(self, options: Values, arguments: Values, packages: HostPackage) -> Values:
+        """Complete the module's `arguments`, and run it until it has all that it asks for."""
         dry_run = self.check_mode or options["state"] == "planned"
         auto_join = self._variable("holdfast_auto_join")
         needs_pgp = bool(self._variable("holdfast_pgp_keys"))
-        reboot = self._variable("holdfast_reboot")
-        checksum = self._variable("holdfast_release_checksum")
-        if checksum and options["archive"] == "auto":
-            raise RaftError(
-                "holdfast_release_checksum is set, but no holdfast_release names a file to verify. Nothing was changed"
-            )
         inspection = options["seen"] or {}
-        processor = ""
-        if download.is_download(options["archive"]):
-            source = self._download_source(options["archive"], str(checksum or ""))
-            processor = inspection.get("processor") or self.host.processor()
-            options["archive"] = download.fetch(source, processor, options["archive_cache"])
-        elif checksum:
-            verify(options["archive"], str(checksum))
-
-        packages = Packages(options["archive"], _extras(options, needs_pgp), options["archive_cache"])
         package = packages.described()
         validate(options, package, auto_join, pgp=needs_pgp)
         contents = {name: read_pem(self.loader, options, name, dry_run) for name in TLS}
         if not dry_run:
             check_certificate(options, contents)
-        controller_inputs: Values = {
-            "version": package.version,
-            "extras": package.extras,
-            "path": "",
-            "release": list(package.release or ()),
-        }
-        # With holdfast_reboot, rolling_restart only inspects the host and installs nothing.
-        controller_inputs["looks"] = options["state"] == "planned" and boolean(reboot or False, strict=False)
+        controller_inputs: Values = {**_description(package), "path": "", "looks": self._only_inspects(options)}
         controller_inputs["ca"] = bool(options["tls_ca_src"] or contents["tls_ca"])
         controller_inputs["tls"] = bool(options["tls_cert_src"] or contents["tls_cert"])
         arguments.update(
@@ -161,7 +183,8 @@ class NodeTask:
             if result.get("needs_mounts") and "mounts" not in controller_inputs:
                 controller_inputs["mounts"] = self._read_mounts(options)
             elif needs_archive and not controller_inputs["path"] and (not dry_run or "mounts" in controller_inputs):
-                controller_inputs["path"] = self.host.upload(packages.built(result["archive_for"]).path)
+                package = packages.built(result["archive_for"])
+                controller_inputs.update(_description(package), path=self.host.upload(package.path))
                 controller_inputs["supervisor"] = self.host.upload(SUPERVISOR) if package.release else ""
             else:
                 break
@@ -170,7 +193,7 @@ class NodeTask:
         if result.get("lacks_rclone") and plan.get("schedule") == "present" and PLAYBOOKS[plan["playbook"]].builds:
             self.host.check_offered("rclone")
         self._announce(options, result)
-        return {**result, "digest": digest, "processor": processor}
+        return {**result, "digest": digest}
 
     def _type_check(self, options: Values) -> Values:
         """Return the inputs with which the module checks a new version's types. The playbooks have a task for that."""
@@ -197,12 +220,6 @@ class NodeTask:
 
     def _variable(self, name: str) -> t.Any:
         return self.templar.template(self.task_vars.get(name))
-
-    def _download_source(self, release: str, checksum: str) -> download.Source:
-        variables = RunVariables(Templated(self.task_vars, self.templar.template))
-        mirror = variables.text("holdfast_release_mirror")
-        key = variables.text("holdfast_release_key")
-        return download.Source(release, checksum, mirror, key)
 
     def _announce(self, options: Values, result: Values) -> None:
         """Warn of a change that waits for a restart. In check mode, record a start for the later tasks."""
@@ -233,6 +250,10 @@ class NodeTask:
         else:
             self.host.install(PYTHON_PACKAGE)
         return self.host.execute(arguments)
+
+
+def _description(package: Package) -> Values:
+    return {"version": package.version, "extras": package.extras, "release": list(package.release or ())}
 
 
 def _extras(options: Values, needs_pgp: bool) -> list[str]:

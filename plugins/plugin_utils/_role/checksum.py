@@ -14,6 +14,7 @@ import re
 from ansible.module_utils import urls
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.plugin_utils._role.retry import retrying
 
 FORMS = (
     "write it as ALGORITHM:CHECKSUM or ALGORITHM:URL, such as sha256:9f86d081… or "
@@ -22,18 +23,31 @@ FORMS = (
 SCHEMES = ("http://", "https://", "ftp://", "file://")
 
 
-def verify(path: str, checksum: str) -> None:
-    """Raise RaftError unless the file has this checksum."""
+def parse(checksum: str) -> tuple[str, str]:
+    """Return the algorithm, and the hexadecimal digits or the URL of a list. Raise RaftError if it is malformed."""
     algorithm, _colon, value = checksum.strip().partition(":")
     algorithm = algorithm.lower()
     if algorithm not in hashlib.algorithms_available or algorithm.startswith("shake"):
         raise _error(f"the checksum names no known algorithm; {FORMS}")
     if value.startswith(SCHEMES):
-        value = _listed(value, os.path.basename(path))
-    expected = re.sub(r"\W+", "", value).lower()
+        return algorithm, value
+    return algorithm, _digits(algorithm, value)
+
+
+def _digits(algorithm: str, value: str) -> str:
+    digits = re.sub(r"\W+", "", value).lower()
+    length = 2 * hashlib.new(algorithm).digest_size
+    if not re.fullmatch(f"[0-9a-f]{{{length}}}", digits):
+        raise _error(f"a checksum of {algorithm} must have {length} hexadecimal digits; {FORMS}")
+    return digits
+
+
+def verify(path: str, checksum: str) -> None:
+    """Raise RaftError unless the file has this checksum."""
+    algorithm, expected = parse(checksum)
+    if expected.startswith(SCHEMES):
+        expected = _digits(algorithm, _listed(expected, os.path.basename(path)))
     digest = hashlib.new(algorithm)
-    if not re.fullmatch(f"[0-9a-f]{{{2 * digest.digest_size}}}", expected):
-        raise _error(f"a checksum of {algorithm} must have {2 * digest.digest_size} hexadecimal digits; {FORMS}")
     try:
         with open(path, "rb") as stream:
             while piece := stream.read(1 << 20):
@@ -51,9 +65,13 @@ def _listed(url: str, name: str) -> str:
 
     Errors do not show the URL, since it may contain a password.
     """
-    try:
+
+    def attempt() -> bytes:
         with urls.open_url(url, timeout=30) as response:
-            listing = bytes(response.read())
+            return bytes(response.read())
+
+    try:
+        listing = retrying(attempt)
     except (OSError, ValueError, http.client.HTTPException, urls.ConnectionError) as exc:
         reason = getattr(exc, "reason", None) or type(exc).__name__
         raise _error(

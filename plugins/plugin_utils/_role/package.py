@@ -14,6 +14,7 @@ import importlib.util
 import json
 import os
 import pathlib
+import re
 import types
 import typing as t
 
@@ -98,6 +99,17 @@ class Packages:
     def _build(self, targets: list[str], check: bool) -> Package:
         self._check_cache()
         return _package(lambda: _builder().build(targets, self._cache, _builder().SOURCE, check, self._extras))
+
+
+def extras_among(files: t.Iterable[str]) -> list[str]:
+    """Return the extras whose packages all have their .dist-info directory among these names."""
+    installed = {name.partition("-")[0].lower() for name in files}
+    extras = []
+    for lock in sorted(pathlib.Path(SUPERVISOR).parent.glob("extras/*.lock")):
+        names = re.findall(r"(?m)^([\w-]+)==", lock.read_text(encoding="utf-8"))
+        if all(name.replace("-", "_") in installed for name in names):
+            extras.append(lock.stem)
+    return extras
 
 
 def _package(describe: t.Callable[[], dict[str, t.Any]]) -> Package:

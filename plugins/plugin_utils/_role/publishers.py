@@ -28,6 +28,11 @@ class Publisher(t.NamedTuple):
     key: str
     fingerprint: str
 
+    @property
+    def key_name(self) -> str:
+        """Return the name of the key's file on a mirror and in the cache."""
+        return self.key.rpartition("/")[2]
+
 
 PUBLISHERS = {
     OPENBAO: Publisher(
@@ -53,10 +58,17 @@ class Version(t.NamedTuple):
     def parse(cls, text: str) -> Version | None:
         """Return the version in a text such as `openbao 2.6.2`, or None for a path or URL.
 
-        Raise RaftError for an incomplete one.
+        Raise RaftError for an incomplete one, and for another edition.
         """
         if match := re.fullmatch(rf"(openbao|bao|vault)\s+v?({NUMBER})", text.strip().lower()):
             return cls(VAULT if match[1] == "vault" else OPENBAO, match[2])
+        if match := re.fullmatch(rf"(?:openbao|bao|vault)\s+v?{NUMBER}(\+[a-z\d.-]+)", text.strip().lower()):
+            edition = "Vault Enterprise" if match[1].startswith("+ent") else "a special build"
+            raise RaftError(
+                f"`{text}` is {edition}, which this collection is not tested with and does not download by version. "
+                f"Leave out {match[1]} for the community edition, or give the path of the release file, or its URL "
+                "with holdfast_release_checksum"
+            )
         if re.fullmatch(r"[a-z]*[\s=@:-]*(v?\d[\d.]*(\+\w+)?|latest)|openbao|vault", text.strip().lower()):
             raise RaftError(
                 f"write the product and its whole version, such as `openbao 2.6.2` or `vault 2.0.1`, and not `{text}`"

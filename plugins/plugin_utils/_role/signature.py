@@ -15,9 +15,10 @@ import tempfile
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 
 BLOCK = re.compile(r"-----BEGIN PGP PUBLIC KEY BLOCK-----(.*?)-----END PGP PUBLIC KEY BLOCK-----", re.DOTALL)
+REVOKED = "the key that signed it has been revoked"
 STATUS_ERRORS = {
     "BADSIG": "it was changed after it was signed",
-    "REVKEYSIG": "the key that signed it has been revoked",
+    "REVKEYSIG": REVOKED,
     "EXPSIG": "its signature has expired",
     "NO_PUBKEY": "it was signed with another key",
 }
@@ -29,7 +30,7 @@ def verify(content: bytes, signature: bytes, key: bytes, fingerprint: str) -> bo
     If `fingerprint` is given, only the primary key with that fingerprint and its subkeys count.
     """
     with tempfile.TemporaryDirectory() as home:
-        for name, data in (("keyring", _keyring(key)), ("signature", signature), ("content", content)):
+        for name, data in (("keyring", keyring(key)), ("signature", signature), ("content", content)):
             pathlib.Path(home, name).write_bytes(data)
         command = [
             "gpgv",
@@ -62,8 +63,11 @@ def verify(content: bytes, signature: bytes, key: bytes, fingerprint: str) -> bo
     raise RaftError(reason)
 
 
-def _keyring(key: bytes) -> bytes:
-    """Return all keys in a key file in binary form, because gpgv cannot read ASCII armor."""
+def keyring(key: bytes) -> bytes:
+    """Return all keys in a key file in binary form, because gpgv cannot read ASCII armor.
+
+    Raise RaftError if it has none.
+    """
     text = key.decode("utf-16" if key[:2] in (b"\xff\xfe", b"\xfe\xff") else "utf-8", "replace")
     try:
         blocks = []

@@ -14,6 +14,7 @@ import glob
 import os
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.cache import JOB_CACHE
 from ansible_collections.holdfast.raft.plugins.plugin_utils._lock import LOCK_FILE
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule, raft_info
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import RETIRED, Plan
@@ -94,7 +95,7 @@ def list_controller_files(plan: Plan, run_module: RunModule, earlier: PlanResult
         paths.migration,
         paths.out_of_service,
     ]
-    files += [paths.mark, f"{paths.home}/{LOCK_FILE}"]
+    files += [paths.mark, f"{paths.home}/{LOCK_FILE}", f"{paths.home}/{JOB_CACHE}"]
     if paths.state and not _has_other_servers(paths.state):
         files.append(paths.state)
     removed_hosts = [host for host in plan.play_hosts if plan.registered(host).inspection.get("kept") == ""]

@@ -4,10 +4,12 @@
 from __future__ import annotations
 
 import contextlib
+import fcntl
 import hashlib
 import os
 import pathlib
 import shutil
+import threading
 import types
 from concurrent.futures import ThreadPoolExecutor
 
@@ -17,7 +19,7 @@ from framework.release_mirror import Mirror, Signer
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import Refused
 from ansible_collections.holdfast.raft.plugins.plugin_utils import _drill_inputs
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import RunVariables
-from ansible_collections.holdfast.raft.plugins.plugin_utils._role import download, publishers
+from ansible_collections.holdfast.raft.plugins.plugin_utils._role import download, publishers, retry
 from ansible_collections.holdfast.raft.tests.unit.plugins.releases import packed, program
 
 pytestmark = [pytest.mark.slow, pytest.mark.skipif(not shutil.which("gpg"), reason="gnupg is not installed")]
@@ -53,6 +55,8 @@ def site(tmp_path, monkeypatch, signer):
                 publishers.Publisher(mirror.url, f"{mirror.url}/key.asc", signer.fingerprint),
             )
         said = []
+        delays = []
+        monkeypatch.setattr(retry, "time", types.SimpleNamespace(sleep=delays.append))
         monkeypatch.setenv("no_proxy", "127.0.0.1")
         monkeypatch.setattr(
             download,
@@ -61,7 +65,7 @@ def site(tmp_path, monkeypatch, signer):
         )
         publish()
         yield types.SimpleNamespace(
-            mirror=mirror, publish=publish, fetch=fetch, said=said, key=str(tmp_path / "key.asc")
+            mirror=mirror, publish=publish, fetch=fetch, said=said, delays=delays, key=str(tmp_path / "key.asc")
         )
 
 
@@ -153,8 +157,9 @@ def test_only_a_literal_checksum_replaces_the_signature(site, tmp_path):
 
 def test_the_password_of_a_mirror_is_sent_only_there_and_never_shown(site):
     mirror = site.mirror.url.replace("//", "//a:s3cret%2F@")
+    site.mirror.failures = [None, None, 404]  # The key comes from the publisher.
     site.fetch(mirror=mirror)
-    assert [login for _path, login in site.mirror.requests] == ["Basic YTpzM2NyZXQv"] * 2 + [None, "Basic YTpzM2NyZXQv"]
+    assert [login for _path, login in site.mirror.requests] == ["Basic YTpzM2NyZXQv"] * 3 + [None, "Basic YTpzM2NyZXQv"]
     with pytest.raises(Refused, match="Check the version") as failure:
         site.fetch("openbao 9.9.9", mirror=mirror)
     assert "s3cret" not in f"{failure.value} {site.said}"
@@ -169,7 +174,6 @@ def test_the_password_of_a_mirror_is_sent_only_there_and_never_shown(site):
         "vault latest",
         "openbao-2.6.2",
         "openbao2.6.2",
-        "vault 2.0.1+ent",
         "consul 1.2.3",
     ],
 )
@@ -185,10 +189,11 @@ def test_a_path_stays_a_path(release):
     assert not download.is_download(release)
 
 
-def test_the_drill_downloads_only_a_new_version(site, tmp_path, signer):
+@pytest.mark.parametrize("by_url", [False, True])
+def test_the_drill_downloads_only_a_new_version(site, tmp_path, signer, by_url):
     signer.publish(packed(tmp_path / ARCHIVE, {"bao": program(processor=62)}), SIGNATURE)
     options = {
-        "package": "openbao 2.6.2",
+        "package": f"{site.mirror.url}/{ARCHIVE}" if by_url else "openbao 2.6.2",
         "package_checksum": "",
         "extras": [],
         "archive_cache": str(tmp_path / "cache"),
@@ -198,3 +203,56 @@ def test_the_drill_downloads_only_a_new_version(site, tmp_path, signer):
     assert _drill_inputs.new_version(options, {**server, "version": "2.6.1"}, RunVariables({}))[0].endswith(
         "_linux_amd64.tar.gz"
     )
+
+
+@pytest.mark.parametrize("release", ["vault 2.0.1+ent", "Vault v1.19.0+ent.hsm.fips1403", "vault 2.0.0-rc1+ent"])
+def test_an_enterprise_version_is_refused_as_such(release):
+    with pytest.raises(Refused, match=r"is Vault Enterprise.*path of the release file"):
+        download.is_download(release)
+
+
+@pytest.mark.parametrize("failure", [429, 500, 503, "closed", "cut"])
+def test_each_file_is_retried(site, failure):
+    site.mirror.failures = [failure, None] * 5
+    assert site.fetch(checksum=f"sha256:{site.mirror.url}/v2.6.2/checksums.txt").read_bytes() == CONTENT
+    assert site.delays == [30 if isinstance(failure, int) else 1] * 5
+
+
+def test_a_timeout_is_retried(site, monkeypatch):
+    monkeypatch.setattr(download, "TIMEOUT_S", 0.5)
+    site.mirror.failures = ["silent"]
+    assert site.fetch(checksum=LITERAL).read_bytes() == CONTENT
+
+
+@pytest.mark.parametrize(("status", "attempts"), [(403, 1), (404, 1), (502, 4)])
+def test_waiting_hosts_share_a_failure_and_a_later_run_tries_again(site, monkeypatch, status, attempts):
+    barrier = threading.Barrier(3, timeout=30)
+
+    def lock_together(*arguments):
+        barrier.wait()
+        fcntl.flock(*arguments)
+
+    site.mirror.failures = [status] * attempts
+    with monkeypatch.context() as patch, ThreadPoolExecutor(3) as pool:
+        patch.setattr(download, "fcntl", types.SimpleNamespace(flock=lock_together, LOCK_EX=fcntl.LOCK_EX))
+        downloads = [pool.submit(site.fetch) for _host in range(3)]
+    assert all("cannot be downloaded" in str(future.exception()) for future in downloads)
+    assert len(site.mirror.requests) == attempts
+    assert site.fetch().read_bytes() == CONTENT
+
+
+def test_the_key_of_a_mirror_is_pinned_and_cached(site, tmp_path, signer):
+    mirror = f"{site.mirror.url}/copy"
+    with contextlib.closing(Signer()) as other:
+        site.publish(f"copy/{ARCHIVE}", by=other)
+    key = (tmp_path / "key.asc").rename(tmp_path / "copy/key.asc")
+    with pytest.raises(Refused, match="and the publisher's is"):
+        site.fetch(mirror=mirror)
+    key.unlink()
+    signer.publish(tmp_path / "copy" / ARCHIVE, SIGNATURE)
+    with pytest.raises(Refused, match=r"below holdfast_release_mirror as key\.asc"):
+        site.fetch(mirror=mirror)
+    key.write_bytes(signer.key)
+    site.fetch(mirror=mirror).unlink()
+    key.write_text("<html>Sign in</html>")
+    assert site.fetch(mirror=mirror).read_bytes() == CONTENT

@@ -11,7 +11,12 @@ import pytest
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._host.release import Release
 from ansible_collections.holdfast.raft.plugins.modules.holdfast_node import SPEC
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions import node, node_options, node_secrets
+from ansible_collections.holdfast.raft.plugins.plugin_utils._actions import (
+    node,
+    node_options,
+    node_package,
+    node_secrets,
+)
 from ansible_collections.holdfast.raft.plugins.plugin_utils._role.package import Package
 
 DEFAULTS = {name: option.get("default") for name, option in SPEC.items()}
@@ -25,7 +30,7 @@ NEEDS_ARCHIVE = {"archive_for": "cp311"}
 @pytest.fixture(autouse=True)
 def packages(monkeypatch):
     provider = mock.Mock(described=lambda: HOLDFAST, built=lambda target: HOLDFAST)
-    monkeypatch.setattr(node, "Packages", lambda *arguments: provider)
+    monkeypatch.setattr(node_package, "Packages", lambda *arguments: provider)
 
 
 def new_task(response=(), check_mode=False, **variables):
@@ -126,9 +131,15 @@ def test_a_cut_extra_variable_stops_a_users_play(monkeypatch):
 
 def test_a_download_gets_the_operators_checksum_mirror_and_key(monkeypatch):
     monkeypatch.setattr(node.download, "fetch", mock.Mock())
-    task = new_task(holdfast_release_checksum="sum", holdfast_release_mirror="mirror", holdfast_release_key="key")
-    run(task, archive="vault 2.0.1", archive_cache="/cache", seen={"processor": "aarch64"})
-    node.download.fetch.assert_called_once_with(("vault 2.0.1", "sum", "mirror", "key"), "aarch64", "/cache")
+    checksum = f"sha256:{KEY}"
+    task = new_task(holdfast_release_checksum=checksum, holdfast_release_mirror="file:///m", holdfast_release_key="key")
+    run(
+        task,
+        archive="vault 2.0.1",
+        archive_cache="/cache",
+        seen={"installations": {"/opt/holdfast": "processor|aarch64"}},
+    )
+    node.download.fetch.assert_called_once_with(("vault 2.0.1", checksum, "file:///m", "key"), "aarch64", "/cache")
 
 
 @pytest.mark.parametrize(

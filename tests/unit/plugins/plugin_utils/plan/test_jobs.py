@@ -10,6 +10,7 @@ import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils import _ephemeral
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.cache import DEFAULT_CACHE, prepare_cache
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import jobs, validation
 from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import runner
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import URLS, Servers, plan
@@ -222,3 +223,18 @@ def test_the_keys_of_a_plan_are_checked(job, run_step):
 def test_a_home_is_marked_for_a_new_cluster_or_with_valid_keys(job, run_step, tmp_path, playbook, step, result, marked):
     run_step(job(playbook), step, result)
     assert (tmp_path / "cluster.json").exists() == marked
+
+
+def test_a_job_keeps_the_default_cache_in_a_home_that_still_counts_as_empty(job, tmp_path, monkeypatch):
+    monkeypatch.setenv("HOME", "/runner")
+    monkeypatch.setenv(_ephemeral.PERSISTENT, "")
+    assert prepare_cache(job("build").variables, DEFAULT_CACHE) == DEFAULT_CACHE
+    variables = job("build", holdfast_persistent_paths=[str(tmp_path)]).variables
+    assert prepare_cache(variables, "/runner/own") == "/runner/own"
+    assert prepare_cache(variables.overridden(holdfast_home=f"{tmp_path}/missing"), DEFAULT_CACHE) == DEFAULT_CACHE
+    assert prepare_cache(variables, "/runner/.cache/holdfast") == f"{tmp_path}/release-cache"
+    assert (tmp_path / "release-cache/.gitignore").read_text() == "*\n"
+    with pytest.raises(RaftError, match="has none of the files"):
+        jobs.check_home(job("build"), servers())
+    monkeypatch.delenv("AWX_PRIVATE_DATA_DIR")
+    assert prepare_cache(variables, DEFAULT_CACHE) == DEFAULT_CACHE

@@ -101,7 +101,8 @@ def test_clean_without_a_key_file_has_nothing_to_keep(home):
 def test_clean_deletes_only_the_clusters_own_files(home):
     own = [*KEYS, "secrets/init.json.pending", "secrets/init.json.lock", "env", "out-of-service"]
     home.add(*own, "shares/ada", "migration/record.json", "secrets/notes", "old-keys/a.keys.json", "snapshots/notes")
-    assert sorted(home.relative(home.clean()["files"])) == sorted([*own, "shares", "migration"])
+    home.add("release-cache/a.tar")
+    assert sorted(home.relative(home.clean()["files"])) == sorted([*own, "shares", "migration", "release-cache"])
     assert home.run("clean", "list_controller_files", earlier={"key_user_urls": URLS, "keeps": False}, check_mode=True)[
         "files"
     ]

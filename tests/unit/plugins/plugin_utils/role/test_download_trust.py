@@ -93,3 +93,12 @@ def test_the_cache_is_used_unless_it_is_damaged(fetch, tmp_path):
     fetch(PUBLISHER)
     (tmp_path / ARCHIVE).unlink()
     assert fetch().read_bytes() == b"release"
+
+
+def test_a_revoked_key_leaves_the_cache(fetch, tmp_path):
+    fetch(PUBLISHER).unlink()
+    with pytest.raises(Refused, match="revoked"):
+        fetch("REVKEYSIG", PUBLISHER)
+    (tmp_path / "key").unlink()
+    with pytest.raises(Refused, match="key cannot be downloaded"):
+        fetch(PUBLISHER)
