@@ -115,8 +115,8 @@ options:
     elements: str
     default: []
   archive_cache:
-    description: The directory on the controller that caches the archives built by V(auto) and the metadata of release
-      files.
+    description: The directory on the controller that caches the archives built by V(auto) and downloaded releases.
+      In an AWX job, the default is C(release-cache) in C(holdfast_home).
     type: path
     default: ~/.cache/holdfast
   python:

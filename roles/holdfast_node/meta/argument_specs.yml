@@ -117,7 +117,7 @@ argument_specs:
       holdfast_node_archive_cache:
         type: path
         description: The directory on the controller that caches the archives built by V(auto)
-          and the metadata of release files.
+          and downloaded releases. In an AWX job, the default is C(release-cache) in C(holdfast_home).
         default: ~/.cache/holdfast
       holdfast_node_python:
         type: str
