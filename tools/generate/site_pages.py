@@ -68,6 +68,7 @@ NAVIGATION = {
         "docs/existing-cluster",
         "docs/hosts",
         "docs/firewalls",
+        "docs/bastion",
         "docs/concepts",
     ],
     "Operate": [
