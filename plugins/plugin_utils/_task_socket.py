@@ -34,6 +34,8 @@ def serve(handler: type[socketserver.StreamRequestHandler]) -> t.Iterator[str]:
     with socket_directory() as directory:
         address = os.path.join(directory, "socket")
         with _Server(address, handler) as server:
+            # If this process is killed, a forked module must get an error, and not wait on its own copy of the socket.
+            os.register_at_fork(after_in_child=server.socket.close)
             threading.Thread(target=server.serve_forever, args=(POLL_INTERVAL_S,), daemon=True).start()
             try:
                 yield address
