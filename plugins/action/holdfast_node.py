@@ -26,6 +26,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._packages import (
     install_package,
     package_offered,
 )
+from ansible_collections.holdfast.raft.plugins.plugin_utils._proxy.action import serving_routes
 from ansible_collections.holdfast.raft.plugins.plugin_utils._role import installations
 
 MODULE = "holdfast.raft.holdfast_node"
@@ -66,7 +67,8 @@ class ActionModule(ActionBase):  # type: ignore[misc]
 
     def read_mounts(self, arguments: Values) -> Values:
         action = copy.copy(self)  # This action keeps its connection to the host.
-        return run_module(action, use_controller(action, self._task_vars), "mount_info", optional=True, **arguments)
+        with serving_routes(self, self._task_vars):
+            return run_module(action, use_controller(action, self._task_vars), "mount_info", optional=True, **arguments)
 
     def offers(self, package: str) -> bool:
         return bool(package_offered(self, package))

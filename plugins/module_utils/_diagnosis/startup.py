@@ -20,6 +20,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.finding i
     playbook,
 )
 from ansible_collections.holdfast.raft.plugins.module_utils._products import VAULT
+from ansible_collections.holdfast.raft.plugins.module_utils._proxy import connect
 from ansible_collections.holdfast.raft.plugins.module_utils._results import Obstacle
 
 REBUILD_FILES = "Let the playbook build restore its files"
@@ -27,6 +28,15 @@ REBUILD_FILES = "Let the playbook build restore its files"
 PLAIN_SEAL_TYPES = ("static", "transit", "awskms", "azurekeyvault", "gcpckms")
 # These versions of Vault may report the type shamir for any seal.
 HIDES_SEAL_TYPE = re.compile(r"1\.(\d|1[0-5])\.")
+
+
+def port_blocked(_evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
+    """Find a server that only seems to be stopped, because its host shows that it has started and listens."""
+    if not server.stopped or not _accepts(server.report.next_start.get("listening", ()), server.node.url):
+        return None
+    cause = f"{server.label} runs and listens, but this controller cannot connect to it ({server.node.error})"
+    remedy = "Check its address, and open its port in the firewall or the proxy"
+    return Diagnosis(server.name, cause, remedy if connect.has_routes() else f"{remedy}. {connect.ADVICE}")
 
 
 def cannot_start(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:

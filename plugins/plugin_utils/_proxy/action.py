@@ -53,6 +53,12 @@ def uses_proxy(run: Run) -> Run:
     return t.cast(Run, run_with_routes)
 
 
+def serving_routes(action: t.Any, task_vars: Values) -> t.ContextManager[None]:
+    """Follow holdfast_proxy for a part of an action that otherwise works on its host. Raise RaftError if invalid."""
+    router = _router(action, task_vars)
+    return router.serving() if router else contextlib.nullcontext()
+
+
 def routes_despite_become(action: t.Any) -> t.ContextManager[None]:
     """Pass the routes to a module that runs on the controller with `become`, which clears the environment."""
     connection = action._connection

@@ -21,7 +21,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values im
 
 VARIABLE = "holdfast_proxy"
 SSH = "ssh"
-NO_CONNECTION = re.compile(r"no connection to (\S+): (?!Connection refused)")
+NO_CONNECTION = re.compile(r"no connection to (\S+): (Connection refused)?")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -63,7 +63,9 @@ def find(routes: t.Sequence[Route], host: str, port: int) -> Route | None:
 
 def with_advice(message: str) -> str:
     """Add the suggestion of holdfast_proxy to an error about a remote address that cannot be reached."""
-    hosts = [endpoint(url)[0] for url in NO_CONNECTION.findall(message)]
-    if VARIABLE in message or "the proxy " in message or all(map(is_loopback, hosts)):
+    refusals = [refusal for url, refusal in NO_CONNECTION.findall(message) if not is_loopback(endpoint(url)[0])]
+    if VARIABLE in message or "the proxy " in message or not refusals:
         return message
+    if all(refusals):
+        return f"{message}\nThe server is stopped, or a firewall rejects the connection. {ADVICE}"
     return f"{message}\n{ADVICE}"

@@ -3,10 +3,15 @@
 
 from __future__ import annotations
 
+from unittest import mock
+
 import pytest
 
+from ansible_collections.holdfast.raft.plugins.action import holdfast_node
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import ProxyError
+from ansible_collections.holdfast.raft.plugins.module_utils._proxy.connect import has_routes
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import command_line
+from ansible_collections.holdfast.raft.plugins.plugin_utils._proxy import action
 from ansible_collections.holdfast.raft.plugins.plugin_utils._proxy.routes import Route, find, with_advice
 
 
@@ -48,7 +53,8 @@ def test_an_address_belongs_to_its_host(host, port, owner):
     [
         ("no leader found: no connection to https://a:8200/v1/sys/leader: timed out", True),
         ("no connection to https://a:8200/v1/sys/leader: Name or service not known", True),
-        ("no connection to https://a:8200/v1/sys/leader: Connection refused", False),
+        ("no connection to https://a:8200/v1/sys/leader: Connection refused", True),
+        ("no connection to https://127.0.0.1:8200/v1/sys/leader: Connection refused", False),
         ("no connection to https://127.0.0.1:8200/v1/sys/leader: timed out", False),
         ("no connection to https://a:8200/v1/sys/leader: timed out, through the proxy p:1", False),
         ("permission denied", False),
@@ -62,3 +68,10 @@ def test_the_variable_is_suggested_where_it_may_help(message, advised):
 def test_a_printed_command_repeats_the_proxy_unless_it_has_a_password(monkeypatch, value, options):
     monkeypatch.setattr(command_line.context, "CLIARGS", {"extra_vars": [f"holdfast_proxy={value}"]})
     assert command_line.options([]) == options
+
+
+def test_the_role_reads_the_mounts_through_the_proxy(monkeypatch):
+    monkeypatch.setattr(action, "_router", lambda *_arguments: action.Router([], {}, {}, None))
+    monkeypatch.setattr(holdfast_node, "use_controller", mock.Mock())
+    monkeypatch.setattr(holdfast_node, "run_module", lambda *_arguments, **_options: {"has_routes": has_routes()})
+    assert holdfast_node.ActionModule.read_mounts(mock.Mock(), {}) == {"has_routes": True}

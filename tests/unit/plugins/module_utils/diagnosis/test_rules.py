@@ -118,6 +118,8 @@ CASES = {
         [],
     ),
     "healthy, while autopilot is silent": ({"n2": {"member": {"healthy": None}}}, [], []),
+    "a firewall rejects the controller": ({"n3": STOPPED | edited()}, ["port_blocked n3"], []),
+    "starting, and not listening yet": ({"n3": STOPPED | edited(listening=[])}, ["stopped n3"], ["build"]),
     "data of root": ({"n3": STOPPED | hindered("host", "chown", pid=0)}, ["cannot_start n3"], ["chown", "build"]),
     "port taken, in a restart loop": (
         {"n3": {**STOPPED, "probe": {}, **hindered("port")}},
@@ -675,6 +677,7 @@ def test_a_name_stays_text_in_a_command(name: str) -> None:
         ({"n1": {**FOLLOWER, "report": {"errors": ["a cause"]}}, "observed": NO_LEADER}, "The log of n1 says: a cause"),
         ({"n1": STOPPED, "n2": STOPPED, "observed": NO_LEADER}, "recover_quorum"),
         ({"n3": untrusted("tlsv13 alert certificate required")}, "BAO_CLIENT_CERT"),
+        ({"n3": STOPPED | edited()}, "holdfast_proxy: ssh"),
     ],
 )
 def test_a_finding_has_what_the_operator_needs(facts: dict, words: str) -> None:
