@@ -1,6 +1,10 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
 # Restarts this host's server, and rolls it back if it fails. The restart check has passed.
+- name: Name the backup, so that a rollback cannot restore an earlier one
+  ansible.builtin.set_fact:
+    _hf_backup_id: "before-{{ now(utc=true).isoformat() }}"
+
 - name: Restart the server, and roll back if it fails
   block:
     - name: Restart the node
@@ -10,6 +14,7 @@
         rolespec_validate: false
       vars:
         holdfast_node_state: restarted
+        _holdfast_node_backup_id: "{{ _hf_backup_id }}"
         holdfast_node_way_back: "{{ _hf_gate.way_back | default(true) }}"
 
     - name: Bring it back into service
@@ -26,6 +31,7 @@
         rolespec_validate: false
       vars:
         holdfast_node_state: previous
+        _holdfast_node_backup_id: "{{ _hf_backup_id }}"
         holdfast_node_way_back: "{{ _hf_gate.way_back | default(true) }}"
 
     - name: Bring it back into service, and stop

@@ -53,6 +53,11 @@ options:
     default: true
     aliases: [rollback]
     version_added: 0.2.0
+  backup_id:
+    description: A unique name for the backup that a restart makes. With it, O(state=previous) restores only a backup of
+      that name, so that it does not undo an earlier change if the restart has failed before making one.
+    type: str
+    version_added: 0.5.0
   seen:
     description: The result of an earlier task with O(state=planned) in the same run. If that task had the same options
       and found nothing to do, the host is not contacted again.
@@ -582,6 +587,7 @@ SPEC = {
     "state": text("present", "present", "configured", "planned", "restarted", "renewed", "previous", "absent"),
     "restart": SWITCH,
     "way_back": {"type": "bool", "default": True, "aliases": ["rollback"]},
+    "backup_id": TEXT,
     "seen": {"type": "dict"},
     "instance": text("default"),
     **dict.fromkeys(("node_id", "api_addr", "cluster_addr", "listen_address", "cluster_listen_address", "group"), TEXT),

@@ -142,3 +142,15 @@ def test_a_working_configuration_is_kept(cluster: LocalCluster) -> None:
     assert all(f'pid_file = "{path}"' in text for text in configurations(cluster))
     assert not set(processes(cluster).values()) & set(running.values())
     assert cluster.play("build", *good).changed == 0
+
+
+@pytest.mark.gate
+def test_a_refused_restart_does_not_undo_an_earlier_change(cluster: LocalCluster, tmp_path: pathlib.Path) -> None:
+    change = settings(pid_file=str(cluster.state / "earlier.pid"))
+    cluster.play("build", *change)
+    before, running = configurations(cluster), processes(cluster)
+    hook = tmp_path / "hook.yml"
+    hook.write_text(json.dumps([{"set_fact": {"holdfast_node_hcl": "{"}}]))
+    run = cluster.play("rolling_restart", *change, "-e", f"holdfast_before_host={hook}", fails=True)
+    assert "Roll back to the previous configuration" in run.output, run.output
+    assert (configurations(cluster), processes(cluster)) == (before, running)

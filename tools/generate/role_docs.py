@@ -90,7 +90,7 @@ MORE = {
 NAMES = {"holdfast_node": {"node_id": "id"}, "holdfast_pki": {"path": "dir", "clients": "client_names"}}
 # Module options that the role sets itself.
 LEFT_OUT = {
-    "holdfast_node": ("seen", "tls_ca_content", "tls_cert_content", "tls_key_content"),
+    "holdfast_node": ("seen", "backup_id", "tls_ca_content", "tls_cert_content", "tls_key_content"),
     "holdfast_pki": ("servers", "state", "older_than"),
 }
 

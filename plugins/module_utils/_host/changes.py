@@ -21,6 +21,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftE
 from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import text_of
 
 LIST = "files.json"
+BACKUP_ID = "id"
 
 
 class Owner(t.NamedTuple):
@@ -180,7 +181,7 @@ def _own(path: str, owner: Owner) -> None:
     os.chmod(path, owner.mode)
 
 
-def keep(backup_dir: str, files: t.Iterable[str]) -> None:
+def keep(backup_dir: str, files: t.Iterable[str], backup_id: str = "") -> None:
     """Copy `files` to `backup_dir` and record which are missing, for `restore_backup`."""
     shutil.rmtree(backup_dir, ignore_errors=True)
     os.mkdir(backup_dir, 0o700)
@@ -191,6 +192,16 @@ def keep(backup_dir: str, files: t.Iterable[str]) -> None:
             _copy(file, os.path.join(backup_dir, names[file]))
     with open(os.path.join(backup_dir, LIST), "w", encoding="utf-8") as stream:
         json.dump(names, stream)
+    if backup_id:
+        with open(os.path.join(backup_dir, BACKUP_ID), "w", encoding="utf-8") as stream:
+            stream.write(backup_id)
+
+
+def has_backup(backup_dir: str, backup_id: str) -> bool:
+    """Return whether `keep` has made a backup with this ID. An empty ID matches any backup."""
+    if backup_id:
+        return text_of(os.path.join(backup_dir, BACKUP_ID)) == backup_id
+    return os.path.exists(backup_dir)
 
 
 def kept_text(backup_dir: str, file: str) -> str:

@@ -51,6 +51,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._host.changes import
     Owner,
     amend,
     forget,
+    has_backup,
     keep,
     kept_text,
     restore_backup,
@@ -109,6 +110,7 @@ class Node:
         self.changes = Changes(module, dry)
         self.prefix = self.options["prefix"].rstrip("/")
         self._module = module
+        self._backup_id: str = module.params.get("backup_id") or ""
         self._process = Process(module, self.paths, self.prefix)
         manager = self.options["service_manager"]
         systemd = manager == "systemd" or (manager == "auto" and os.path.isdir("/run/systemd/system"))
@@ -342,9 +344,9 @@ class Node:
     def previous(self) -> Inspection:
         """Roll back to the previous configuration and version.
 
-        Do nothing if there are none, or if rollback is disabled.
+        Do nothing if there are none, if they have another `backup_id`, or if rollback is disabled.
         """
-        if os.path.exists(self.paths.kept) and self.options["way_back"]:
+        if has_backup(self.paths.kept, self._backup_id) and self.options["way_back"]:
             self.changes.do("back", self._roll_back)
         return self.inspect()
 
@@ -354,7 +356,7 @@ class Node:
         rotation = logrotate.path_of(self.paths)
         if self._is_system_service and facts.text_of(rotation).startswith(config.MANAGED):
             files.add(rotation)
-        keep(self.paths.kept, sorted(files))
+        keep(self.paths.kept, sorted(files), self._backup_id)
 
     def _restore(self) -> bool:
         """Restore the backup, except for a certificate that clients would reject by now. Return whether it existed."""

@@ -61,6 +61,7 @@
       {{ _holdfast_node_local.holdfast_node_service_manager | default(holdfast_node_service_manager)
       | default(omit, true) }}
     audit_log_days: "{{ omit if holdfast_node_audit_log_days in ['', none] else holdfast_node_audit_log_days }}"
+    backup_id: "{{ _holdfast_node_backup_id | default(omit, true) }}"
     seen: "{{ _holdfast_node_seen | default(omit) }}"
   register: _holdfast_node_seen
   become: "{{ _holdfast_node_local.holdfast_node_become | default(holdfast_node_become) | holdfast.raft.flag(false) }}"

@@ -112,3 +112,14 @@ def test_the_audit_log_in_use_stays_rotated(host, monkeypatch):
     assert "old.log" in rotated_after("present", "new")
     assert "new.log" in rotated_after("restarted", "new")
     assert "old.log" in rotated_after("previous", "new")
+
+
+@pytest.mark.parametrize(
+    ("made", "wanted", "restores"), [("a", "a", True), ("a", "b", False), (None, "b", False), ("a", None, True)]
+)
+def test_a_rollback_restores_only_the_named_backup(host, made, wanted, restores):
+    host.run()
+    host.run("restarted", backup_id=made, **MOVED)
+    result = host.run("previous", backup_id=wanted)
+    assert result["changed"] == restores
+    assert (result["api_addr"] != MOVED["api_addr"]) == restores
