@@ -16,6 +16,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.variables
     role_only_errors,
     variable_errors,
 )
+from ansible_collections.holdfast.raft.plugins.plugin_utils._proxy import routes
 
 # Variables that plays export or set internally.
 HANDED_ON = {"holdfast_result_drill", "holdfast_result_leader", "holdfast_result_members", "holdfast_result_snapshot"}
@@ -117,4 +118,5 @@ def test_every_variable_of_the_playbooks_is_documented() -> None:
         "holdfast_release_checksum",
     }
     of_hosts = {"holdfast_before_host", "holdfast_after_host", "holdfast_tls_cert", "holdfast_tls_key"}
+    of_hosts.add(routes.VARIABLE)
     assert set(SETTINGS) - used - OWN <= {*roles, *of_hosts}
