@@ -30,6 +30,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.vault_fil
     serve_cipher,
     with_decrypted_files,
 )
+from ansible_collections.holdfast.raft.plugins.plugin_utils._progress import showing_meters
 from ansible_collections.holdfast.raft.plugins.plugin_utils._proxy.action import routes_despite_become, uses_proxy
 
 
@@ -51,7 +52,7 @@ class ActionModule(NormalAction):  # type: ignore[misc]
             self._task.args = with_decrypted_files(self._loader, self._task.args)
         if self._task.check_mode and _forecast.is_users_play(values):
             self._task.args["forecast"] = _forecast.read()
-        with serve_cipher(self), routes_despite_become(self):
+        with serve_cipher(self), routes_despite_become(self), showing_meters():
             result: Values = super().run(tmp, values)
         if result.get("needs_converter") and is_local:
             try:

@@ -17,6 +17,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import V
 from ansible_collections.holdfast.raft.plugins.plugin_utils._migration.clusters import Clusters
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import PlanResult
+from ansible_collections.holdfast.raft.plugins.plugin_utils._progress import showing_meters
 from ansible_collections.holdfast.raft.plugins.plugin_utils._sandbox_host import SandboxHost
 
 
@@ -35,7 +36,8 @@ class ActionModule(PlanAction):
             self._task.check_mode = migration.in_check_mode(plan, module)
             return run_module(self, values, module, tolerate, **options)
 
-        return migration.run_step(plan, name, earlier, run, self._open_copy)
+        with showing_meters():
+            return migration.run_step(plan, name, earlier, run, self._open_copy)
 
 
 def _open_copy(action: ActionModule, task_vars: Values, clusters: Clusters, snapshot: str, task: Values) -> Values:

@@ -9,10 +9,7 @@ The values stay in this process. A module would get them through a file.
 
 from __future__ import annotations
 
-import contextlib
 import resource
-import threading
-import time
 import types
 import typing as t
 
@@ -27,11 +24,11 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.secret_reco
 from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import Templated, Values, with_api_defaults
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory import vault_files
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import RunVariables
+from ansible_collections.holdfast.raft.plugins.plugin_utils._progress import showing_meters
 from ansible_collections.holdfast.raft.plugins.plugin_utils._proxy.action import uses_proxy
 from ansible_collections.holdfast.raft.plugins.plugin_utils._sandbox_host import SandboxHost
 from ansible_collections.holdfast.raft.plugins.plugin_utils._snapshot_search import Opener, Snapshot, search
 
-PROGRESS_S = 10
 MAX_SNAPSHOTS = 24
 
 
@@ -43,16 +40,15 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         result: Values = super().run(tmp, task_vars)
         self._values = task_vars or {}
         self._variables = RunVariables(Templated(self._values, self._templar.template))
-        self._activity = ""
         self._has_installed = False
-        task = RecoveryTask(self._variables, self._task.check_mode, self._search, self._display, self._report)
+        task = RecoveryTask(self._variables, self._task.check_mode, self._search, self._display)
         resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
         client = None
         try:
             if not self._variables.has("holdfast_plan"):
                 raise RaftError("there is no plan of this cluster: run the playbook from its beginning")
             client = self._client_options()
-            with self._showing_progress():
+            with showing_meters():
                 outcome = task.recover(LiveCluster(_module.cluster_of(client)))
             return {**result, **outcome, "changed": self._has_installed or outcome["changed"]}
         except (RaftError, OSError) as exc:
@@ -71,8 +67,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         opener = Opener(host, options, keys, before)
 
         def open_snapshot(name: str, sought: t.Sequence[str]) -> Snapshot:
-            self._report(f"Reading {name or 'the snapshot'} on {self._values['inventory_hostname']}")
-            self._display.display(self._activity)
+            self._display.display(f"Reading {name or 'the snapshot'} on {self._values['inventory_hostname']}")
             return opener.open(name, sought)
 
         limit = variables.number("holdfast_items_max_snapshots", MAX_SNAPSHOTS)
@@ -86,21 +81,3 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             raise RaftError(checked.error_messages[0])
         vault_files.use_passwords(self._loader)
         return types.SimpleNamespace(params=checked.validated_parameters, no_log_values=set())
-
-    def _report(self, activity: str) -> None:
-        self._activity = activity
-
-    @contextlib.contextmanager
-    def _showing_progress(self) -> t.Iterator[None]:
-        ended = threading.Event()
-        began = time.monotonic()
-
-        def show() -> None:
-            while not ended.wait(PROGRESS_S):
-                self._display.display(f"{self._activity or 'Preparing'} ({time.monotonic() - began:.0f} s)")
-
-        threading.Thread(target=show, daemon=True).start()
-        try:
-            yield
-        finally:
-            ended.set()

@@ -102,3 +102,18 @@ class KeyStoreError(RaftError):
 
 class ArchiveError(RaftError):
     """A file is not a complete and intact snapshot."""
+
+
+def api_error(url: str, status: int, messages: t.Iterable[object], fallback: str = "no reason given") -> ApiError:
+    """Return the exception for a response with an error status and the server's messages."""
+    errors = [_one_line(str(message)) for message in messages]
+    error_class = {403: Forbidden, 404: NotFound, 503: Sealed}.get(status, ApiError)
+    return error_class(f"{url} answered {status}: {'; '.join(errors) or fallback}", status, url, errors)
+
+
+def _one_line(text: str) -> str:
+    """Flatten a Go multi-error to one line, dropping its "1 error occurred:" heading and its bullets."""
+    lines = [line.strip(" \t*") for line in text.strip().splitlines()]
+    if len(lines) > 1 and lines[0].endswith(("error occurred:", "errors occurred:")):
+        lines = lines[1:]
+    return " ".join(line for line in lines if line)

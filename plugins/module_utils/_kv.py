@@ -45,18 +45,14 @@ def is_upgrading(error: ApiError) -> bool:
     return error.says(UPGRADING)
 
 
-def retry(send: t.Callable[[], T], timeout: float = UPGRADE_WAIT_S, statuses: t.Collection[int] = ()) -> T:
-    """Repeat a request while its mount is upgrading, or while it fails with one of `statuses`.
-
-    After `timeout` seconds, raise the last ApiError.
-    """
+def retry(send: t.Callable[[], T], timeout: float = UPGRADE_WAIT_S) -> T:
+    """Repeat a request while its mount is upgrading. After `timeout` seconds, raise the last ApiError."""
     deadline = time.monotonic() + timeout
     while True:
         try:
             return send()
         except ApiError as exc:
-            is_temporary = is_upgrading(exc) or exc.status in statuses
-            if not is_temporary or time.monotonic() >= deadline:
+            if not is_upgrading(exc) or time.monotonic() >= deadline:
                 raise
         time.sleep(PAUSE_S)
 
@@ -72,3 +68,17 @@ def is_due(deletion: float, now: float) -> bool:
     Only then may the version be missing.
     """
     return 0 < deletion <= now + CLOCK_TOLERANCE_S
+
+
+def by_folder(paths: t.Iterable[str]) -> dict[str, list[str]]:
+    """Return the last parts of the paths, by their folders."""
+    folders: dict[str, list[str]] = {}
+    for path in paths:
+        parent, slash, name = path.rpartition("/")
+        folders.setdefault(parent + slash, []).append(name)
+    return folders
+
+
+def is_normal(folder: str, names: t.Iterable[str]) -> bool:
+    """Return whether a folder's listing describes these names. A server may normalise others, such as `a//b`."""
+    return {"", ".", ".."}.isdisjoint([*folder.split("/")[:-1], *names])

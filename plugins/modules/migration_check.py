@@ -57,6 +57,20 @@ options:
       those of OpenBao 2.6.
     type: dict
     version_added: 0.5.0
+  known_secrets:
+    description: The result of M(holdfast.raft.migration_proof) with this name. The secrets are then not all read again.
+    type: dict
+    version_added: 0.5.0
+    suboptions:
+      count:
+        description: The number of KV secrets.
+        type: int
+        required: true
+      large:
+        description: The names of the secrets whose size is to be checked.
+        type: list
+        elements: str
+        required: true
 seealso:
   - module: holdfast.raft.migration_proof
 """
@@ -182,7 +196,7 @@ def run(module: AnsibleModule) -> dict[str, t.Any]:
             params["types"],
             params["to_version"] or "",
         )
-        return {"changed": False, **check.report()}
+        return {"changed": False, **check.report(params["known_secrets"])}
 
 
 def main() -> None:
@@ -194,6 +208,14 @@ def main() -> None:
             "to_version": {"type": "str"},
             "leave_behind": {"type": "list", "elements": "str", "default": []},
             "settings": {"type": "bool", "default": True},
+            "known_secrets": {
+                "type": "dict",
+                "no_log": False,
+                "options": {
+                    "count": {"type": "int", "required": True},
+                    "large": {"type": "list", "elements": "str", "required": True},
+                },
+            },
             "types": {"type": "dict"},
         },
         supports_check_mode=True,

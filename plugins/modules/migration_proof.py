@@ -119,6 +119,12 @@ differences:
   type: list
   elements: dict
   sample: [{kind: secret, name: kv/app/db, problem: differs in value of version 2}]
+known_secrets:
+  description: The number of KV secrets, and the names of unusually large ones, for M(holdfast.raft.migration_check).
+  returned: when O(state=recorded)
+  type: dict
+  sample: {count: 120, large: [kv/app/hosts]}
+  version_added: 0.5.0
 settings_only:
   description: The mounts whose settings were compared, but not their contents.
   returned: when the cluster was read
@@ -198,7 +204,8 @@ def recorded(module: AnsibleModule, reader: Reader, hasher: record.Hasher, expec
     inventory.canaries = Canaries(reader.leader, module.params["run_id"]).exist()
     if not module.check_mode:
         record.save(inventory, module.params["path"])
-    return {**result, "changed": True}
+    secrets = {"count": survey.secret_count, "large": sorted(survey.large_secrets)}
+    return {**result, "changed": True, "known_secrets": secrets}
 
 
 def compared(module: AnsibleModule, reader: Reader, hasher: record.Hasher, expected: Expected) -> dict[str, t.Any]:

@@ -11,14 +11,18 @@ program's input.
 from __future__ import annotations
 
 import contextlib
+import copy
+import io
 import json
-import mmap
 import os
+import secrets
 import shlex
+import shutil
 import threading
 import time
 import typing as t
 
+from ansible.errors import AnsibleError
 from ansible.plugins.action import ActionBase
 
 from ansible_collections.holdfast.raft.plugins.module_utils._drill import host, limits
@@ -28,8 +32,14 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import V
 from ansible_collections.holdfast.raft.plugins.plugin_utils._host_programs import pack
 from ansible_collections.holdfast.raft.plugins.plugin_utils._host_python import explain_old_python
 from ansible_collections.holdfast.raft.plugins.plugin_utils._packages import install_package
+from ansible_collections.holdfast.raft.plugins.plugin_utils._progress import showing
 
 PACKAGES = {"bwrap": "bubblewrap", "rclone": "rclone"}
+PROGRESS_MARK = "progress:"  # A login script may print other text.
+READ_PROGRESS = (
+    "import socket, sys; client = socket.socket(socket.AF_UNIX); client.settimeout(5); "
+    f"client.connect(chr(0) + sys.argv[1]); print({PROGRESS_MARK!r} + client.recv(200).decode())"
+)
 
 
 class SandboxHost:
@@ -72,28 +82,42 @@ class SandboxHost:
 
     def run(self, snapshot_file: str, package_file: str = "", **fields: t.Any) -> Values:
         """Send the files and an Order with `fields`, and return the fields of the Report, and the `result`."""
-        with contextlib.ExitStack() as stack:
-            snapshot = _mapped(snapshot_file, stack)
-            package = _mapped(package_file, stack)
-            server = {name: self.server[name] for name in ("product", "program", "places", "python", "unit", "files")}
-            order = Order(**server, **fields, sizes={"snapshot": len(snapshot), "package": len(package)})
-            program = pack("_drill.host", order.inside)
-            payload = b"".join([program, order.line(), snapshot, package])
+        paths = {"snapshot": snapshot_file, "package": package_file}
+        sizes = {name: os.path.getsize(path) if path else 0 for name, path in paths.items()}
+        server = {name: self.server[name] for name in ("product", "program", "places", "python", "unit", "files")}
+        order = Order(**server, **fields, sizes=sizes, progress_name=f"holdfast-{secrets.token_hex(8)}")
+        program = pack("_drill.host", order.inside)
+        payload = _joined(program + order.line(), filter(None, paths.values()))
         threading.Thread(target=_end_with_the_playbook, args=[os.getppid()], daemon=True).start()
         command = shlex.join([self.server["interpreter"], "-I", "-S", "-c", host.START, str(len(program))])
-        process = self._action._low_level_execute_command(f"exec {command}", in_data=payload)
+        second_connection = copy.copy(self._action._connection)
+        with showing(lambda: self._progress(second_connection, order)):
+            process = self._action._low_level_execute_command(f"exec {command}", in_data=payload)
         with contextlib.suppress(ValueError, IndexError):
             if process["rc"] == 0:
                 return dict(json.loads(process["stdout"].strip().splitlines()[-1]))
         raise limits.early_end("the drill's program", process["rc"], process["stderr"])
 
+    def _progress(self, connection: t.Any, order: Order) -> str:
+        """Ask the sandbox for its progress, with a second command. Ansible shows no output of a running one."""
+        line = ""
+        if connection.transport.rpartition(".")[2] in ("local", "ssh"):  # Others may allow only one command at a time.
+            connection.become = None
+            command = shlex.join([self.server["interpreter"], "-I", "-S", "-c", READ_PROGRESS, order.progress_name])
+            with contextlib.suppress(AnsibleError):
+                _status, output, _errors = connection.exec_command(command, sudoable=False)
+                line = output.decode("ascii", "replace").partition(PROGRESS_MARK)[2].strip()
+        return f"{self._task_vars['inventory_hostname']}: {line or 'Opening the snapshot'}"
 
-def _mapped(path: str, stack: contextlib.ExitStack) -> mmap.mmap | bytes:
-    """Return a file's content without copying it, or nothing if `path` is empty. It is valid until `stack` closes."""
-    if not path or not os.path.getsize(path):
-        return b""
-    with open(path, "rb") as stream:
-        return stack.enter_context(mmap.mmap(stream.fileno(), 0, access=mmap.ACCESS_READ))
+
+def _joined(start: bytes, paths: t.Iterable[str]) -> bytes:
+    """Return `start` followed by the content of the files, which is in memory only once."""
+    content = io.BytesIO()
+    content.write(start)
+    for path in paths:
+        with open(path, "rb") as stream:
+            shutil.copyfileobj(stream, content)
+    return content.getvalue()
 
 
 def _end_with_the_playbook(parent: int) -> None:

@@ -75,6 +75,7 @@ class Drill:
     """A run of the playbook. Its temporary files, and those of the host, are below `scratch`."""
 
     playbook = "drill"
+    collections = ""  # Another version of the collection.
 
     def __init__(self, server: SingleServer, home: pathlib.Path, *arguments: str, **variables: object) -> None:
         self.scratch, tools = home / "scratch", home / "bin"
@@ -100,7 +101,7 @@ class Drill:
         }
         (home / "hosts.json").write_text(json.dumps(inventory, default=str))
         environment = {name: value for name, value in os.environ.items() if not name.startswith(("BAO_", "VAULT_"))} | {
-            "ANSIBLE_COLLECTIONS_PATH": str(collections_path()),
+            "ANSIBLE_COLLECTIONS_PATH": self.collections or str(collections_path()),
             "ANSIBLE_HOME": str(home),
             "ANSIBLE_NOCOLOR": "1",
             "ANSIBLE_SHOW_CUSTOM_STATS": "1",

@@ -19,13 +19,11 @@ class Run:
     def __init__(self, server, items, to=""):
         self.server, self.wanted, key = server, Wanted.parse(items, to), transfer.new_key()
         extractor = Extractor(Api(server.url, server.token))
-        self.found = transfer.decrypt(
-            key, transfer.encrypt(key, {item: extractor.find(item) for item in self.wanted.targets})
-        )
+        self.found = transfer.decrypt(key, transfer.encrypt(key, extractor.parts(self.wanted.targets)))
 
     def __call__(self, overwrite=False, token="", meanwhile=lambda: None, unfinished=(), live=LiveCluster, check=False):
         settings = Settings(token or self.server.token, user_urls=(self.server.url,))
-        recovery = Recovery(live(Cluster([self.server.url], settings)), self.wanted, overwrite, lambda _activity: None)
+        recovery = Recovery(live(Cluster([self.server.url], settings)), self.wanted, overwrite)
         recovery.compare(self.found, unfinished)
         recovery.check_permissions()
         meanwhile()

@@ -15,6 +15,7 @@ import pytest
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.api import Api
 from ansible_collections.holdfast.raft.plugins.module_utils._drill import inside, sandbox
 from ansible_collections.holdfast.raft.plugins.module_utils._drill import server as temporary
+from ansible_collections.holdfast.raft.plugins.module_utils._drill.browser import Browser
 from ansible_collections.holdfast.raft.plugins.module_utils._drill.contents import Reader
 from ansible_collections.holdfast.raft.plugins.module_utils._drill.order import Order
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, RaftError
@@ -100,19 +101,19 @@ def test_a_server_that_ends_fails_the_drill(order):
 
 
 def test_the_copy_of_a_move_names_an_unknown_mount_whose_plugin_does_not_run(order, monkeypatch):
-    take, request = inventory.Survey.take, Api.request
+    take, request = inventory.Survey.take, Browser.send
 
     def without_plugin(api, method, path, *more, **options):
         if path == "one/?help=1":
             raise ApiError(
                 "no handler for route",
                 404,
-                api.url,
+                path,
                 ['no handler for route "one/". route entry found, but backend is nil.'],
             )
         return request(api, method, path, *more, **options)
 
-    monkeypatch.setattr(Api, "request", without_plugin)
+    monkeypatch.setattr(Browser, "send", without_plugin)
     monkeypatch.setattr(
         inventory.Survey, "take", lambda survey: dataclasses.replace(take(survey), settings_only=["one/", "team/two/"])
     )

@@ -379,3 +379,26 @@ def test_a_policy_that_has_expired_does_not_stop_the_others(server):
     time.sleep(1.1 if stored and not lasts else 0)
     found = Run(server, "sys/policies/acl/").found["sys/policies/acl/"]["policies"]
     assert (POLICY in found, "sys/policies/acl/brief" in found) == (True, lasts)
+
+
+def test_a_root_tokens_list_replaces_the_reads_of_missing_secrets(server):
+    names = [f"many/{number}" for number in range(20)]
+    for name in names:
+        server.call(f"secret/data/{name}", data={"password": "value-1"})
+    run = Run(server, "secret/many/")
+    server.call("secret/data/many/0", data={"password": "value-2"})
+    for name in names[1:]:
+        server.call(f"secret/metadata/{name}", "DELETE")
+    reads = []
+
+    class Counting(LiveCluster):
+        def read(self, path, query=""):
+            if "/metadata/" in path:
+                reads.append(path)
+            return super().read(path, query)
+
+    lines = run(live=Counting, check=True)
+    assert reads == ["secret/metadata/many/0"]
+    token = token_for(server, 'path "*" { capabilities = ["read", "list", "create", "update"] }')
+    assert run(live=Counting, check=True, token=token) == lines
+    assert len(reads) == 1 + len(names)

@@ -21,6 +21,7 @@ from framework.products import PRODUCTS
 from framework.single_server import HOLDFAST, SingleServer
 
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.api import Api
+from ansible_collections.holdfast.raft.plugins.module_utils._drill.browser import Browser
 from ansible_collections.holdfast.raft.plugins.module_utils._drill.contents import Reader
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, RaftError
 from ansible_collections.holdfast.raft.plugins.modules import config_export, raft_info, raft_snapshot
@@ -191,21 +192,23 @@ def test_a_key_that_is_missing_or_replaced_is_noticed(server):
 
 
 def test_a_broken_ca_fails_the_drill(server, monkeypatch):
-    other, request = server.call("pki/keys/generate/internal", key_type="ec")["key_id"], Api.request
+    other, request = server.call("pki/keys/generate/internal", key_type="ec")["key_id"], Browser.send
 
     def with_other_key(api, method, path, body=None):
-        return request(api, method, path, {**body, "key_ref": other} if path.endswith("/existing") else body)
+        if path.endswith("/existing"):
+            body = json.dumps({**json.loads(body), "key_ref": other}).encode()
+        return request(api, method, path, body)
 
     def unable_to_sign(api, method, path, body=None):
         if path.startswith("ssh/sign/"):
-            raise ApiError("failed", 500, api.url, ["no key found"])
+            raise ApiError("failed", 500, path, ["no key found"])
         return request(api, method, path, body)
 
     for fault, text in (
         (with_other_key, "pki/issuer/root does not belong to its certificate"),
         (unable_to_sign, "ssh/.* cannot be used"),
     ):
-        monkeypatch.setattr(Api, "request", fault)
+        monkeypatch.setattr(Browser, "send", fault)
         with pytest.raises(RaftError, match=text):
             server.contents()
 

@@ -44,6 +44,8 @@ def check(client: Client, needs: Needs) -> bool:
         for first in range(0, len(paths), PATHS_PER_REQUEST):
             batch = paths[first : first + PATHS_PER_REQUEST]
             granted_by_path.update(client.put("sys/capabilities-self", {"paths": batch}).data)
+            if "root" in (granted_by_path.get(batch[0]) or ()) and len(paths) > PATHS_PER_REQUEST:
+                return True  # The other requests would say the same.
     except Forbidden:
         return False
     is_complete = True

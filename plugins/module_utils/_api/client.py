@@ -15,7 +15,6 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
-import http.client
 import json
 import re
 import socket
@@ -26,15 +25,14 @@ import typing as t
 from urllib.parse import urljoin, urlsplit
 
 from ansible_collections.holdfast.raft.plugins.module_utils._api import tls as _tls
+from ansible_collections.holdfast.raft.plugins.module_utils._bulk import connection as bulk
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
     ApiError,
-    Forbidden,
     MissingLibrary,
-    NotFound,
     OutcomeUnknown,
-    Sealed,
     Unreachable,
     Untrusted,
+    api_error,
 )
 from ansible_collections.holdfast.raft.plugins.module_utils._proxy.connect import connect, has_routes
 from ansible_collections.holdfast.raft.plugins.module_utils._proxy.url import Proxy
@@ -53,7 +51,6 @@ CERTIFICATE_ERRORS = (
     "unknown ca",
     "certificate unknown",
 )
-CLASSES: dict[int, type[ApiError]] = {403: Forbidden, 404: NotFound, 503: Sealed}
 
 
 @dataclasses.dataclass(frozen=True)
@@ -225,6 +222,14 @@ class Client:
         with self._send("POST", path, stream, headers, timeout) as response:
             return _parse_response(response, self._where(path), (200, 204))
 
+    def bulk_connection(self) -> bulk.Connection:
+        """Return a connection for very many small requests, which takes a fraction of the processor time."""
+        if self.settings.use_proxy or self.settings.refuses(self.url):
+            return _ClientConnection(self)
+        parts = urlsplit(self.url)
+        headers = {"Host": parts.netloc, **_headers(self.settings)}
+        return bulk.HttpConnection(lambda: _open_socket(self.url, self.settings), headers, parts.path)
+
     def _json(
         self,
         method: str,
@@ -293,51 +298,29 @@ class Client:
         )
 
 
-class BulkConnection:
-    """One connection for very many small requests, which costs a fraction of the processor time of `Client`.
+class _ClientConnection:
+    """A bulk connection that sends its requests with a Client, which knows the environment's proxies."""
 
-    It knows no redirects, proxy variables or rate limits. The caller repeats a request with `Client` if the response
-    is not a plain answer.
-    """
+    def __init__(self, client: Client) -> None:
+        self._client = client
 
-    def __init__(self, url: str, settings: Settings) -> None:
-        self._url = urlsplit(url)
-        self._settings = settings
-        self._usable = not (settings.use_proxy or settings.refuses(url))
-        self._open: http.client.HTTPConnection | None = None
-
-    def request(self, method: str, path: str, body: bytes | None) -> tuple[int, bytes]:
-        """Return the status and body of the response, or the status 0 if there is none."""
-        if self._usable:
-            try:
-                self._open = self._open or self._connect()
-                self._open.request(method, f"{self._url.path}/v1/{path}", body, _headers(self._settings))
-                response = self._open.getresponse()
-                return response.status, response.read()
-            except (OSError, ValueError, http.client.HTTPException):
-                self.close()
-        return 0, b""
+    def request(self, method: str, target: str, body: bytes | None) -> bulk.Response:
+        with self._client._send(method, target, body) as response:
+            return bulk.Response(response.status_code, _read(response), response.headers.get("Retry-After", ""))
 
     def close(self) -> None:
-        if self._open:
-            self._open.close()
-        self._open = None
+        """Leave the connections to the client's session."""
 
-    def _connect(self) -> http.client.HTTPConnection:
-        settings = self._settings
-        secure = self._url.scheme == "https"
-        default_port = 443 if secure else 80
-        host = self._url.hostname or ""
-        port = self._url.port or default_port
-        connection = http.client.HTTPConnection(host, port)
-        connection.auto_open = 0  # It would reconnect without TLS.
-        stream = connect(host, port, settings.timeout, settings.proxy)
-        if secure:
-            context = _context(settings)
-            context.check_hostname = settings.validate_certs
-            stream = context.wrap_socket(stream, server_hostname=settings.tls_server_name or host)
-        connection.sock = stream
-        return connection
+
+def _open_socket(url: str, settings: Settings) -> socket.socket:
+    parts = urlsplit(url)
+    host = parts.hostname or ""
+    if _is_plain(url):
+        return connect(host, parts.port or 80, settings.timeout, settings.proxy)
+    context = _context(settings)
+    context.check_hostname = settings.validate_certs
+    stream = connect(host, parts.port or 443, settings.timeout, settings.proxy)
+    return context.wrap_socket(stream, server_hostname=settings.tls_server_name or host)
 
 
 def _pause(retry_after: str) -> float:
@@ -577,19 +560,7 @@ def _decode(content: bytes) -> dict[str, t.Any] | None:
 
 def error_of(status: int, where: str, content: bytes) -> ApiError:
     body = _decode(content) or {}
-    errors = [_plain(str(error)) for error in body.get("errors") or []]
+    messages = body.get("errors") or ()
     if status == 400 and where.startswith("http:"):
-        fallback = "the server may expect https"
-    else:
-        fallback = "no reason given"
-    text = "; ".join(errors) or fallback
-    error_class = CLASSES.get(status, ApiError)
-    return error_class(f"{where} answered {status}: {text}", status, where, errors)
-
-
-def _plain(text: str) -> str:
-    """Flatten a Go multi-error to one line, dropping its "1 error occurred:" heading and its bullets."""
-    lines = [line.strip(" \t*") for line in text.strip().splitlines()]
-    if len(lines) > 1 and lines[0].endswith(("error occurred:", "errors occurred:")):
-        lines = lines[1:]
-    return " ".join(line for line in lines if line)
+        return api_error(where, status, messages, fallback="the server may expect https")
+    return api_error(where, status, messages)

@@ -16,17 +16,14 @@ import typing as t
 from urllib.parse import urlsplit
 
 from ansible_collections.holdfast.raft.plugins.module_utils._api.tls import PARTIAL_CHAIN
+from ansible_collections.holdfast.raft.plugins.module_utils._bulk.connection import HttpConnection
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
-    ApiError,
-    Forbidden,
-    NotFound,
-    Sealed,
     Unreachable,
+    api_error,
 )
 
 CHUNK = 1 << 18
 REDIRECT = 307
-ERROR_CLASSES: dict[int, type[ApiError]] = {403: Forbidden, 404: NotFound, 503: Sealed}
 T = t.TypeVar("T")
 Body = t.Mapping[str, t.Any]
 
@@ -37,8 +34,7 @@ class Api:
 
     Every request raises Unreachable if there is no response, and ApiError for an error status.
 
-    `ca` holds the trusted certificates as PEM. Without it, the system's are used. `parse` decodes the JSON of
-    responses.
+    `ca` holds the trusted certificates as PEM. Without it, the system's are used.
     """
 
     url: str
@@ -46,14 +42,13 @@ class Api:
     ca: str = ""
     tls_server_name: str = ""
     timeout: float = 60.0
-    parse: t.Callable[[bytes], t.Any] = json.loads
 
     def request(self, method: str, path: str, body: Body | None = None) -> Body:
         """Send a request and return the response's JSON body. A standby's redirect to the leader is followed once."""
         pieces: list[bytes] = []
         payload = None if body is None else json.dumps(body)
         self._exchange(method, path, payload, pieces.append, follows=True)
-        return _decoded(b"".join(pieces), self.parse)
+        return _decoded(b"".join(pieces))
 
     def download(self, path: str, write: t.Callable[[bytes], t.Any]) -> None:
         """Pass the body of `GET path` to `write` piece by piece. The caller must check that it is complete."""
@@ -62,6 +57,11 @@ class Api:
     def upload(self, path: str, file: t.BinaryIO) -> None:
         """Send a whole file as the body of `POST path`, piece by piece."""
         self._exchange("POST", path, file, lambda _piece: None, follows=False)
+
+    def bulk_connection(self) -> HttpConnection:
+        """Return a connection for very many small requests."""
+        headers = {"Host": urlsplit(self.url).netloc, "X-Vault-Token": self.token}
+        return HttpConnection(lambda: self._connect().sock, headers)
 
     def _exchange(
         self, method: str, path: str, body: str | t.BinaryIO | None, write: t.Callable[[bytes], t.Any], follows: bool
@@ -86,7 +86,8 @@ class Api:
                 if response.length:
                     raise Unreachable(f"the response of {request_url} ended early")
             else:
-                raise _api_error(request_url, response.status, _attempt(request_url, response.read))
+                messages = _decoded(_attempt(request_url, response.read)).get("errors") or ()
+                raise api_error(request_url, response.status, messages)
 
     def _connect(self) -> http.client.HTTPConnection:
         parts = urlsplit(self.url)
@@ -115,18 +116,9 @@ def _attempt(request_url: str, step: t.Callable[[], T]) -> T:
         raise Unreachable(f"the request to {request_url} failed: {reason}") from exc
 
 
-def _api_error(request_url: str, status: int, content: bytes) -> ApiError:
-    """Return the exception for a response with an error status."""
-    raw_errors = _decoded(content).get("errors") or ()
-    errors = [" ".join(str(error).split()) for error in raw_errors]
-    reason = "; ".join(errors) or "no reason given"
-    error_class = ERROR_CLASSES.get(status, ApiError)
-    return error_class(f"{request_url} answered {status}: {reason}", status, request_url, errors)
-
-
-def _decoded(content: bytes, parse: t.Callable[[bytes], t.Any] = json.loads) -> Body:
+def _decoded(content: bytes) -> Body:
     try:
-        body = parse(content)
+        body = json.loads(content)
     except ValueError:
         return {}
     return body if isinstance(body, dict) else {}

@@ -16,7 +16,7 @@ import time
 import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils import _catalog, _kv
-from ansible_collections.holdfast.raft.plugins.module_utils._api.client import BulkConnection, Client
+from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.evidence import DeadMount
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
     ApiError,
@@ -24,6 +24,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
     NotFound,
     NotPossible,
     Sealed,
+    Unreachable,
 )
 from ansible_collections.holdfast.raft.plugins.module_utils._host.probing import RATE_LIMITED, Probes, is_rate_limit
 
@@ -70,15 +71,16 @@ class MountProbe:
 
     def try_mounts(self, leader: Client, types: t.Mapping[str, str]) -> None:
         """Record the mounts that serve nothing."""
-        with contextlib.closing(BulkConnection(leader.url, leader.settings)) as connection:
+        with contextlib.closing(leader.bulk_connection()) as connection:
             for path, mount_type in sorted(types.items()):
                 if mount_type in PART_OF_THE_SERVER or mount_type.startswith("ns_"):
                     continue
                 time.sleep(min(self._pause, MAX_PAUSE_S))
                 request = _kv.quoted(path) + _catalog.HELP
-                status, body = connection.request("GET", request, None)
-                if status == http.HTTPStatus.OK or UNKNOWN_PATH.encode() in body:
-                    continue
+                with contextlib.suppress(OSError, Unreachable):  # The second request reports it.
+                    response = connection.request("GET", request, None)
+                    if response.status == http.HTTPStatus.OK or UNKNOWN_PATH.encode() in response.content:
+                        continue
                 full_path = f"{leader.settings.namespace or ''}{path}"
                 error = _error(leader, request)
                 if error == RATE_LIMITED:

@@ -8,21 +8,27 @@ from __future__ import annotations
 
 import contextlib
 import http
-import time
+import json
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _kv
-from ansible_collections.holdfast.raft.plugins.module_utils._backup.api import Api, Body
+from ansible_collections.holdfast.raft.plugins.module_utils import _catalog, _kv
+from ansible_collections.holdfast.raft.plugins.module_utils._backup.api import Api
+from ansible_collections.holdfast.raft.plugins.module_utils._bulk.connection import Connection
+from ansible_collections.holdfast.raft.plugins.module_utils._bulk.reader import BulkReader
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, NotFound
 
 OPTIONAL_LISTS = ("sys/namespaces/", "sys/quotas/rate-limit/")  # Not every product has these features.
 
 
-class Browser:
-    """A reader with a root token. Its errors name the path that cannot be read."""
+class Browser(BulkReader):
+    """A reader with a root token."""
 
-    def __init__(self, api: Api) -> None:
+    def __init__(self, api: Api, decode: t.Callable[[str], t.Any] = json.loads) -> None:
+        super().__init__(api.url, decode)
         self._api = api
+
+    def _connect(self, after_outage: bool) -> Connection:
+        return self._api.bulk_connection()
 
     def lift_rate_limits(self) -> None:
         """Remove the original's rate limits, which would only slow the reading down."""
@@ -40,48 +46,36 @@ class Browser:
         with contextlib.suppress(ApiError):
             for name in list_names(folder):
                 with contextlib.suppress(ApiError):
-                    self._api.request("DELETE", folder + _kv.quoted(name))
+                    self.send("DELETE", folder + _kv.quoted(name))
 
-    def secrets(self, mount: str, versioned: bool, folder: str = "") -> t.Iterator[str]:
-        """Yield the path within the mount of each secret below `folder`."""
-        pending = [folder]
-        while pending:
-            folder = pending.pop()
-            for key in self.children(mount, versioned, folder):
-                if key.endswith("/"):
-                    pending.append(folder + key)
-                else:
-                    yield folder + key
+    def secrets(self, mount: str, versioned: bool, folder: str = "") -> list[str]:
+        """Return the path within the mount of each secret below `folder`."""
+        paths = self.walk(folder, lambda child: self.children(mount, versioned, child))
+        return [folder + path for path in paths]
 
     def children(self, mount: str, versioned: bool, folder: str) -> list[str]:
         prefix = "metadata/" if versioned else ""
         return self.keys(f"{mount}{prefix}{folder}")
 
-    def versions(self, mount: str, path: str, metadata: Body) -> t.Iterator[tuple[str, t.Any]]:
-        """Yield the number and data of each version that is neither deleted nor destroyed, oldest first."""
-        for number, version in sorted((metadata.get("versions") or {}).items(), key=lambda pair: int(pair[0])):
-            if version.get("destroyed"):
-                continue
-            try:
-                yield number, self.get(f"{mount}data/{path}", f"?version={number}")["data"]
-            except NotFound:
-                if not _kv.is_due(_kv.deletion_time(version), time.time()):
-                    raise
-
     def keys(self, path: str) -> list[str]:
         try:
-            return list(self.get(path, "?list=true").get("keys") or ())
-        except NotFound as exc:
-            if exc.errors and not path.endswith(OPTIONAL_LISTS):  # An empty folder comes without a message.
+            return super().keys(path)
+        except NotFound:
+            if not path.endswith(OPTIONAL_LISTS):
                 raise
             return []
 
-    def get(self, path: str, query: str = "") -> Body:
-        target = _kv.quoted(path) + query
+    def is_broken(self, mount: str) -> bool:
+        """Return whether a mount fails to show its help.
+
+        A server keeps a mount whose type it no longer knows, and fails there. Raise ApiError for any other error,
+        unless it says that the mount has no help.
+        """
         try:
-            response = _kv.retry(lambda: self._api.request("GET", target), statuses=[http.HTTPStatus.TOO_MANY_REQUESTS])
+            self.send("GET", _kv.quoted(mount) + "?help=1")
         except ApiError as exc:
-            reason = "; ".join(exc.errors) or "no reason given"
-            message = f"{path} cannot be read (status {exc.status}: {reason})"
-            raise type(exc)(message, exc.status, exc.url, exc.errors) from None
-        return response.get("data") or {}
+            if exc.says(_catalog.NO_BACKEND) or exc.status == http.HTTPStatus.INTERNAL_SERVER_ERROR:
+                return True
+            if exc.status not in (http.HTTPStatus.NOT_FOUND, http.HTTPStatus.METHOD_NOT_ALLOWED):
+                raise self._unreadable(mount, exc) from None
+        return False

@@ -6,19 +6,20 @@
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import hashlib
-import http
 import json
 import time
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _catalog, _kv
+from ansible_collections.holdfast.raft.plugins.module_utils import _kv
 from ansible_collections.holdfast.raft.plugins.module_utils._backup import record
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.api import Api
+from ansible_collections.holdfast.raft.plugins.module_utils._bulk.meter import Meter
 from ansible_collections.holdfast.raft.plugins.module_utils._drill.browser import Browser
 from ansible_collections.holdfast.raft.plugins.module_utils._drill.keys import KeyTrial, Proof
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, RaftError, Sealed
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError, Sealed
 from ansible_collections.holdfast.raft.plugins.module_utils._text import shortened
 
 MAX_NAMES = 5  # In a message.
@@ -89,15 +90,16 @@ class Reader:
     """A reader of all contents of a server, with a root token."""
 
     def __init__(self, api: Api) -> None:
-        self._api = api
         self._browser = Browser(api)
         self._contents = Contents()
         self._trial = KeyTrial(api)
+        self._meter = Meter("Reading secrets")
 
     def read(self) -> Contents:
         """Return the contents. Raise RaftError if anything cannot be read, or if a key cannot be used."""
-        self._browser.lift_rate_limits()
-        self._namespace("")
+        with contextlib.closing(self._browser):
+            self._browser.lift_rate_limits()
+            self._namespace("")
         return dataclasses.replace(self._contents, keys=self._trial.used, proofs=self._trial.proofs)
 
     def _namespace(self, prefix: str) -> None:
@@ -108,7 +110,7 @@ class Reader:
             self._contents.objects[kind].update(prefix + name for name in names)
         paths = [prefix + path for path in mounts]
         paths += [f"{prefix}auth/{name}" for name in auth_methods]
-        self._contents.broken.update(path for path in paths if is_broken(self._api, path))
+        self._contents.broken.update(path for path in paths if self._browser.is_broken(path))
         for path, mount in mounts.items():
             if prefix + path in self._contents.broken:
                 continue
@@ -126,41 +128,41 @@ class Reader:
                 self._namespace(prefix + child)
 
     def _engine(self, mount: str, versioned: bool) -> None:
-        for path in self._browser.secrets(mount, versioned):
-            if versioned:
-                self._versions(mount, path)
-            else:
-                self._contents.hashes[mount + path] = _hash(self._browser.get(mount + path))
-                if mount + path != record.PATH:
-                    self._contents.secrets += 1
+        read = self._versioned_secret if versioned else self._plain_secret
+        paths = self._browser.secrets(mount, versioned)
+        self._meter.total += len(paths)
+        self._contents.secrets += sum(self._browser.each(lambda path: read(mount, path), paths, self._meter))
 
-    def _versions(self, mount: str, path: str) -> None:
-        count_before = len(self._contents.hashes)
-        metadata = self._browser.get(f"{mount}metadata/{path}")
-        for number, data in self._browser.versions(mount, path, metadata):
-            name = f"{mount}{path} (version {number})"
-            self._contents.hashes[name] = _hash(data)
-            if deletion := _kv.deletion_time(metadata["versions"][number]):
-                self._contents.expiring[name] = deletion
-        if len(self._contents.hashes) > count_before:
-            self._contents.secrets += 1
+    def _plain_secret(self, mount: str, path: str) -> bool:
+        """Read a secret, and return whether it counts."""
+        self._contents.hashes[mount + path] = _hash(self._browser.get(mount + path))
+        return mount + path != record.PATH
+
+    def _versioned_secret(self, mount: str, path: str) -> bool:
+        """Read all versions of a secret, and return whether it has any.
+
+        The current version comes first. If it is version 1, there is no other, and one request is enough.
+        """
+        current = self._browser.find(f"{mount}data/{path}")
+        current_number = str(current["metadata"]["version"]) if current.get("metadata") else ""
+        if current_number:
+            self._add_version(mount + path, current_number, current["data"], current["metadata"])
+        if current_number == "1":
+            return True
+        has_versions = bool(current_number)
+        records = dict(self._browser.get(f"{mount}metadata/{path}").get("versions") or {})
+        records.pop(current_number, None)
+        for number, data in self._browser.versions(mount, path, records):
+            self._add_version(mount + path, number, data, records[number])
+            has_versions = True
+        return has_versions
+
+    def _add_version(self, secret: str, number: str, data: t.Any, metadata: t.Mapping[str, t.Any]) -> None:
+        name = f"{secret} (version {number})"
+        self._contents.hashes[name] = _hash(data)
+        if deletion := _kv.deletion_time(metadata):
+            self._contents.expiring[name] = deletion
 
 
 def _hash(data: t.Any) -> bytes:
     return hashlib.sha256(json.dumps(data, sort_keys=True).encode()).digest()
-
-
-def is_broken(api: Api, mount: str) -> bool:
-    """Return whether a mount fails to show its help.
-
-    A server keeps a mount whose type it no longer knows, and fails there. Raise ApiError for any other error, unless
-    it says that the mount has no help.
-    """
-    try:
-        Browser(api).get(mount, "?help=1")
-    except ApiError as exc:
-        if exc.says(_catalog.NO_BACKEND) or exc.status == http.HTTPStatus.INTERNAL_SERVER_ERROR:
-            return True
-        if exc.status not in (http.HTTPStatus.NOT_FOUND, http.HTTPStatus.METHOD_NOT_ALLOWED):
-            raise
-    return False

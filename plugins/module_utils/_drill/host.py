@@ -20,6 +20,7 @@ import json
 import os
 import pathlib
 import resource
+import socket
 import subprocess
 import sys
 import tempfile
@@ -183,7 +184,12 @@ class Drill:
         if service:
             seal_relay = relay.Relay(service)
             order = dataclasses.replace(order, seal=service.seal(relay.URL), relay=seal_relay.channel)
-        findings = sandbox.run(order, self._files)
+        with socket.socket(socket.AF_UNIX) as listener:
+            with contextlib.suppress(OSError):  # The drill does not depend on it.
+                listener.bind(f"\0{order.progress_name}")
+                listener.listen()
+                order = dataclasses.replace(order, progress=listener.fileno())
+            findings = sandbox.run(order, self._files)
         if "error" in findings and seal_relay and seal_relay.failure:
             raise seal_relay.failure
         if "restore_seconds" in findings:

@@ -24,6 +24,7 @@ import time
 import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._backup import record
+from ansible_collections.holdfast.raft.plugins.module_utils._bulk import meter
 from ansible_collections.holdfast.raft.plugins.module_utils._drill import limits, relay
 from ansible_collections.holdfast.raft.plugins.module_utils._drill.contents import Contents, Reader
 from ansible_collections.holdfast.raft.plugins.module_utils._drill.order import Order
@@ -149,6 +150,8 @@ def main(work: t.Callable[[Order, dict[str, t.Any]], None] = drill) -> None:
     for plugin in pathlib.Path(PLUGINS).glob("*/*"):
         if not os.access(plugin, os.X_OK):
             plugin.chmod(0o700)
+    if order.progress:
+        meter.serve(order.progress)
     if order.relay:
         relay.listen(order.relay)
     findings: dict[str, t.Any] = {}

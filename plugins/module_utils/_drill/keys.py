@@ -9,7 +9,7 @@ from __future__ import annotations
 import base64
 import contextlib
 import hashlib
-import http
+import json
 import typing as t
 import uuid
 
@@ -172,9 +172,8 @@ def _using(name: str) -> t.Iterator[None]:
 
 
 def _post(api: Api, path: str, body: Body) -> Body:
-    target = _kv.quoted(path)
-    response = _kv.retry(lambda: api.request("POST", target, body), statuses=[http.HTTPStatus.TOO_MANY_REQUESTS])
-    return response.get("data") or {}
+    content = Browser(api).send("POST", _kv.quoted(path), json.dumps(body).encode())
+    return json.loads(content or b"{}").get("data") or {}
 
 
 def _der(pem: str) -> bytes:

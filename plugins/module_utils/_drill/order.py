@@ -36,6 +36,8 @@ class Order:
     - `unit`, `files`: the server's systemd unit, if it has one, and its configuration files. Their seal counts before
       that in `seal`.
     - `plugins`, `new_plugins`: the fields of the `PluginSetup` of the host's server, and of the one for `package`.
+    - `progress_name`: the abstract Unix socket on which the controller asks for the progress. In the sandbox,
+      `progress` is its descriptor.
     - `key_error`: the reason why the controller could not read the keys, if it could not.
     - `inside`: the module below module_utils whose `main` runs in the sandbox. `task` has its own arguments.
     """
@@ -54,6 +56,8 @@ class Order:
     unit: str = ""
     files: t.Sequence[str] = ()
     relay: int = 0
+    progress_name: str = ""
+    progress: int = 0
     key_error: str = ""
     inside: str = DRILL
     task: t.Mapping[str, t.Any] = dataclasses.field(default_factory=dict, repr=False)

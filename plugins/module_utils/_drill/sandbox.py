@@ -123,9 +123,7 @@ def run(order: Order, files: t.Mapping[str, t.BinaryIO]) -> dict[str, t.Any]:
     for file in files.values():
         file.seek(0)
     descriptors = {name: file.fileno() for name, file in files.items()}
-    inherited = list(descriptors.values())
-    if order.relay:
-        inherited.append(order.relay)
+    inherited = [*descriptors.values(), *filter(None, (order.relay, order.progress))]
     python = [os.path.realpath(sys.executable), "-I", "-S", "-c", START % order.inside, f"{HOME}/{PROGRAM}"]
     with subprocess.Popen(
         [*command(order.places, descriptors), *plugin_options, *python],

@@ -7,12 +7,15 @@
 from __future__ import annotations
 
 import contextlib
-import dataclasses
 import difflib
+import itertools
 import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils import _kv
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.api import Api
+from ansible_collections.holdfast.raft.plugins.module_utils._bulk.metadata import BATCH_SIZE, batches, offers_listing
+from ansible_collections.holdfast.raft.plugins.module_utils._bulk.meter import Meter
+from ansible_collections.holdfast.raft.plugins.module_utils._bulk.reader import Json
 from ansible_collections.holdfast.raft.plugins.module_utils._drill import inside
 from ansible_collections.holdfast.raft.plugins.module_utils._drill.browser import Browser
 from ansible_collections.holdfast.raft.plugins.module_utils._drill.order import Order
@@ -58,61 +61,75 @@ def current_version(secret: SavedSecret) -> int:
 class Extractor:
     """A reader of items from a server, with a root token."""
 
-    def __init__(self, api: Api) -> None:
-        self._browser = Browser(dataclasses.replace(api, parse=values.parse))
+    def __init__(self, api: Api, lists_metadata: bool = True) -> None:
+        self._lists_metadata = lists_metadata
+        self._browser = Browser(api, values.parse)
         self._mounts = self._browser.get("sys/mounts")
 
-    def find(self, item: str) -> SavedItem:
-        if item.startswith(POLICIES):
-            return self._policies(item)
-        mount = mount_of(self._mounts, item)
-        if not mount:
-            return {"absent": self._similar_mounts(item)}
+    def parts(self, items: t.Iterable[str]) -> t.Iterator[dict[str, SavedItem]]:
+        """Yield the contents of the items in parts, so that only a few values are in memory at a time."""
+        for item in items:
+            mount = mount_of(self._mounts, item)
+            if item.startswith(POLICIES):
+                yield {item: self._policies(item)}
+            elif not mount:
+                yield {item: {"absent": self._similar_mounts(item)}}
+            elif (mount_type := self._mounts[mount]["type"]) not in _kv.ENGINES:
+                yield {item: {"absent": f"{mount} is a {mount_type} mount, and only KV mounts can be recovered"}}
+            else:
+                yield from ({item: part} for part in self._secrets(item, mount))
+
+    def _secrets(self, item: str, mount: str) -> t.Iterator[SavedItem]:
         entry = self._mounts[mount]
-        if entry["type"] not in _kv.ENGINES:
-            return {"absent": f"{mount} is a {entry['type']} mount, and only KV mounts can be recovered"}
         versioned = _kv.version(entry) == 2
         relative_path = item[len(mount) :]
-        secrets = {}
+        paths = self._browser.secrets(mount, versioned, relative_path) if item.endswith("/") else [relative_path]
         deleted = {}
         unreadable = {}
-        paths: t.Iterable[str] = [relative_path]
-        if item.endswith("/"):
-            paths = self._browser.secrets(mount, versioned, relative_path)
-        for path in paths:
+
+        def read(listing: tuple[str, Json]) -> SavedSecret | None:
+            path, metadata = listing
             try:
-                secret = self._secret(mount, versioned, path)
+                secret = self._secret(mount, versioned, path, metadata)
             except ApiError as exc:
                 if item.endswith("/") or not isinstance(exc, NotFound):
                     unreadable[mount + path] = str(exc)
-                continue
+                return None
             current = current_version(secret)
             if current and str(current) not in secret["versions"]:  # An older version must not take its place.
                 deleted[mount + path] = current
-            else:
-                secrets[mount + path] = secret
-        if relative_path and not secrets and not unreadable:
-            if deleted:
-                return {"absent": "it was already deleted; try `bao kv undelete`", "deleted": deleted}
-            return {"absent": self._similar_secrets(mount, versioned, relative_path)}
-        fields = {name: entry[name] for name in values.MOUNT_FIELDS if entry.get(name)}
-        settings = values.settings(self._browser.get(f"{mount}config")) if versioned else {}
-        return {
-            "mount": {"path": mount, "entry": fields, "settings": settings},
-            "secrets": secrets,
-            "deleted": deleted,
-            "unreadable": unreadable,
-        }
+                return None
+            return secret
 
-    def _secret(self, mount: str, versioned: bool, path: str) -> SavedSecret:
+        meter = Meter("Reading secrets", len(paths))
+        has_secrets = False
+        pages = batches(self._browser, mount, paths, versioned and self._lists_metadata)
+        listings = itertools.chain.from_iterable(pages)
+        while batch := list(itertools.islice(listings, BATCH_SIZE)):
+            results = self._browser.each(read, batch, meter)
+            if secrets := {mount + path: secret for (path, _metadata), secret in zip(batch, results) if secret}:
+                has_secrets = True
+                yield {"secrets": secrets}
+        deleted = dict(sorted(deleted.items()))
+        if has_secrets or unreadable or not relative_path:
+            fields = {name: entry[name] for name in values.MOUNT_FIELDS if entry.get(name)}
+            settings = values.settings(self._browser.get(f"{mount}config")) if versioned else {}
+            saved_mount: SavedMount = {"path": mount, "entry": fields, "settings": settings}
+            yield {"mount": saved_mount, "secrets": {}, "deleted": deleted, "unreadable": unreadable}
+        elif deleted:
+            yield {"absent": "it was already deleted; try `bao kv undelete`", "deleted": deleted}
+        else:
+            yield {"absent": self._similar_secrets(mount, versioned, relative_path)}
+
+    def _secret(self, mount: str, versioned: bool, path: str, listed: Json) -> SavedSecret:
         if not versioned:
             value = values.text(self._browser.get(mount + path))
             return {"versions": {"": value}, "created": {}, "expires": False, "settings": {}}
-        metadata = self._browser.get(f"{mount}metadata/{path}")
+        metadata = listed or self._browser.get(f"{mount}metadata/{path}")
         records = metadata.get("versions") or {}
         current_record = records.get(str(metadata["current_version"]), {})
         return {
-            "versions": {number: values.text(data) for number, data in self._browser.versions(mount, path, metadata)},
+            "versions": {number: values.text(data) for number, data in self._browser.versions(mount, path, records)},
             "created": {number: record["created_time"] for number, record in records.items()},
             "expires": bool(_kv.deletion_time(current_record)),
             "settings": values.settings(metadata),
@@ -174,9 +191,8 @@ def extract(order: Order, report: dict[str, t.Any]) -> None:
     with inside.restored(order, report) as server:
         Browser(server.api).lift_rate_limits()
         Browser(server.api).disable_audit()
-        extractor = Extractor(server.api)
-        contents = {item: extractor.find(item) for item in order.task["items"]}
-        report["result"] = transfer.encrypt(order.task["key"], contents)
+        extractor = Extractor(server.api, offers_listing(order.product, report["version"]))
+        report["result"] = transfer.encrypt(order.task["key"], extractor.parts(order.task["items"]))
 
 
 def main() -> None:

@@ -41,6 +41,11 @@ class Recoverable(abc.ABC):
         self.is_begun = False  # Whether this run has written at least one of a secret's versions.
         self.is_written = self.has_conflict = False
 
+    @property
+    def listed_path(self) -> str:
+        """Return the API path under which a list shows the object, or "" if it must be compared in any case."""
+        return ""
+
     def fail(self, reason: str) -> None:
         self.state = FAILED
         self.notes = [reason]
@@ -118,6 +123,10 @@ class PlainSecret(Recoverable):
         self._compared_value = ""
         if len(saved["versions"]) > 1 or saved["settings"]:
             self.notes.append("KV version 1 keeps no older versions and no metadata")
+
+    @property
+    def listed_path(self) -> str:
+        return self.name
 
     def _read(self, live: LiveCluster) -> str:
         data = live.read(self.name)

@@ -10,11 +10,13 @@ import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils import _kv
 from ansible_collections.holdfast.raft.plugins.module_utils._api import capabilities
+from ansible_collections.holdfast.raft.plugins.module_utils._bulk.meter import Meter
+from ansible_collections.holdfast.raft.plugins.module_utils._bulk.reader import is_transient
 from ansible_collections.holdfast.raft.plugins.module_utils._config.mounts import read_table, sees_all
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, Forbidden, RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._items import values
 from ansible_collections.holdfast.raft.plugins.module_utils._items.extract import SavedItem
-from ansible_collections.holdfast.raft.plugins.module_utils._items.live import LiveCluster, is_transient
+from ansible_collections.holdfast.raft.plugins.module_utils._items.live import LiveCluster
 from ansible_collections.holdfast.raft.plugins.module_utils._items.names import Wanted, mount_of
 from ansible_collections.holdfast.raft.plugins.module_utils._items.objects import (
     Conflict,
@@ -30,13 +32,12 @@ R = t.TypeVar("R", bound=Recoverable)
 
 
 class Recovery:
-    """One run. `objects` has the objects of each item. `progress` is called often, with the current activity."""
+    """One run. `objects` has the objects of each item."""
 
-    def __init__(self, live: LiveCluster, wanted: Wanted, overwrite: bool, progress: t.Callable[[str], None]) -> None:
+    def __init__(self, live: LiveCluster, wanted: Wanted, overwrite: bool) -> None:
         self._live = live
         self._wanted = wanted
         self._overwrite = overwrite
-        self._progress = progress
         self.objects: dict[str, list[Recoverable]] = {}
 
     @property
@@ -73,6 +74,8 @@ class Recovery:
             recoverable.compare(self._live, resumes=recoverable.name in unfinished)
 
         present = [placed[name] for name in placed if not name.startswith(absent_mounts)]
+        absent = self._live.absent(filter(None, (recoverable.listed_path for recoverable in present)))
+        present = [recoverable for recoverable in present if recoverable.listed_path not in absent]
         self._each("Comparing", present, compare_object)
         self._plan_versions()
 
@@ -90,7 +93,7 @@ class Recovery:
                 settings[mount] = None
 
         unchanged_mounts = {secret.mount for secret in secrets} - set(settings)
-        self._live.each(sorted(unchanged_mounts), read_settings, lambda _number: None)
+        self._live.each(read_settings, sorted(unchanged_mounts))
         self._each("Planning", secrets, lambda secret: secret.plan(self._live, self._overwrite, settings[secret.mount]))
 
     def _place(
@@ -136,7 +139,6 @@ class Recovery:
 
     def check_permissions(self) -> None:
         """Raise Forbidden if the token may not make all of the writes."""
-        self._progress("Checking the token's permissions")
         needs = {}
         for recoverable in self.due:
             needs.update(recoverable.needs())
@@ -170,4 +172,4 @@ class Recovery:
                     raise
                 recoverable.fail(str(exc))
 
-        self._live.each(objects, attempt, lambda number: self._progress(f"{activity}: {number} of {len(objects)}"))
+        self._live.each(attempt, objects, Meter(activity, len(objects)))

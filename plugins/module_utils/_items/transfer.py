@@ -23,16 +23,32 @@ def new_key() -> str:
     return secrets.token_hex(32)
 
 
-def encrypt(key: str, message: t.Any) -> str:
-    compressed = zlib.compress(json.dumps(message).encode(), 1)
-    return base64.b64encode(_apply(key, compressed)).decode()
+def encrypt(key: str, parts: t.Iterable[t.Mapping[str, t.Any]]) -> list[str]:
+    """Encrypt the parts of a message, one at a time."""
+    encrypted = []
+    for number, part in enumerate(parts):
+        compressed = zlib.compress(json.dumps(part).encode(), 1)
+        encrypted.append(base64.b64encode(_apply(key, number, compressed)).decode())
+    return encrypted
 
 
-def decrypt(key: str, encrypted: str) -> t.Any:
-    compressed = _apply(key, base64.b64decode(encrypted))
-    return json.loads(zlib.decompress(compressed))
+def decrypt(key: str, encrypted: t.Iterable[str]) -> dict[str, t.Any]:
+    """Return the message, in which the nested mappings of all parts are merged."""
+    message: dict[str, t.Any] = {}
+    for number, part in enumerate(encrypted):
+        compressed = _apply(key, number, base64.b64decode(part))
+        _merge(message, json.loads(zlib.decompress(compressed)))
+    return message
 
 
-def _apply(key: str, content: bytes) -> bytes:
-    stream = hashlib.shake_256(bytes.fromhex(key)).digest(len(content))
+def _merge(message: dict[str, t.Any], part: t.Mapping[str, t.Any]) -> None:
+    for name, value in part.items():
+        if isinstance(message.get(name), dict):
+            _merge(message[name], value)
+        else:
+            message[name] = value
+
+
+def _apply(key: str, number: int, content: bytes) -> bytes:
+    stream = hashlib.shake_256(bytes.fromhex(key) + number.to_bytes(8, "big")).digest(len(content))
     return (int.from_bytes(content, "little") ^ int.from_bytes(stream, "little")).to_bytes(len(content), "little")

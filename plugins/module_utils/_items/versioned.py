@@ -54,6 +54,10 @@ class VersionedSecret(Recoverable):
         self._final_settings: Fields = {}
         self._last_removed = 0  # The highest version that max_versions is known to remove.
 
+    @property
+    def listed_path(self) -> str:
+        return self._path("metadata")
+
     def _path(self, endpoint: str) -> str:
         return f"{self.mount}{endpoint}/{self.name[len(self.mount) :]}"
 

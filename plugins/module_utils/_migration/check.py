@@ -114,8 +114,11 @@ class Check:
         self._notes: list[str] = []
         self._left_behind: list[dict[str, t.Any]] = []
 
-    def report(self) -> dict[str, t.Any]:
-        """Run the checks, and return the report in the form of the converter's."""
+    def report(self, known_secrets: Json | None = None) -> dict[str, t.Any]:
+        """Run the checks, and return the report in the form of the converter's.
+
+        `known_secrets` has the `count` of the secrets and the names of the `large` ones, if they were just read.
+        """
         reader = self._reader
         self._token()
         seal = reader.leader.get("sys/seal-status").body
@@ -134,7 +137,8 @@ class Check:
         self._issuers()
         entries = [finding.entry(self._accepted_findings) for finding in self._findings]
         moving = {path: mount for path, mount in mounts.items() if path not in self._staying}
-        secret_names = self._secret_names(moving)
+        secret_names = self._secret_names(moving, known_secrets)
+        secret_count = known_secrets["count"] if known_secrets else sum(map(len, secret_names.values()))
         differences = self._differences(moving, policies, secret_names)
         entries += differences.findings
         self._notes += differences.notes
@@ -148,7 +152,7 @@ class Check:
             "from": {"product": reader.product, "version": reader.version},
             "to": self._to,
             "seal": seal.get("type"),
-            "moves": self._moves(moving, policies, secret_names),
+            "moves": self._moves(moving, policies, secret_count),
             "left_behind": self._left_behind,
             "findings": entries,
             "accepted": self._accepted_findings,
@@ -338,23 +342,25 @@ class Check:
     def _staying(self) -> set[str]:
         return {*self._unused, *(entry["name"] for entry in self._left_behind)}
 
-    def _secret_names(self, moving: t.Mapping[str, Json]) -> dict[str, list[str]]:
-        """Return the names of the secrets in each KV mount."""
+    def _secret_names(self, moving: t.Mapping[str, Json], known_secrets: Json | None) -> dict[str, list[str]]:
+        """Return the names of the secrets in each KV mount that may be too large."""
         names = {}
         for path, mount in moving.items():
-            if mount["type"] in _kv.ENGINES and not path.startswith("auth/"):
+            if mount["type"] not in _kv.ENGINES or path.startswith("auth/"):
+                continue
+            if known_secrets:
+                names[path] = [name[len(path) :] for name in known_secrets["large"] if name.startswith(path)]
+            else:
                 root = f"{path}metadata/" if _kv.version(mount) == 2 else path
                 names[path] = self._reader.walk(root, self._reader.keys)
         return names
 
-    def _moves(
-        self, moving: t.Collection[str], policies: t.Sequence[str], secret_names: t.Mapping[str, t.Sequence[str]]
-    ) -> dict[str, int]:
+    def _moves(self, moving: t.Collection[str], policies: t.Sequence[str], secret_count: int) -> dict[str, int]:
         engines = [path for path in moving if not path.startswith("auth/")]
         return {
             "mounts": len(engines),
             "auth_methods": len(moving) - len(engines),
             "policies": len(policies),
-            "secrets": sum(map(len, secret_names.values())),
+            "secrets": secret_count,
             "tokens": len(self._reader.keys("auth/token/accessors/")),
         }

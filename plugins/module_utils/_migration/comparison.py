@@ -112,11 +112,12 @@ class Comparison:
         self._logins = Logins(old)
         self._expired_children = self._logins.expired_with_parents(new, now)
         self._changed_policies: set[str] = set()
-        before = {(item.kind, item.name): item for item in old.items}
-        after = {(item.kind, item.name): item for item in new.items}
-        # Tokens depend on the policies.
-        for key in sorted({*before, *after}, key=lambda key: (key[0] != "policy", key)):
-            self._compare(before.get(key) or after[key], before.get(key), after.get(key))
+        kinds = {item.kind for inventory in (old, new) for item in inventory.items}
+        for kind in sorted(kinds, key=lambda kind: (kind != "policy", kind)):  # Tokens depend on the policies.
+            before = {item.name: item for item in old.items if item.kind == kind}
+            after = {item.name: item for item in new.items if item.kind == kind}
+            for name in sorted({*before, *after}):
+                self._compare(before.get(name) or after[name], before.get(name), after.get(name))
 
     def _compare(self, item: Item, old: Item | None, new: Item | None) -> None:
         if excuse := self._excuse(item, old, new):
@@ -191,6 +192,8 @@ class Comparison:
         return field in item.expires and item.expires[field] <= self._now
 
     def _different_fields(self, old: Item, new: Item) -> list[Finding]:
+        if old.fields == new.fields:
+            return []
         # A changed policy is reported once, and not again for each of its tokens.
         explained = not self._changed_policies.isdisjoint(old.policies)
         item_findings = []

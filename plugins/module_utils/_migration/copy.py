@@ -6,26 +6,20 @@
 
 from __future__ import annotations
 
-import json
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _kv
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.api import Api
+from ansible_collections.holdfast.raft.plugins.module_utils._bulk.connection import Connection
 from ansible_collections.holdfast.raft.plugins.module_utils._drill import inside
 from ansible_collections.holdfast.raft.plugins.module_utils._drill.browser import Browser
-from ansible_collections.holdfast.raft.plugins.module_utils._drill.contents import is_broken
 from ansible_collections.holdfast.raft.plugins.module_utils._drill.order import Order
 from ansible_collections.holdfast.raft.plugins.module_utils._migration import tables
 from ansible_collections.holdfast.raft.plugins.module_utils._migration.inventory import Survey
-from ansible_collections.holdfast.raft.plugins.module_utils._migration.record import Hasher
+from ansible_collections.holdfast.raft.plugins.module_utils._migration.record import Hasher, pack
 from ansible_collections.holdfast.raft.plugins.module_utils._migration.source import (
-    RATE_LIMIT_WAIT_S,
-    Json,
     Source,
     Unreadable,
 )
-
-RATE_LIMITED = 429
 
 
 class Copy(Source):
@@ -35,15 +29,8 @@ class Copy(Source):
         super().__init__(api.url, product, version)
         self._api = api
 
-    def _send(self, target: str, body: Json | None) -> bytes:
-        def send() -> bytes:
-            if body is not None:
-                return json.dumps({"data": self._api.request("PUT", target, body).get("data")}).encode()
-            chunks: list[bytes] = []
-            self._api.download(target, chunks.append)
-            return b"".join(chunks)
-
-        return _kv.retry(send, RATE_LIMIT_WAIT_S, [RATE_LIMITED])
+    def _connect(self, after_outage: bool) -> Connection:
+        return self._api.bulk_connection()
 
 
 def survey(order: Order, report: dict[str, t.Any]) -> None:
@@ -66,9 +53,9 @@ def survey(order: Order, report: dict[str, t.Any]) -> None:
                     if not exc.says(*tables.NO_CONNECTION):
                         reading.unreadable[item.name] = f"cannot be used (status {exc.status})"
         for mount in inventory.settings_only:  # No request has reached these, so their plugins may be missing.
-            if is_broken(server.api, mount):
+            if Browser(server.api).is_broken(mount):
                 reading.unreadable[mount] = "cannot be used, because its plugin does not run"
-        report["result"] = {"inventory": vars(inventory), "unreadable": reading.unreadable}
+        report["result"] = {"inventory": pack(inventory), "unreadable": reading.unreadable}
 
 
 def main() -> None:

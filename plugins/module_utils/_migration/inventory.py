@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import functools
 import json
 import typing as t
@@ -13,10 +14,19 @@ import typing as t
 from ansible_collections.holdfast.raft.plugins.module_utils import _kv, _policy
 from ansible_collections.holdfast.raft.plugins.module_utils._api.capabilities import PATHS_PER_REQUEST
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.record import PATH as SNAPSHOT_RECORD
+from ansible_collections.holdfast.raft.plugins.module_utils._behaviour import objects
+from ansible_collections.holdfast.raft.plugins.module_utils._bulk import metadata
+from ansible_collections.holdfast.raft.plugins.module_utils._bulk.meter import Meter
 from ansible_collections.holdfast.raft.plugins.module_utils._duration import unix_time
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._migration import key_samples, logins, schema, tables
-from ansible_collections.holdfast.raft.plugins.module_utils._migration.record import WHOLE, Hasher, Inventory, Item
+from ansible_collections.holdfast.raft.plugins.module_utils._migration.record import (
+    WHOLE,
+    Hasher,
+    Hashes,
+    Inventory,
+    Item,
+)
 from ansible_collections.holdfast.raft.plugins.module_utils._migration.source import Json, Source, Unreadable
 
 POLICIES = "sys/policies/acl/"
@@ -115,7 +125,8 @@ class Survey:
 
     `products` are those of both clusters, as far as they are known, and `left_behind` the mounts whose contents are not
     read. `samples` are those of the old cluster, if this is the new one.
-    After `take`, `unreadable` maps each path that could not be read to the reason.
+    After `take`, `unreadable` maps each path that could not be read to the reason. `large_secrets` names the secrets
+    that some product would not accept in a request, and `secret_count` counts those of all KV mounts.
     """
 
     def __init__(
@@ -138,6 +149,9 @@ class Survey:
         self._schemas: dict[str, schema.Schema] = {}  # By the type of mount.
         self._defaults: dict[str, Json] = {}  # By route.
         self.unreadable: dict[str, str] = {}
+        self.large_secrets: list[str] = []
+        self.secret_count = 0
+        self._meter = Meter("Reading secrets")
 
     def take(self) -> Inventory:
         """Read the cluster. Raise RaftError if its mounts or policies cannot be listed or it stops responding."""
@@ -165,8 +179,8 @@ class Survey:
                 self._mount(path, mount)
         return self._inventory
 
-    def _each(self, read: t.Callable[[str], None], names: t.Sequence[str]) -> None:
-        self._reader.each(functools.partial(self._attempt, read), names)
+    def _each(self, read: t.Callable[[str], None], names: t.Sequence[str], meter: Meter | None = None) -> None:
+        self._reader.each(functools.partial(self._attempt, read), names, meter)
 
     def _attempt(self, read: t.Callable[[str], None], name: str) -> None:
         try:
@@ -202,7 +216,7 @@ class Survey:
             declared = {**self._defaults.get(route, {}), **tables.UNDECLARED_DEFAULTS.get(route, {})}
             defaults = [field for field, value in stable.items() if schema.is_default(value, declared.get(field))]
             item_options["defaults"] = defaults
-        self._inventory.items.append(Item(kind, name, fields, **item_options))
+        self._inventory.items.append(Item(kind, name, Hashes(fields), **item_options))
 
     def _policy(self, name: str) -> None:
         policy = self._reader.get(POLICIES + name)
@@ -221,7 +235,9 @@ class Survey:
         listings = listings_by_type.get(kind)
         family = schema.type_of(path, mount)
         if not is_auth and kind in _kv.TYPES:
-            self._secrets(path, _kv.version(mount) == 2)
+            count = self._secrets(path, _kv.version(mount) == 2)
+            if kind in _kv.ENGINES:
+                self.secret_count += count
         elif listings is None:
             self._inventory.settings_only.append(path)
         else:
@@ -296,34 +312,56 @@ class Survey:
         elif kinds := key_samples.rejected(self._reader, mount, key, self._samples.get(path, ())):
             self.unreadable[path] = f"rejects the old cluster's {' and '.join(kinds)}"
 
-    def _secrets(self, mount: str, versioned: bool) -> None:
+    def _secrets(self, mount: str, versioned: bool) -> int:
+        """Read the secrets of a mount, and return their number."""
         if versioned:
             self._each(lambda name: self._add(tables.CONFIGURATION, name, self._reader.get(name)), [f"{mount}config"])
-            self._each(functools.partial(self._versions, mount), self._reader.walk(f"{mount}metadata/", self._keys))
-        else:  # The snapshot job rewrites its record at any time.
-            names = [mount + path for path in self._reader.walk(mount, self._keys) if mount + path != SNAPSHOT_RECORD]
-            self._each(lambda name: self._add("secret", name, {}, {"value": self._reader.get(name)}), names)
+        paths = self._reader.walk(f"{mount}metadata/" if versioned else mount, self._keys)
+        self._meter.total += len(paths)
+        if versioned:
+            is_offered = metadata.offers_listing(self._reader.product, self._reader.version)
+            for batch in metadata.batches(self._reader, mount, paths, is_offered):
+                self._reader.each(lambda entry: self._versioned_secret(mount, *entry), batch, self._meter)
+                batch.clear()  # A large one must not stay in memory beside the next.
+        else:
+            self._each(functools.partial(self._plain_secret, mount), paths, self._meter)
+        return len(paths)
 
-    def _versions(self, mount: str, path: str) -> None:
-        values = dict(self._reader.get(f"{mount}metadata/{path}"))
+    def _plain_secret(self, mount: str, path: str) -> None:
+        if mount + path == SNAPSHOT_RECORD:  # The snapshot job rewrites its record at any time.
+            return
+        value = self._reader.get(mount + path)
+        self._note_size(mount + path, value)
+        self._add("secret", mount + path, {}, {"value": value})
+
+    def _versioned_secret(self, mount: str, path: str, listed: Json) -> None:
+        if listed:
+            with contextlib.suppress(Unreadable):  # A client may have removed a version since the listing.
+                self._add_versions(mount, path, listed)
+                return
+        self._attempt(lambda name: self._add_versions(mount, path, self._reader.get(name)), f"{mount}metadata/{path}")
+
+    def _add_versions(self, mount: str, path: str, secret_metadata: Json) -> None:
+        values = dict(secret_metadata)
+        records = values.pop("versions", None) or {}
         verbatim = {}
         expires = {}
         if custom := values.pop("custom_metadata", None):
             verbatim["custom_metadata"] = custom
-        for number, version in (values.pop("versions", None) or {}).items():
+        for number, version in records.items():
             for attribute in ("created_time", "deletion_time", "destroyed"):
                 values[f"{attribute} of version {number}"] = version.get(attribute)
-            field = f"value of version {number}"
-            expires_at = _kv.deletion_time(version)
-            if expires_at:
-                expires[field] = int(expires_at)
-            if not version.get("destroyed"):
-                try:
-                    verbatim[field] = self._reader.get(f"{mount}data/{path}", f"?version={number}")["data"]
-                except Unreadable as exc:
-                    if not (exc.status == 404 and _kv.is_due(expires_at, self._reader.now())):
-                        raise
+            if expires_at := _kv.deletion_time(version):
+                expires[f"value of version {number}"] = int(expires_at)
+        for number, data in self._reader.versions(mount, path, records):
+            verbatim[f"value of version {number}"] = data
+            if int(number) == values.get("current_version"):
+                self._note_size(mount + path, {"data": data})
         self._add("secret", mount + path, values, verbatim, expires=expires)
+
+    def _note_size(self, name: str, request_body: Json) -> None:
+        if any(objects.of_request(request_body).values()):
+            self.large_secrets.append(name)
 
     def _approles(self, mount: str) -> None:
         def role(name: str) -> None:

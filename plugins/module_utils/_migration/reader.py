@@ -6,14 +6,13 @@
 
 from __future__ import annotations
 
-import dataclasses
-import json
-import threading
-import time
+import contextlib
 
-from ansible_collections.holdfast.raft.plugins.module_utils._api.client import BulkConnection, Client
-from ansible_collections.holdfast.raft.plugins.module_utils._api.session import read_node
-from ansible_collections.holdfast.raft.plugins.module_utils._migration.source import RATE_LIMIT_WAIT_S, Json, Source
+from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
+from ansible_collections.holdfast.raft.plugins.module_utils._api.session import Cluster, read_node
+from ansible_collections.holdfast.raft.plugins.module_utils._bulk.connection import Connection
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import Unreachable
+from ansible_collections.holdfast.raft.plugins.module_utils._migration.source import Source
 
 
 class Reader(Source):
@@ -23,31 +22,15 @@ class Reader(Source):
         node = read_node(leader)
         super().__init__(leader.url, node.product, node.version, node.clock_offset or 0)
         self.leader = leader
-        self._local = threading.local()
-        self._connections: list[BulkConnection] = []
 
     def __enter__(self) -> Reader:
         return self
 
     def __exit__(self, *_error: object) -> None:
-        self._pool.shutdown()
-        for connection in self._connections:
-            connection.close()
+        self.close()
 
-    def _send(self, target: str, body: Json | None) -> bytes:
-        if not hasattr(self._local, "connection"):
-            self._local.connection = BulkConnection(self.leader.url, self.leader.settings)
-            self._connections.append(self._local.connection)
-        if body is None:
-            status, content = self._local.connection.request("GET", target, None)
-        else:
-            status, content = self._local.connection.request("PUT", target, json.dumps(body).encode())
-        if status in (200, 204):
-            return bytes(content)
-        settings = dataclasses.replace(self.leader.settings, deadline=time.monotonic() + RATE_LIMIT_WAIT_S)
-        client = Client(self.leader.url, settings)
-        if body is not None:
-            return json.dumps({"data": client.put(target, body).data}).encode()
-        chunks: list[bytes] = []
-        client.download(target, chunks.append)
-        return b"".join(chunks)
+    def _connect(self, after_outage: bool) -> Connection:
+        if after_outage:
+            with contextlib.suppress(Unreachable):  # The request then reports its own error.
+                self.leader = Cluster([self.leader.url], self.leader.settings).leader()
+        return self.leader.bulk_connection()

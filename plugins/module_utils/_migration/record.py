@@ -6,9 +6,14 @@
 
 from __future__ import annotations
 
+import base64
 import dataclasses
+import functools
+import gzip
 import hmac
+import io
 import json
+import sys
 import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils import _files
@@ -17,6 +22,41 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftE
 
 FORMAT = 1
 WHOLE = ""  # In `Item.expires`, the object itself rather than one field.
+_ITEMS_FOLLOW = b',"items":[\n'
+_END = b"]}"
+_COMPACT = json.JSONEncoder(separators=(",", ":"), default=dict)
+_CANONICAL = json.JSONEncoder(sort_keys=True, default=lambda number: {"\0number": str(number)})
+
+
+class Hashes(t.Mapping[str, str]):
+    """The HMACs of an object's fields, in a quarter of the memory of a dictionary."""
+
+    __slots__ = ("_positions", "_text")
+
+    def __init__(self, fields: t.Mapping[str, str]) -> None:
+        names = tuple(sorted(fields))
+        self._positions = _positions(names)
+        self._text = ",".join([fields[name] for name in names])
+
+    def __getitem__(self, field: str) -> str:
+        return self._text.split(",")[self._positions[field]]
+
+    def __iter__(self) -> t.Iterator[str]:
+        return iter(self._positions)
+
+    def __len__(self) -> int:
+        return len(self._positions)
+
+    def __eq__(self, other: object) -> bool:
+        if isinstance(other, Hashes):
+            return self._text == other._text and self._positions == other._positions
+        return super().__eq__(other)
+
+
+@functools.lru_cache(maxsize=4096)
+def _positions(names: tuple[str, ...]) -> dict[str, int]:
+    """Return the position of each name, in a dictionary that all objects with these fields share."""
+    return {name: position for position, name in enumerate(names)}
 
 
 class Item(t.NamedTuple):
@@ -81,13 +121,6 @@ class Inventory:
     renewed: list[str] = dataclasses.field(default_factory=list)
     lapsed: list[str] = dataclasses.field(default_factory=list)
 
-    @classmethod
-    def of(cls, stored: t.Mapping[str, t.Any]) -> Inventory:
-        """Return the inventory whose attributes were written as JSON."""
-        attributes = {**stored}
-        attributes["items"] = [Item(*item) for item in stored["items"]]
-        return cls(**attributes)
-
 
 class Hasher:
     """The HMACs of one run.
@@ -96,13 +129,14 @@ class Hasher:
     """
 
     def __init__(self, key: str) -> None:
-        self._key = key.encode()
+        self._keyed = hmac.new(key.encode(), digestmod="sha256")
         self.check = self.exact("", "key check")
 
     def exact(self, name: str, value: object) -> str:
         """Return the HMAC of a value in which every detail counts."""
-        text = json.dumps([name, value], sort_keys=True, default=lambda number: {"\0number": str(number)})
-        return hmac.digest(self._key, text.encode(), "sha256")[:12].hex()
+        digest = self._keyed.copy()
+        digest.update(_CANONICAL.encode([name, value]).encode())
+        return digest.digest()[:12].hex()
 
     def settings(self, name: str, values: t.Mapping[str, t.Any], keep_empty: bool = False) -> dict[str, str]:
         """Return an HMAC for each field, regardless of how a product writes times, empty values and the order of lists.
@@ -110,9 +144,15 @@ class Hasher:
         A time gets two HMACs, of its second rounded down and rounded to the nearest. See `same`.
         """
         hashes = {}
+        times: dict[str, str] = {}  # A secret has the same time in several fields.
         for field, value in values.items():
-            if moment := unix_time(value):
-                hashes[field] = f"{self.exact(name, int(moment))} {self.exact(name, int(moment + 0.5))}"
+            if not value and not keep_empty:
+                continue
+            if isinstance(value, str) and value in times:
+                hashes[field] = times[value]
+            elif moment := unix_time(value):
+                times[value] = f"{self.exact(name, int(moment))} {self.exact(name, int(moment + 0.5))}"
+                hashes[field] = times[value]
             elif (simple := plain(value)) is not None or keep_empty:
                 hashes[field] = self.exact(name, simple)
         return hashes
@@ -144,10 +184,58 @@ def plain(value: t.Any) -> t.Any:
     return value or None
 
 
+def _lines(inventory: Inventory) -> t.Iterator[bytes]:
+    """Yield an inventory as JSON. Each item has its own line, so that it can be read with little memory."""
+    attributes = {"format": FORMAT, **vars(inventory)}
+    del attributes["items"]
+    yield _COMPACT.encode(attributes)[:-1].encode() + _ITEMS_FOLLOW
+    for position, item in enumerate(inventory.items):
+        separator = "," if position else ""
+        yield f"{separator}{_COMPACT.encode(item)}\n".encode()
+    yield _END
+
+
+def _parse(lines: t.Iterator[bytes]) -> Inventory:
+    first_line = next(lines, b"")
+    if first_line.endswith(_ITEMS_FOLLOW):
+        attributes = json.loads(first_line + _END)
+        item_lines = iter(lambda: next(lines, b"").strip(b",\n"), _END)  # An early end gives invalid JSON.
+        stored_items = map(json.loads, item_lines)
+    else:  # Up to version 0.4.0, the file is one line.
+        attributes = json.loads(first_line)
+        stored_items = attributes["items"]
+    if attributes.pop("format") != FORMAT:
+        raise ValueError
+    attributes["items"] = [_item(*stored) for stored in stored_items]
+    return Inventory(**attributes)
+
+
+def _item(kind: str, name: str, fields: t.Mapping[str, str], *details: t.Any) -> Item:
+    """Return a stored item. It shares its empty containers with all others."""
+    given = {attribute: value for attribute, value in zip(Item._fields[3:], details) if value not in ([], {})}
+    return Item(sys.intern(kind), name, Hashes(fields), **given)
+
+
+def pack(inventory: Inventory) -> str:
+    """Return an inventory as compressed text, for its way from a host to the controller."""
+    compressed = io.BytesIO()
+    with gzip.GzipFile(fileobj=compressed, mode="wb", compresslevel=1) as stream:
+        stream.writelines(_lines(inventory))
+    return base64.b64encode(compressed.getvalue()).decode()
+
+
+def unpack(text: str) -> Inventory:
+    """Return the inventory that `pack` has encoded."""
+    with gzip.GzipFile(fileobj=io.BytesIO(base64.b64decode(text))) as stream:
+        return _parse(iter(stream))
+
+
 def save(inventory: Inventory, path: str) -> None:
     """Replace the file at `path` in one step. Only its owner may read it."""
+    content = io.BytesIO()
+    content.writelines(_lines(inventory))
     try:
-        _files.write(path, json.dumps({"format": FORMAT, **vars(inventory)}, separators=(",", ":")).encode())
+        _files.write(path, content.getvalue())
     except OSError as exc:
         raise RaftError(
             f"the inventory cannot be written to {path}: {exc.strerror}. Give a path in a writable directory"
@@ -158,11 +246,11 @@ def load(path: str) -> Inventory:
     """Read the file that `save` wrote."""
     advice = "Record it in the old cluster with state=recorded"
     try:
-        with open(path, encoding="ascii") as file:
-            stored = json.load(file)
-        if stored.pop("format") != FORMAT or not stored["items"]:
+        with open(path, "rb") as file:
+            inventory = _parse(file)
+        if not inventory.items:
             raise ValueError
-        return Inventory.of(stored)
+        return inventory
     except OSError as exc:
         raise RaftError(f"the inventory {path} cannot be read: {exc.strerror}. {advice}") from exc
     except (ValueError, KeyError, TypeError, AttributeError):

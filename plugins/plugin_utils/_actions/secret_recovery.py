@@ -28,7 +28,7 @@ MAX_FAILED_NAMES = 10
 class RecoveryTask:
     """One run.
 
-    `search` takes the items and a time limit, and `progress` the current activity. `display` is Ansible's.
+    `search` takes the items and a time limit. `display` is Ansible's.
     """
 
     def __init__(
@@ -37,13 +37,11 @@ class RecoveryTask:
         check_mode: bool,
         search: t.Callable[[list[str], int], dict[str, Snapshot]],
         display: t.Any,
-        progress: t.Callable[[str], None],
     ) -> None:
         self._variables = variables
         self._check_mode = check_mode
         self._search = search
         self._display = display
-        self._report = progress
         self._has_written = False
 
     def recover(self, live: LiveCluster) -> Values:
@@ -59,7 +57,7 @@ class RecoveryTask:
                 f"Snapshots after that of an interrupted run are not searched. To start again, delete {journal.path}"
             )
         chosen = self._search(list(wanted.targets), before or journal.before)
-        recovery = Recovery(live, wanted, overwrite, self._report)
+        recovery = Recovery(live, wanted, overwrite)
         recovery.compare({item: snapshot.items[item] for item, snapshot in chosen.items()}, journal.unfinished)
         lines = ["This continues an interrupted run"] if journal.before else []
         if before:

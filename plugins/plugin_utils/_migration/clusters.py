@@ -120,7 +120,7 @@ class Clusters:
         timeout = plan.variables.number("holdfast_wait_timeout", 120)
         return self._run(plan, "raft_unseal", **{"shares_file": self.keys, "wait_timeout": timeout, **options})
 
-    def check(self, target: str, types: t.Mapping[str, list[str]]) -> ModuleResult:
+    def check(self, target: str, types: t.Mapping[str, list[str]], known_secrets: Options | None) -> ModuleResult:
         """Return what the old cluster's API shows about the move. The trial compares the settings."""
         report = self.on_old(
             "migration_check",
@@ -129,6 +129,7 @@ class Clusters:
             leave_behind=self.leave_behind,
             settings=False,
             types=types,
+            known_secrets=known_secrets,
         )
         ansible_fields = ("changed", "failed", "warnings", "deprecations")
         return {name: value for name, value in report.items() if name not in ansible_fields}

@@ -44,7 +44,8 @@ class Trial:
         self._token = token
         self._key = secrets.token_hex()
         self._target = str(report["to"])
-        self._old = self._inventory(_all_accepted(report))
+        self.known_secrets: Options = self._record(_all_accepted(report))["known_secrets"]
+        self._old = record.load(self._path)
         self.notes = activity.notes(self._old, report)
 
     def compare(self, open_copy: OpenCopy, snapshot: str, report: Report) -> tuple[list[Finding], str]:
@@ -64,7 +65,7 @@ class Trial:
             result = open_copy(self._clusters, snapshot, task)
         except Refused as exc:
             return self._compare_declarations(expected, str(exc))
-        comparison = Comparison(self._old, record.Inventory.of(result["inventory"]), expected, time.time())
+        comparison = Comparison(self._old, record.unpack(result["inventory"]), expected, time.time())
         broken = {path: reason for path, reason in result["unreadable"].items() if not path.startswith(AUDIT)}
         # The converter changes these settings to keep a behaviour.
         converted = expected.accepted - set(report["accepted"])
@@ -102,7 +103,8 @@ class Trial:
             has_suspects = any(finding.path.startswith(mount) for finding in suspects)
             if not has_suspects and mount != "identity/":
                 skipped.append(mount)
-        current = self._inventory({**report, "remove_after": skipped})
+        self._record({**report, "remove_after": skipped})
+        current = record.load(self._path)
         before = {(item.kind, item.name): item.fields for item in self._old.items}
         after = {(item.kind, item.name): item.fields for item in current.items}
 
@@ -115,11 +117,10 @@ class Trial:
 
         return set(filter(has_changed, suspects))
 
-    def _inventory(self, report: Report) -> record.Inventory:
-        self._clusters.on_old(
+    def _record(self, report: Report) -> ModuleResult:
+        return self._clusters.on_old(
             "migration_proof", state="recorded", path=self._path, run_id="trial", hash_key=self._key, report=report
         )
-        return record.load(self._path)
 
 
 def _all_accepted(report: Report) -> Report:

@@ -212,6 +212,7 @@ class PlanResult(t.TypedDict, total=False):
     summary: list[str]  # the lines to show
     audit_devices: Options  # those that the new cluster's hosts must be able to use
     target_types: dict[str, list[str]]  # the new cluster's plugins, by kind
+    known_secrets: Options | None  # the number of secrets and the large ones, if the trial has read them
     findings: list[Options]  # the differences that the trial has found
     refusal: str  # the reasons against the move, or empty
     keys_due: bool  # The restore has finished, and the stored keys must be replaced.

@@ -20,7 +20,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._migration.audit imp
 from ansible_collections.holdfast.raft.plugins.plugin_utils._migration.clusters import Clusters, token_of
 from ansible_collections.holdfast.raft.plugins.plugin_utils._migration.trial import OpenCopy, Trial
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import raft_info
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import PlanResult
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import Options, PlanResult
 from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import restore
 
 
@@ -47,6 +47,7 @@ class Examination:
         self._target = new_info["nodes"][0]["product"]
         self._refusals: list[str] = []
         self._notes: list[str] = []
+        self._known_secrets: Options | None = None
 
     def result(self) -> PlanResult:
         """Return the lines of the report, and `refusal` with the reasons against the move, or an empty one."""
@@ -58,15 +59,20 @@ class Examination:
         facts = self._facts(target["contents"])
         key_errors = rules.key_errors(old, new, facts)
         self._refusals = [*rules.target_errors(new, facts), *key_errors]
-        report = clusters.check(self._target, types)
+        report = None
         if key_errors:
             self._notes.append("note: the data can be examined only when the new cluster can open it")
         else:
+            # The trial reads all secrets, so this first check leaves them out.
+            first_report = clusters.check(self._target, types, {"count": 0, "large": []})
             with tempfile.TemporaryDirectory(prefix="holdfast-") as directory:
                 try:
-                    report = self._try(report, directory)
+                    trial = Trial(clusters, directory, first_report, self._token)
+                    report = self._with_secrets(first_report, types, trial.known_secrets)
+                    report = self._try(trial, report, directory)
                 except RaftError as exc:
                     self._refusals.append(f"The trial of the move failed: {exc}")
+        report = report or clusters.check(self._target, types, None)
         audit = AuditMove.of(old, new, KINDS[self._target], report)
         refusals = [*self._refusals, *audit.refusals(), conversion.refusal(report)]
         reasons = [refusal.rstrip(".") for refusal in refusals if refusal]
@@ -80,6 +86,7 @@ class Examination:
                 "move",
             ],
             "target_types": types,
+            "known_secrets": self._known_secrets,
             "audit_devices": audit.arriving(),
             "findings": report["findings"],
             "refusal": ". ".join(reasons),
@@ -98,14 +105,20 @@ class Examination:
             keeps_token=bool(stored.get("members")) or token_of(clusters.old) == token_of(clusters.new),
         )
 
-    def _try(self, report: conversion.Report, directory: str) -> conversion.Report:
+    def _with_secrets(self, report: conversion.Report, types: Options, known_secrets: Options) -> conversion.Report:
+        """Complete a report that has left out the secrets."""
+        self._known_secrets = known_secrets
+        if known_secrets["large"]:
+            return self._clusters.check(self._target, types, known_secrets)
+        return {**report, "moves": {**report["moves"], "secrets": known_secrets["count"]}}
+
+    def _try(self, trial: Trial, report: conversion.Report, directory: str) -> conversion.Report:
         """Return the report with what the converter and the trial find.
 
         A failure of the trial is added to the refusals.
         """
         clusters = self._clusters
         snapshot = f"{directory}/old.snap"
-        trial = Trial(clusters, directory, report, self._token)
         self._notes += trial.notes
         clusters.on_old("raft_snapshot", path=snapshot, allow_ephemeral=True)
         if converts(self._source, self._target):

@@ -116,7 +116,8 @@ class Migration:
         target = clusters.nodes(self._new)[self._new.wanted[0]]
         progress.source = source["product"]
         progress.target = target["product"]
-        progress.report = clusters.check(progress.target, examined.get("target_types", {}))
+        types = examined.get("target_types", {})
+        progress.report = clusters.check(progress.target, types, examined.get("known_secrets"))
         _refuse(conversion.refusal(progress.report))
         progress.report.update(findings=examined.get("findings", []), empty_cluster_id=target["cluster_id"])
         progress.report["shown"] = examined.get("summary", [])

@@ -13,6 +13,7 @@ import time
 import types
 
 import pytest
+from framework.fake_api import FakeApi
 
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.names import CHECKSUM, SnapshotName
 from ansible_collections.holdfast.raft.plugins.module_utils._drill import host, inside, memory, program, sandbox
@@ -230,7 +231,7 @@ ANSWERS = {
 }
 
 
-class Api:
+class Api(FakeApi):
     """A server with one secret. `changes` replaces the data at a path, removes it with None, or makes it an error."""
 
     def __init__(self, changes=()):

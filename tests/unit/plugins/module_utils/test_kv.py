@@ -4,8 +4,10 @@
 from __future__ import annotations
 
 import time
+from unittest import mock
 
 import pytest
+from framework.fake_api import FakeApi
 
 from ansible_collections.holdfast.raft.plugins.module_utils import _kv
 from ansible_collections.holdfast.raft.plugins.module_utils._drill.contents import Reader
@@ -14,7 +16,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiEr
 PAST, FUTURE = "2001-09-09T01:46:40.5Z", "2099-01-01T00:00:00Z"
 
 
-class OneSecret:
+class OneSecret(FakeApi):
     """The API of a server with one KV version 2 secret, which has one version."""
 
     def __init__(self, deletion_time, readable=True, listed=True, errors=()):
@@ -140,3 +142,15 @@ def test_other_errors_and_the_timeout_end_the_wait(raised, timeout):
     with pytest.raises(ApiError) as caught:
         _kv.retry(lambda: server.request("GET", "kv/metadata/app"), timeout)
     assert caught.value is raised
+
+
+@pytest.mark.parametrize(
+    ("current", "targets"), [(1, ["kv/data/app"]), (2, ["kv/data/app", "kv/metadata/app", "kv/data/app?version=1"])]
+)
+def test_the_drill_reads_each_version_once(current, targets):
+    server = OneSecret("")
+    server.data["kv/data/app"] = {"data": {"key": "new"}, "metadata": {"version": current}}
+    server.data["kv/metadata/app"]["versions"][str(current)] = {}
+    server.request = mock.Mock(wraps=server.request)
+    assert len(Reader(server).read().hashes) == current
+    assert [call.args[1] for call in server.request.call_args_list if "/app" in call.args[1]] == targets

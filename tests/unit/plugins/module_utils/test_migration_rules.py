@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import http.server
 import json
 import pathlib
@@ -12,7 +13,7 @@ import typing as t
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils._api.client import BulkConnection, Client, Settings
+from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client, Settings
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._migration import record
 from ansible_collections.holdfast.raft.plugins.module_utils._migration.check import unknown_to_openbao
@@ -190,11 +191,23 @@ def test_every_digit_of_a_secret_counts(client: Client, monkeypatch: pytest.Monk
 
 def test_a_bulk_connection_verifies_the_server(client: Client) -> None:
     ca = client.settings.ca_cert
-    for settings, status in (
-        (Settings(ca_cert=ca), 200),
-        (Settings(), 0),
-        (Settings(ca_cert=ca, tls_server_name="other.test"), 0),
-    ):
-        connection = BulkConnection(client.url, settings)
-        assert connection.request("GET", "sys/health", None)[0] == status
-        connection.close()
+    with contextlib.closing(client.bulk_connection()) as connection:
+        assert connection.request("GET", "sys/health", None).status == 200
+    for settings in (Settings(), Settings(ca_cert=ca, tls_server_name="other.test")):
+        with pytest.raises(ssl.SSLCertVerificationError):
+            Client(client.url, settings).bulk_connection().request("GET", "sys/health", None)
+
+
+def test_an_inventory_is_read_whole_or_not_at_all(client: Client, tmp_path: pathlib.Path) -> None:
+    inventory, path = surveyed(client)[0], tmp_path / "inventory"
+    record.save(inventory, str(path))
+    lines = path.read_text().splitlines(keepends=True)
+    loaded = record.load(str(path))
+    assert [item[:3] for item in loaded.items] == [item[:3] for item in inventory.items]
+    assert record.unpack(record.pack(inventory)) == loaded
+    path.write_text(json.dumps(json.loads("".join(lines))))  # Version 0.4.0 writes one line.
+    assert record.load(str(path)) == loaded
+    for length in range(len(lines)):
+        path.write_text("".join(lines[:length]))
+        with pytest.raises(RaftError, match="is damaged"):
+            record.load(str(path))

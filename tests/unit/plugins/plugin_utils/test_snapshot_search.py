@@ -155,4 +155,11 @@ def test_the_journal_belongs_to_one_set_of_items(tmp_path):
 
 def test_a_transfer_cannot_be_read_without_its_key():
     with pytest.raises(zlib.error):
-        zlib.decompress(base64.b64decode(transfer.encrypt(transfer.new_key(), "value")))
+        zlib.decompress(base64.b64decode(transfer.encrypt(transfer.new_key(), [{"a": "value"}])[0]))
+
+
+def test_the_parts_of_a_transfer_have_their_own_key_streams_and_are_merged():
+    key = transfer.new_key()
+    encrypted = transfer.encrypt(key, [{"kv/": {"secrets": {name: 1}}} for name in "aab"])
+    assert encrypted[0] != encrypted[1]
+    assert transfer.decrypt(key, encrypted) == {"kv/": {"secrets": {"a": 1, "b": 1}}}

@@ -12,7 +12,7 @@ import typing as t
 import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._api import client as api_client
-from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client, Settings, _decode, _plain
+from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client, Settings, _decode
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
     ApiError,
     Forbidden,
@@ -22,6 +22,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
     Sealed,
     Unreachable,
     Untrusted,
+    _one_line,
 )
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import Lab
 
@@ -194,8 +195,8 @@ def test_only_json_objects_are_decoded() -> None:
     assert _decode(b'{"errors": ["a"]}\n{"errors": ["b"]}') == {"errors": ["a"]}
     assert _decode(b"<html>") is None
     assert _decode(b"[1]") is None
-    assert _plain("1 error occurred:\n\t* permission denied\n\n") == "permission denied"
-    assert _plain("plain") == "plain"
+    assert _one_line("1 error occurred:\n\t* permission denied\n\n") == "permission denied"
+    assert _one_line("plain") == "plain"
 
 
 def test_a_response_that_is_not_json_is_an_error(lab: Lab) -> None:

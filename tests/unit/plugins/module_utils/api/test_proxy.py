@@ -6,7 +6,7 @@ from __future__ import annotations
 import pytest
 from framework.proxies import FakeProxy, socks_reply
 
-from ansible_collections.holdfast.raft.plugins.module_utils._api.client import BulkConnection, Client, Settings
+from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client, Settings
 from ansible_collections.holdfast.raft.plugins.module_utils._api.session import cut_off, try_node
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis import probes
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import ProxyError, Untrusted
@@ -34,7 +34,7 @@ def test_the_proxy_resolves_the_name_and_the_client_verifies_the_server(lab, pro
     settings = Settings(tls_server_name="localhost", **options)
     assert Client(url, settings).get("sys/seal-status").status == 200
     assert probes.listener(url, settings).certificate_expiry
-    bulk = BulkConnection(url, settings)
+    bulk = Client(url, settings).bulk_connection()
     assert bulk.request("GET", "sys/seal-status", None)[0] == 200
     bulk.close()
     assert proxy.targets == {url.partition("//")[2]}

@@ -63,7 +63,10 @@ class Cluster:
             raise self.errors.pop(path)
         self.writes.append((path, json.loads(body) if isinstance(body, str) else body))
 
-    def each(self, objects, work, done):
+    def absent(self, paths):
+        return set()
+
+    def each(self, work, objects, meter=None):
         for item in objects:
             work(item)
 
@@ -71,7 +74,7 @@ class Cluster:
         variables = {f"holdfast_items_{name}": value for name, value in options.items()}
         variables.update(holdfast_items=items, holdfast_plan={"home": str(self.home)})
         self.writes.clear()
-        self.task = secret_recovery.RecoveryTask(RunVariables(variables), check_mode, self._search, self.display, print)
+        self.task = secret_recovery.RecoveryTask(RunVariables(variables), check_mode, self._search, self.display)
         return self.task.recover(self)
 
     def interrupt_a_run(self, at=DATA, **options):

@@ -14,7 +14,7 @@ import pytest
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError, Refused
 from ansible_collections.holdfast.raft.plugins.module_utils._migration import record as inventories
 from ansible_collections.holdfast.raft.plugins.module_utils._migration.findings import is_name
-from ansible_collections.holdfast.raft.plugins.module_utils._migration.record import Inventory, Item
+from ansible_collections.holdfast.raft.plugins.module_utils._migration.record import Inventory, Item, pack
 from ansible_collections.holdfast.raft.plugins.plugin_utils import _converter
 from ansible_collections.holdfast.raft.plugins.plugin_utils._migration.clusters import Clusters
 from ansible_collections.holdfast.raft.plugins.plugin_utils._migration.record import Record
@@ -90,6 +90,7 @@ class World:
         self.earlier = {}
         self.writes = 0  # The number of snapshots that a client's write follows.
         self.written_kind = "secret"
+        self.large_secrets, self.checked_secrets = [], []
         self.lifetime = -1  # The number of actions after which the controller is killed.
         seen = {"_hf_data": {"installed": True, "last_index": 50}}
         of_old = {"holdfast_cluster_name": "legacy", "holdfast_home": f"{home}/old"}
@@ -163,7 +164,7 @@ class World:
         if isinstance(self.copy, Exception):
             raise self.copy  # pylint: disable=raising-bad-type
         return {
-            "inventory": vars(Inventory(self.new.product.lower(), "", items=self.copy)),
+            "inventory": pack(Inventory(self.new.product.lower(), "", items=self.copy)),
             "unreadable": self.unreadable,
         }
 
@@ -259,8 +260,10 @@ class World:
             pathlib.Path(dest).write_text(f"{content}, converted")
         return {"report": {"notes": ["of the converter"], "kept_tokens": ["root"], "left_behind": [], "refusals": []}}
 
-    def migration_check(self, _cluster, to, leave_behind, **_options):
+    def migration_check(self, _cluster, to, leave_behind, known_secrets, **_options):
+        self.checked_secrets.append(known_secrets)
         found = {
+            "moves": {"secrets": known_secrets["count"] if known_secrets else 7},
             "changed": False,
             "notes": ["of the check"],
             "remove_after": ["aws/"],
@@ -288,7 +291,7 @@ class World:
             inventories.save(
                 Inventory(cluster.product.lower(), "", items=items, declared={ROLE.route: list(SCHEDULED.fields)}), path
             )
-            return {}
+            return {"known_secrets": {"count": 7, "large": self.large_secrets}}
         if state == "recorded":
             items = [ROLE, *(Item(self.written_kind, str(index), {}) for index in range(50, cluster.index))]
             inventories.save(Inventory(cluster.product.lower(), "", items=items), path)
@@ -809,3 +812,14 @@ def test_the_first_step_needs_the_old_clusters_name(tmp_path):
         read(world.planned(holdfast_migrate_from="odl"), world.module, {})
     found = read(world.planned(holdfast_confirm="legacy", holdfast_allow_ephemeral=True), world.module, {})
     assert (found["all_hosts"], found["old_plan"]["wanted"]) == ([*world.new.hosts, *world.old.hosts], world.old.hosts)
+
+
+@pytest.mark.parametrize("large", [[], ["kv/hosts"]])
+def test_the_checks_read_only_the_secrets_that_the_trial_has_found_large(tmp_path, large):
+    world = World(tmp_path)
+    world.large_secrets = large
+    assert "7 secrets" in " ".join(world.run(STEPS[:1], check_mode=True)["summary"])
+    assert world.checked_secrets[-1]["large"] == large
+    world.run()
+    assert None not in world.checked_secrets
+    assert world.checked_secrets[-1] == {"count": 7, "large": large}

@@ -1,0 +1,81 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""Reading of the metadata of many KV version 2 secrets in one request, which OpenBao and holdfast offer."""
+
+from __future__ import annotations
+
+import typing as t
+from urllib.parse import urlencode
+
+from ansible_collections.holdfast.raft.plugins.module_utils import _kv
+from ansible_collections.holdfast.raft.plugins.module_utils._bulk.meter import Meter
+from ansible_collections.holdfast.raft.plugins.module_utils._bulk.reader import BulkReader, Json
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, Unreachable
+from ansible_collections.holdfast.raft.plugins.module_utils._products import version_numbers
+
+BATCH_SIZE = 1000
+MIN_NAMES = 3  # A listing saves nothing for fewer secrets.
+# OpenBao decrypts all names of a folder for each page, so a large folder gets large pages, or none.
+MAX_PAGES = 5
+MAX_PAGE_SIZE = 25_000
+
+
+class _Page(t.NamedTuple):
+    """Some names in a folder. `query` lists their metadata, and is empty if that is not worth trying."""
+
+    folder: str
+    names: list[str]
+    query: str
+
+
+def offers_listing(product: str, version: str) -> bool:
+    """Return whether a server lists metadata. In OpenBao 2.2, that request panics if the folder has a subfolder."""
+    if product.lower() == "openbao":
+        return version_numbers(version) >= version_numbers("2.3.0")
+    return product.lower() == "holdfast"
+
+
+def batches(
+    reader: BulkReader, mount: str, paths: t.Iterable[str], is_offered: bool
+) -> t.Iterator[list[tuple[str, Json]]]:
+    """Yield all `paths` in batches, each with its metadata. Where that is empty, the caller must read it itself."""
+
+    def read(page: _Page) -> list[tuple[str, Json]]:
+        nonlocal is_offered
+        listed: Json = {}
+        if page.query and is_offered:
+            try:
+                listed = reader.get(f"{mount}detailed-metadata/{page.folder}", page.query).get("key_info") or {}
+            except (ApiError, Unreachable):  # A policy may deny it, or one broken secret may fail it.
+                is_offered = False
+        return [(page.folder + name, listed.get(name) or {}) for name in page.names]
+
+    for pages in _grouped(_pages(paths)):
+        yield [entry for entries in reader.each(read, pages, Meter("")) for entry in entries]
+
+
+def _pages(paths: t.Iterable[str]) -> t.Iterator[_Page]:
+    for folder, names in _kv.by_folder(paths).items():
+        names.sort()
+        size = max(BATCH_SIZE, len(names) // MAX_PAGES + 1)
+        is_listed = _kv.is_normal(folder, names) and len(names) >= MIN_NAMES and size <= MAX_PAGE_SIZE
+        size = size if is_listed else BATCH_SIZE
+        for first in range(0, len(names), size):
+            parameters = {"list": "true", "limit": size, "after": names[first - 1] if first else ""}
+            yield _Page(folder, names[first : first + size], f"?{urlencode(parameters)}" if is_listed else "")
+
+
+def _grouped(pages: t.Iterable[_Page]) -> t.Iterator[list[_Page]]:
+    group = []
+    count = 0
+    for page in pages:
+        group.append(page)
+        count += len(page.names)
+        if count >= BATCH_SIZE:
+            yield group
+            group = []
+            count = 0
+    if group:
+        yield group
