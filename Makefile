@@ -343,11 +343,7 @@ ifdef BASE
 else
 	$(BIN)/python -m bench
 	$(BIN)/python -m bench.playbooks
-	$(BIN)/python -m bench.raft_layer
-	$(BIN)/python -m bench.tokens
-	$(BIN)/python -m bench.identity
 	$(BIN)/python -m bench.conversion
-	$(BIN)/python -m bench.scheduled_snapshots
-	$(BIN)/python -m bench.recovery
+	$(BIN)/python -m bench.bulk
 	$(BIN)/python -m bench.engines
 endif

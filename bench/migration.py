@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The time for the check of a move from Vault to three servers of OpenBao, and the outage of that move.
+"""The time and memory for the check of a move, and the outage of that move.
 
-python -m bench.migration VAULT OPENBAO [SECRETS] [--base COMMIT]
+python -m bench.migration OLD NEW [SECRETS] [--base COMMIT] [--outage]
+
+OLD and NEW are binaries of Vault or OpenBao, or the word holdfast.
 """
 
 from __future__ import annotations
@@ -11,21 +13,25 @@ import contextlib
 import json
 import os
 import signal
-import subprocess
 import sys
 import tempfile
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import requests
 
 from bench import snapshots
 from bench.bench import ROOT, ServerGroup, certificate
+from bench.runs import collections_of, watch
 
 sys.path.append(str(ROOT / "tests"))
 
-from framework.migrations import BUILD, MOVE, Pair, Side
+from framework.migrations import BUILD, CHECK, MOVE, Pair, Side
+from tools.local_cluster import build_archive
+
+OPTIONS = ("-e", "holdfast_leave_behind=agent-registry/ holdfast_restore_timeout=3600")
 
 
 def generate(place: Path, count: int) -> list[str]:
@@ -48,14 +54,22 @@ def run(pair: Pair, *arguments: str) -> None:
         raise SystemExit(output)
 
 
-def measure(pair: Pair) -> str:
-    """Start the move, and end it as soon as the new cluster serves a secret. The proof comes after the outage."""
-    client, tasks = pair.old.local.session(), dict[str, float]()
-    process = pair.start(*MOVE, "-e", "holdfast_leave_behind=agent-registry/")
+def check(pair: Pair) -> tuple[float, int]:
+    """Run the move with --check, and return its seconds and its peak MiB."""
+    process = pair.start(*CHECK, *OPTIONS)
+    with ThreadPoolExecutor() as pool:
+        usage = pool.submit(watch, process)
+        output = "".join(process.stdout or ())
+    if process.returncode or "equal in a copy" not in output:
+        raise SystemExit(output)
+    return usage.result()
 
-    def note_tasks() -> None:
-        for line in process.stdout or ():
-            tasks.setdefault(line.rstrip(" *\n"), time.monotonic())
+
+def outage(pair: Pair) -> float:
+    """Start the move, and end it as soon as the new cluster serves a secret. The proof comes after the outage."""
+    client = pair.old.local.session()
+    process = pair.start(*MOVE, *OPTIONS)
+    lines: list[str] = []
 
     def serves(side: Side) -> bool:
         for host in side.hosts.values():
@@ -66,28 +80,27 @@ def measure(pair: Pair) -> str:
                     return True
         return False
 
-    threading.Thread(target=note_tasks, daemon=True).start()
+    threading.Thread(target=lines.extend, args=(process.stdout,), daemon=True).start()
     last_served = 0.0
     while (old := serves(pair.old)) or not serves(pair.new):
         last_served = time.monotonic() if old else last_served
         if process.poll() is not None:
-            raise SystemExit("\n".join(tasks))
+            raise SystemExit("".join(lines))
         time.sleep(0.2)
-    outage = time.monotonic() - last_served
     os.killpg(process.pid, signal.SIGKILL)
-    return (
-        f"check: {tasks['TASK [Show what moves]'] - tasks['TASK [Plan and check the migration]']:.0f} s, outage: "
-        f"{outage:.0f} s"
-    )
+    return time.monotonic() - last_served
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("vault")
-    parser.add_argument("openbao")
+    parser.add_argument("old")
+    parser.add_argument("new")
     parser.add_argument("secrets", type=int, nargs="?", default=10_000)
-    parser.add_argument("--base", help="run the move with the collection of this commit")
+    parser.add_argument("--base", help="also run the check with the collection of this commit")
+    parser.add_argument("--outage", action="store_true", help="also make the move, to three servers")
     options = parser.parse_args()
+    old, new = ("" if program == "holdfast" else program for program in (options.old, options.new))
+    archive = build_archive(ROOT / ".state" / "cache")
     with tempfile.TemporaryDirectory() as name:
         place = Path(name, "clusters")
         place.mkdir()
@@ -96,24 +109,21 @@ def main() -> None:
         same_keys = {"holdfast_secret_shares": len(keys), "holdfast_secret_threshold": len(keys) // 2 + 1}
         pair = Pair(
             place,
-            Side(place, "old", options.vault, 1, "", **same_keys),
-            Side(place, "holdfast", options.openbao, 3, "", **same_keys),
+            Side(place, "old", old, 1, archive, **same_keys),
+            Side(place, "holdfast", new, 3 if options.outage else 1, archive, **same_keys),
         )
         try:
             for arguments in ([*BUILD, "-e", "holdfast_group=old"], ["holdfast.raft.restore", *restore], BUILD):
                 run(pair, *arguments)
+            seconds, memory = check(pair)
+            print(f"{options.secrets} secrets, check: {seconds:.1f} s, {memory} MiB", flush=True)
             if options.base:
-                tree = [
-                    "git",
-                    "-C",
-                    str(ROOT),
-                    "archive",
-                    "--prefix=base/ansible_collections/holdfast/raft/",
-                    options.base,
-                ]
-                subprocess.run(["tar", "-xC", name], input=subprocess.check_output(tree), check=True)
-                pair.environment["ANSIBLE_COLLECTIONS_PATH"] = f"{name}/base"
-            print(f"{options.secrets} secrets, {measure(pair)}")
+                pair.environment["ANSIBLE_COLLECTIONS_PATH"] = collections_of(options.base, Path(name))
+                base_s, memory = check(pair)
+                del pair.environment["ANSIBLE_COLLECTIONS_PATH"]
+                print(f"{seconds / base_s:.2f} of {options.base} ({base_s:.1f} s, {memory} MiB)", flush=True)
+            if options.outage:
+                print(f"outage: {outage(pair):.0f} s")
         finally:
             pair.old.stop()
             pair.new.stop()

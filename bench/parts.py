@@ -17,7 +17,7 @@ from bench import snapshots
 from bench.bench import KEYS, Server, accepted, certificate, load, memory, processor_time, secret, wait_for
 from bench.outages import outage
 from bench.programs import ProgramCluster
-from bench.results import AUDITED, LOAD, OURS, Part, Workload
+from bench.results import AUDITED, LEASED, LOAD, OURS, Part, Workload
 
 _KV1, _KV2 = "kv1/", "secret/data/"
 
@@ -94,8 +94,7 @@ def _settle(clusters: Sequence[ProgramCluster]) -> None:
     wait_for(idle, "the servers are idle", 60)
 
 
-def _workloads(run: Run, part: Part, workloads: Sequence[Workload]) -> None:
-    clusters = run.clusters()
+def _workloads(run: Run, part: Part, workloads: Sequence[Workload], clusters: dict[str, ProgramCluster]) -> None:
     for work in workloads:
         for side in run.turns():
             cluster = clusters[side]
@@ -142,7 +141,13 @@ def throughput(run: Run, part: Part) -> None:
     """Measure reads and writes."""
     for cluster in run.clusters().values():
         _fill(cluster)
-    _workloads(run, part, LOAD)
+    _workloads(run, part, LOAD, run.clusters())
+    with run.empty(OURS) as leased:
+        leased.raft_settings["lease_reads"] = "true"
+        leased.build().mount()
+        accepted(leased.leader(), "sys/mounts/kv1", {"type": "kv"})
+        _fill(leased)
+        _workloads(run, part, [LEASED], {**run.clusters(), OURS: leased})
 
 
 def audit(run: Run, part: Part) -> None:
@@ -152,7 +157,7 @@ def audit(run: Run, part: Part) -> None:
         _fill(cluster)
         options = {"file_path": str(cluster.folder / "audit.log")}
         accepted(cluster.leader(), "sys/audit/file", {"type": "file", "options": options})
-    _workloads(run, part, AUDITED)
+    _workloads(run, part, AUDITED, run.clusters())
     for cluster in clusters:
         accepted(cluster.leader(), "sys/audit/file", method="DELETE")
         with (cluster.folder / "audit.log").open("rb") as log:

@@ -54,6 +54,7 @@ class ProgramCluster(ServerGroup):
     def __init__(self, program: Path, folder: Path, tls: tuple[Path, Path] | None) -> None:
         super().__init__(folder, tls)
         self.program = program
+        self.raft_settings: dict[str, str] = {}
 
     def configured(self, node_id: str, data: Path | None = None) -> Server:
         """Return a server that is not started yet.
@@ -63,7 +64,9 @@ class ProgramCluster(ServerGroup):
         server = self.servers[node_id] = Server(self.folder / node_id, node_id, data, self.tls)
         server.data.mkdir(mode=0o700, parents=True, exist_ok=True)
         settings = {"disable_mlock": True, "unsafe_allow_api_audit_creation": True}
-        server.config.write_text(json.dumps({**json.loads(server.config.read_text()), **settings}))
+        configuration = {**json.loads(server.config.read_text()), **settings}
+        configuration["storage"]["raft"].update(self.raft_settings)
+        server.config.write_text(json.dumps(configuration))
         server.program = [str(self.program)]
         server.environment = dict.fromkeys(("PYTHONPATH", "PYTHONDONTWRITEBYTECODE"), "")  # Only tests set these.
         server.token = self.token

@@ -5,7 +5,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from bench.results import AUDITED, LOAD, OTHER, OURS, SCALE, Results, Workload
+from bench.results import AUDITED, LEASED, LOAD, OTHER, OURS, SCALE, Results, Workload
 
 _MISSING = "-"
 
@@ -76,7 +76,7 @@ def _scale(results: Results) -> list[str]:
 
 def markdown(results: Results) -> str:
     """Return all tables, followed by where each part's figures come from and what failed."""
-    lines = [*_rates(results, LOAD), *_rates(results, AUDITED), *_operations(results), *_snapshots(results)]
+    lines = [*_rates(results, [LEASED, *LOAD, *AUDITED]), *_operations(results), *_snapshots(results)]
     lines += _scale(results)
     for about in dict.fromkeys(part.about for part in results.parts.values()):
         lines.append(f"{', '.join(name for name, part in results.parts.items() if part.about == about)}: {about}")

@@ -19,7 +19,7 @@ class Workload:
     write: bool
     standby: bool
     connections: int
-    audit: bool = False
+    condition: str = ""
 
     @property
     def path(self) -> str:
@@ -36,7 +36,7 @@ class Workload:
     def name(self) -> str:
         """Return the full description, which is also the name of the samples."""
         plural = "s" if self.connections > 1 else ""
-        return f"{self.request}, {self.connections} connection{plural}{', audited' if self.audit else ''}"
+        return f"{self.request}, {self.connections} connection{plural}{self.condition}"
 
 
 LOAD = (
@@ -48,7 +48,8 @@ LOAD = (
     Workload(2, write=True, standby=False, connections=1),
     Workload(2, write=True, standby=False, connections=64),
 )
-AUDITED = tuple(dataclasses.replace(work, audit=True) for work in LOAD)
+AUDITED = tuple(dataclasses.replace(work, condition=", audited") for work in (LOAD[1], LOAD[-1]))
+LEASED = dataclasses.replace(LOAD[0], condition=", `lease_reads`")
 # The measures of the part `scale`, with their titles and units. Their samples have a number of secrets as the side.
 SCALE = {
     "read": ("Processor time per read", "µs"),
