@@ -82,3 +82,8 @@ def by_folder(paths: t.Iterable[str]) -> dict[str, list[str]]:
 def is_normal(folder: str, names: t.Iterable[str]) -> bool:
     """Return whether a folder's listing describes these names. A server may normalise others, such as `a//b`."""
     return {"", ".", ".."}.isdisjoint([*folder.split("/")[:-1], *names])
+
+
+def undestroyed(versions: t.Mapping[str, t.Any]) -> list[str]:
+    """Return the numbers of the versions in a secret's metadata that are not destroyed, oldest first."""
+    return [number for number in sorted(versions, key=int) if not versions[number].get("destroyed")]

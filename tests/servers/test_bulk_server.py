@@ -31,10 +31,11 @@ def test_listed_metadata_is_that_of_single_reads_also_under_a_rate_limit(program
         if program != HOLDFAST:
             server.call("sys/quotas/rate-limit/slow", rate=8)
 
-        batches = metadata.batches(reader, "kv/", reader.secrets("kv/", True), is_offered=True)
-        entries = [entry for batch in batches for entry in batch]
+        entries = list(metadata.listed(reader, "kv/", reader.secrets("kv/", True), is_offered=True))
         assert sorted(path for path, _metadata in entries) == sorted(NAMES)
         single = dict(zip(NAMES, reader.each(lambda name: reader.get(f"kv/metadata/{name}"), NAMES)))
         listed = {path: fields for path, fields in entries if fields}
         assert listed == {path: single[path] for path in listed}
         assert is_vault or {"b", "ä", "f/3"} <= set(listed)
+        for path, fields in metadata.secrets(reader, "kv/", NAMES, is_offered=False):
+            assert [data for _number, data in reader.versions("kv/", path, fields["versions"])] == [{"v": path}]

@@ -22,6 +22,7 @@ import ssl
 import time
 import traceback
 import typing as t
+from concurrent.futures import Future, ThreadPoolExecutor
 from urllib.parse import urljoin, urlsplit
 
 from ansible_collections.holdfast.raft.plugins.module_utils._api import tls as _tls
@@ -298,18 +299,26 @@ class Client:
         )
 
 
-class _ClientConnection:
+class _ClientConnection(bulk.Connection):
     """A bulk connection that sends its requests with a Client, which knows the environment's proxies."""
 
     def __init__(self, client: Client) -> None:
         self._client = client
+        self._worker = ThreadPoolExecutor(1)
+        self._response: Future[bulk.Response] = Future()
+
+    def begin(self, method: str, target: str, body: bytes | None) -> None:
+        self._response = self._worker.submit(self.request, method, target, body)
+
+    def finish(self) -> bulk.Response:
+        return self._response.result()
 
     def request(self, method: str, target: str, body: bytes | None) -> bulk.Response:
         with self._client._send(method, target, body) as response:
             return bulk.Response(response.status_code, _read(response), response.headers.get("Retry-After", ""))
 
     def close(self) -> None:
-        """Leave the connections to the client's session."""
+        self._worker.shutdown(wait=False)
 
 
 def _open_socket(url: str, settings: Settings) -> socket.socket:

@@ -9,6 +9,7 @@ http.client spends more processor time on a response's headers than the server s
 
 from __future__ import annotations
 
+import abc
 import re
 import socket
 import typing as t
@@ -16,7 +17,7 @@ import typing as t
 MAX_LINE_BYTES = 1 << 16
 NO_CONTENT = 204
 _STATUS_LINE = re.compile(rb"HTTP/1\.([01]) ([2-5]\d\d)")
-_UNSAFE = re.compile(r"[\0\r\n]")
+_UNSAFE = re.compile(r"[^\x20-\xff]")
 
 
 class Response(t.NamedTuple):
@@ -27,17 +28,28 @@ class Response(t.NamedTuple):
     retry_after: str = ""
 
 
-class Connection(t.Protocol):
-    """A way to send one request at a time to a server."""
+class Connection(abc.ABC):
+    """A way to send one request at a time to a server. A failure raises OSError or Unreachable."""
 
     def request(self, method: str, target: str, body: bytes | None) -> Response:
-        """Send a request for a quoted path below /v1/. Raise OSError or Unreachable without a complete response."""
+        """Send a request, and return its complete response."""
+        self.begin(method, target, body)
+        return self.finish()
 
+    @abc.abstractmethod
+    def begin(self, method: str, target: str, body: bytes | None) -> None:
+        """Send a request for a quoted path below /v1/."""
+
+    @abc.abstractmethod
+    def finish(self) -> Response:
+        """Wait for the response."""
+
+    @abc.abstractmethod
     def close(self) -> None:
         """Close the connection."""
 
 
-class HttpConnection:
+class HttpConnection(Connection):
     """A connection that stays open. `connect` returns its socket, and `prefix` is the path before /v1/."""
 
     def __init__(self, connect: t.Callable[[], socket.socket], headers: t.Mapping[str, str], prefix: str = "") -> None:
@@ -47,9 +59,9 @@ class HttpConnection:
         self._has_unsafe_header = any(map(_UNSAFE.search, headers.values()))
         self._open: tuple[socket.socket, t.BinaryIO] | None = None
 
-    def request(self, method: str, target: str, body: bytes | None) -> Response:
+    def begin(self, method: str, target: str, body: bytes | None) -> None:
         if self._has_unsafe_header or _UNSAFE.search(target):
-            raise OSError("the path, the token or the namespace has a line break")
+            raise OSError("the path, the token or the namespace has a line break or another invalid character")
         head = f"{method} {self._prefix}/v1/{target} HTTP/1.1\r\n{self._headers}"
         if body is not None:
             head += f"Content-Length: {len(body)}\r\n"
@@ -57,17 +69,22 @@ class HttpConnection:
             if not self._open:
                 stream = self._connect()
                 self._open = (stream, stream.makefile("rb"))
-            stream, incoming = self._open
-            stream.sendall(f"{head}\r\n".encode("latin-1") + (body or b""))
-            response, stays_open = _read_response(incoming)
+            self._open[0].sendall(f"{head}\r\n".encode("latin-1") + (body or b""))
         except OSError:
             self.close()
             raise
+
+    def finish(self) -> Response:
+        if not self._open:
+            raise OSError("the connection is closed")
+        stays_open = False
+        try:
+            response, stays_open = _read_response(self._open[1])
         except ValueError:
-            self.close()
             raise OSError("the response is incomplete or is not HTTP") from None
-        if not stays_open:
-            self.close()
+        finally:
+            if not stays_open:
+                self.close()
         return response
 
     def close(self) -> None:

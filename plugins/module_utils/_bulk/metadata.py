@@ -2,11 +2,14 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""Reading of the metadata of many KV version 2 secrets in one request, which OpenBao and holdfast offer."""
+"""Reading of many KV version 2 secrets. OpenBao and holdfast list the metadata of a folder in one request."""
 
 from __future__ import annotations
 
+import contextlib
+import itertools
 import typing as t
+from concurrent.futures import ThreadPoolExecutor
 from urllib.parse import urlencode
 
 from ansible_collections.holdfast.raft.plugins.module_utils import _kv
@@ -37,23 +40,47 @@ def offers_listing(product: str, version: str) -> bool:
     return product.lower() == "holdfast"
 
 
-def batches(
-    reader: BulkReader, mount: str, paths: t.Iterable[str], is_offered: bool
-) -> t.Iterator[list[tuple[str, Json]]]:
-    """Yield all `paths` in batches, each with its metadata. Where that is empty, the caller must read it itself."""
+def secrets(reader: BulkReader, mount: str, paths: t.Iterable[str], is_offered: bool) -> t.Iterator[tuple[str, Json]]:
+    """Yield each path with its metadata, while the reads of its versions are already in flight.
+
+    Where the metadata is empty, the caller must read it again, and gets the error.
+    """
+    entries = listed(reader, mount, paths, is_offered)
+    while batch := dict(itertools.islice(entries, BATCH_SIZE)):
+        unlisted = [path for path, metadata in batch.items() if not metadata]
+        with reader.reading_ahead((f"{mount}metadata/{path}", "") for path in unlisted):
+            for path in unlisted:
+                with contextlib.suppress(ApiError):
+                    batch[path] = reader.get(f"{mount}metadata/{path}")
+        reads = []
+        for path, metadata in batch.items():
+            for number in _kv.undestroyed(metadata.get("versions") or {}):
+                reads.append((f"{mount}data/{path}", f"?version={number}"))
+        with reader.reading_ahead(reads):
+            yield from batch.items()
+
+
+def listed(reader: BulkReader, mount: str, paths: t.Iterable[str], is_offered: bool) -> t.Iterator[tuple[str, Json]]:
+    """Yield each path with the metadata that its folder lists, or with {}."""
 
     def read(page: _Page) -> list[tuple[str, Json]]:
         nonlocal is_offered
-        listed: Json = {}
+        key_info: Json = {}
         if page.query and is_offered:
             try:
-                listed = reader.get(f"{mount}detailed-metadata/{page.folder}", page.query).get("key_info") or {}
+                key_info = reader.get(f"{mount}detailed-metadata/{page.folder}", page.query).get("key_info") or {}
             except (ApiError, Unreachable):  # A policy may deny it, or one broken secret may fail it.
                 is_offered = False
-        return [(page.folder + name, listed.get(name) or {}) for name in page.names]
+        return [(page.folder + name, key_info.get(name) or {}) for name in page.names]
 
-    for pages in _grouped(_pages(paths)):
-        yield [entry for entries in reader.each(read, pages, Meter("")) for entry in entries]
+    # The server prepares the next pages while the caller works on these.
+    with ThreadPoolExecutor(1) as background:
+        ready: list[tuple[str, Json]] = []
+        for pages in _grouped(_pages(paths)):
+            pending = background.submit(reader.each, read, pages, Meter(""))
+            yield from ready
+            ready = [entry for entries in pending.result() for entry in entries]
+        yield from ready
 
 
 def _pages(paths: t.Iterable[str]) -> t.Iterator[_Page]:

@@ -21,6 +21,7 @@ import weakref
 from ansible_collections.holdfast.raft.plugins.module_utils import _kv
 from ansible_collections.holdfast.raft.plugins.module_utils._bulk.connection import Connection, Response
 from ansible_collections.holdfast.raft.plugins.module_utils._bulk.meter import Meter
+from ansible_collections.holdfast.raft.plugins.module_utils._bulk.read_ahead import ReadAhead
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
     ApiError,
     RaftError,
@@ -68,6 +69,7 @@ class BulkReader(abc.ABC):
         self._outage_wait = outage_wait
         self._idle: list[Connection] = []
         self._resume_at = 0.0  # A rate limit pauses all workers.
+        self._ahead: ReadAhead | None = None
         weakref.finalize(self, _close_all, self._idle)
 
     @abc.abstractmethod
@@ -117,14 +119,23 @@ class BulkReader(abc.ABC):
 
     def versions(self, mount: str, path: str, records: Json) -> t.Iterator[tuple[str, t.Any]]:
         """Yield the number and data of each readable version of a secret. `records` has their metadata by number."""
-        for number in sorted(records, key=int):
-            if records[number].get("destroyed"):
-                continue
+        for number in _kv.undestroyed(records):
             try:
                 yield number, self.get(f"{mount}data/{path}", f"?version={number}")["data"]
             except ApiError as exc:
                 if exc.status != 404 or exc.errors or not _kv.is_due(_kv.deletion_time(records[number]), self.now()):
                     raise
+
+    @contextlib.contextmanager
+    def reading_ahead(self, reads: t.Iterable[tuple[str, str]]) -> t.Iterator[None]:
+        """Send these reads early, each a path and a query. One thread must then make them, in this order."""
+        targets = [_kv.quoted(path) + query for path, query in reads]
+        ahead = self._ahead = ReadAhead(targets, WORKERS, self._acquire, self._idle.append)
+        try:
+            yield
+        finally:
+            ahead.cancel()
+            self._ahead = None
 
     def each(self, work: t.Callable[[T], U], values: t.Sequence[T], meter: Meter | None = None) -> list[U]:
         """Call `work` for all `values` in parallel, and return the results in order. The first error ends all work."""
@@ -187,16 +198,20 @@ class BulkReader(abc.ABC):
                 raise error
             pause = min(2 * pause, LONGEST_PAUSE_S)
 
-    def _exchange(self, method: str, target: str, body: bytes | None, after_outage: bool) -> Response:
-        if after_outage:
-            self.close()
-            connection = self._connect(after_outage=True)
-        else:
-            try:
-                connection = self._idle.pop()
-            except IndexError:
-                connection = self._connect(after_outage=False)
+    def _acquire(self) -> Connection:
         try:
+            return self._idle.pop()
+        except IndexError:
+            return self._connect(after_outage=False)
+
+    def _exchange(self, method: str, target: str, body: bytes | None, after_outage: bool) -> Response:
+        ahead = self._ahead
+        try:
+            if ahead and method == "GET" and target in ahead:
+                return ahead.take(target)
+            if after_outage:
+                self.close()
+            connection = self._connect(after_outage=True) if after_outage else self._acquire()
             response = connection.request(method, target, body)
         except OSError as exc:
             raise Unreachable(f"the request to {self._url}/v1/{target} failed: {exc.strerror or exc}") from None

@@ -13,7 +13,7 @@ import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils import _kv
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.api import Api
-from ansible_collections.holdfast.raft.plugins.module_utils._bulk.metadata import BATCH_SIZE, batches, offers_listing
+from ansible_collections.holdfast.raft.plugins.module_utils._bulk import metadata as bulk_metadata
 from ansible_collections.holdfast.raft.plugins.module_utils._bulk.meter import Meter
 from ansible_collections.holdfast.raft.plugins.module_utils._bulk.reader import Json
 from ansible_collections.holdfast.raft.plugins.module_utils._drill import inside
@@ -87,8 +87,7 @@ class Extractor:
         deleted = {}
         unreadable = {}
 
-        def read(listing: tuple[str, Json]) -> SavedSecret | None:
-            path, metadata = listing
+        def read(path: str, metadata: Json) -> SavedSecret | None:
             try:
                 secret = self._secret(mount, versioned, path, metadata)
             except ApiError as exc:
@@ -101,13 +100,10 @@ class Extractor:
                 return None
             return secret
 
-        meter = Meter("Reading secrets", len(paths))
         has_secrets = False
-        pages = batches(self._browser, mount, paths, versioned and self._lists_metadata)
-        listings = itertools.chain.from_iterable(pages)
-        while batch := list(itertools.islice(listings, BATCH_SIZE)):
-            results = self._browser.each(read, batch, meter)
-            if secrets := {mount + path: secret for (path, _metadata), secret in zip(batch, results) if secret}:
+        results = ((path, read(path, metadata)) for path, metadata in self._prepared(mount, versioned, paths))
+        while batch := list(itertools.islice(results, bulk_metadata.BATCH_SIZE)):
+            if secrets := {mount + path: secret for path, secret in batch if secret}:
                 has_secrets = True
                 yield {"secrets": secrets}
         deleted = dict(sorted(deleted.items()))
@@ -120,6 +116,19 @@ class Extractor:
             yield {"absent": "it was already deleted; try `bao kv undelete`", "deleted": deleted}
         else:
             yield {"absent": self._similar_secrets(mount, versioned, relative_path)}
+
+    def _prepared(self, mount: str, versioned: bool, paths: t.Sequence[str]) -> t.Iterator[tuple[str, Json]]:
+        """Yield each path with any metadata that is known, while the reads of its values are in flight."""
+        meter = Meter("Reading secrets", len(paths))
+        if versioned:
+            for entry in bulk_metadata.secrets(self._browser, mount, paths, self._lists_metadata):
+                meter.advance()
+                yield entry
+            return
+        with self._browser.reading_ahead((mount + path, "") for path in paths):
+            for path in paths:
+                meter.advance()
+                yield path, {}
 
     def _secret(self, mount: str, versioned: bool, path: str, listed: Json) -> SavedSecret:
         if not versioned:
@@ -191,7 +200,7 @@ def extract(order: Order, report: dict[str, t.Any]) -> None:
     with inside.restored(order, report) as server:
         Browser(server.api).lift_rate_limits()
         Browser(server.api).disable_audit()
-        extractor = Extractor(server.api, offers_listing(order.product, report["version"]))
+        extractor = Extractor(server.api, bulk_metadata.offers_listing(order.product, report["version"]))
         report["result"] = transfer.encrypt(order.task["key"], extractor.parts(order.task["items"]))
 
 

@@ -320,9 +320,9 @@ class Survey:
         self._meter.total += len(paths)
         if versioned:
             is_offered = metadata.offers_listing(self._reader.product, self._reader.version)
-            for batch in metadata.batches(self._reader, mount, paths, is_offered):
-                self._reader.each(lambda entry: self._versioned_secret(mount, *entry), batch, self._meter)
-                batch.clear()  # A large one must not stay in memory beside the next.
+            for path, listed in metadata.secrets(self._reader, mount, paths, is_offered):
+                self._versioned_secret(mount, path, listed)
+                self._meter.advance()
         else:
             self._each(functools.partial(self._plain_secret, mount), paths, self._meter)
         return len(paths)

@@ -15,7 +15,7 @@ import pytest
 from framework.waiting import until
 
 from ansible_collections.holdfast.raft.plugins.module_utils._bulk import metadata, meter, reader
-from ansible_collections.holdfast.raft.plugins.module_utils._bulk.connection import HttpConnection, Response
+from ansible_collections.holdfast.raft.plugins.module_utils._bulk.connection import Connection, HttpConnection, Response
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, RaftError, Unreachable
 from ansible_collections.holdfast.raft.plugins.module_utils._items.live import LiveCluster
 from ansible_collections.holdfast.raft.plugins.plugin_utils import _progress
@@ -151,8 +151,45 @@ def test_which_servers_list_metadata(product, version, offered):
 @pytest.mark.parametrize(("folder", "requests"), [("a/", 1), ("a//", 0), ("a/../", 0)])
 def test_a_failed_or_unsafe_listing_loses_no_secret(folder, requests):
     server, paths = Scripted(failure(403)), [folder + name for name in "xyz"]
-    assert list(metadata.batches(server, "kv/", paths, is_offered=True)) == [[(path, {}) for path in paths]]
+    assert list(metadata.listed(server, "kv/", paths, is_offered=True)) == [(path, {}) for path in paths]
     assert len(server.targets) == requests
+
+
+class Echo(Connection):
+    """A connection that responds with the target, or once with its entry in `faults`."""
+
+    def __init__(self, sent, faults):
+        self.sent, self.faults, self.target = sent, faults, None
+
+    def begin(self, _method, target, _body):
+        assert self.target is None, "the connection is closed, or has an outstanding response"
+        self.target = target
+        self.sent.append(target)
+
+    def finish(self):
+        target, self.target = self.target, None
+        response = self.faults.pop(target, Response(200, json.dumps({"data": {"name": target}}).encode()))
+        if isinstance(response, Exception):
+            raise response
+        return response
+
+    def close(self):
+        self.target = "closed"
+
+
+@pytest.mark.usefixtures("pauses")
+@pytest.mark.parametrize("fault", [None, failure(429), failure(503), ConnectionResetError()])
+@pytest.mark.parametrize("step", [1, 20])
+def test_each_read_ahead_gets_its_own_response(fault, step):
+    server, sent, faults = Scripted(), [], {"20": fault} if fault else {}
+    server._connect = lambda after_outage: Echo(sent, faults)
+    names = [str(number) for number in range(70)]
+    with server.reading_ahead((name, "") for name in names):
+        assert server.get("0")
+        assert sent == names[: reader.WORKERS]
+        assert [server.get(name)["name"] for name in names[step::step]] == names[step::step]
+    assert fault or sent == names
+    assert server.get("other")["name"] == "other"
 
 
 def test_work_runs_in_parallel_and_keeps_its_order():

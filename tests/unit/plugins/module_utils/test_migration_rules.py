@@ -198,6 +198,12 @@ def test_a_bulk_connection_verifies_the_server(client: Client) -> None:
             Client(client.url, settings).bulk_connection().request("GET", "sys/health", None)
 
 
+def test_use_proxy_gives_the_same_inventory(client: Client, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("no_proxy", "*")
+    proxied = Client(client.url, Settings(token="t", ca_cert=client.settings.ca_cert, use_proxy=True))
+    assert sorted(surveyed(proxied)[0].items) == sorted(surveyed(client)[0].items)
+
+
 def test_an_inventory_is_read_whole_or_not_at_all(client: Client, tmp_path: pathlib.Path) -> None:
     inventory, path = surveyed(client)[0], tmp_path / "inventory"
     record.save(inventory, str(path))
