@@ -24,14 +24,17 @@ INTERVAL_S = 10.0
 
 @contextlib.contextmanager
 def showing(read_line: t.Callable[[], str]) -> t.Iterator[None]:
-    """Show the result of `read_line` at intervals, unless it is empty."""
+    """Show the result of `read_line` at intervals, unless it is empty.
+
+    It goes to standard error, because some callbacks print JSON on standard output.
+    """
     ended = threading.Event()
     began = time.monotonic()
 
     def show() -> None:
         while not ended.wait(INTERVAL_S):
             if (line := read_line()) and not ended.is_set():
-                Display().display(f"{line} ({time.monotonic() - began:.0f} s)")
+                Display().display(f"{line} ({time.monotonic() - began:.0f} s)", stderr=True)
 
     thread = threading.Thread(target=contextvars.copy_context().run, args=(show,), daemon=True)
     thread.start()

@@ -104,10 +104,10 @@ class SandboxHost:
         if connection.transport.rpartition(".")[2] in ("local", "ssh"):  # Others may allow only one command at a time.
             connection.become = None
             command = shlex.join([self.server["interpreter"], "-I", "-S", "-c", READ_PROGRESS, order.progress_name])
-            with contextlib.suppress(AnsibleError):
+            with contextlib.suppress(AnsibleError, OSError):
                 _status, output, _errors = connection.exec_command(command, sudoable=False)
                 line = output.decode("ascii", "replace").partition(PROGRESS_MARK)[2].strip()
-        return f"{self._task_vars['inventory_hostname']}: {line or 'Opening the snapshot'}"
+        return f"{self._task_vars['inventory_hostname']}: {line or 'Working on the snapshot'}"
 
 
 def _joined(start: bytes, paths: t.Iterable[str]) -> bytes:

@@ -39,8 +39,8 @@ class Meter:
         """Count finished work. The caller keeps other threads from doing so at the same time."""
         if not self.activity:
             return
-        Meter.current = self
         self.count += count
+        Meter.current = None if self.count == self.total else self  # Other work follows, such as an upgrade.
         now = time.monotonic()
         if now - self._written >= WRITE_INTERVAL_S:
             self._written = now
