@@ -284,6 +284,7 @@ def spawn(options: argparse.Namespace, notify: str) -> subprocess.Popen[bytes]:
         libc = ctypes.CDLL(None)
 
         def dies_with_its_supervisor() -> None:
+            given["preexec_fn"]()  # This comes first, because a change of the account clears the signal.
             libc.prctl(PR_SET_PDEATHSIG, signal.SIGTERM)
 
         return subprocess.Popen(
@@ -292,7 +293,7 @@ def spawn(options: argparse.Namespace, notify: str) -> subprocess.Popen[bytes]:
             stdout=log,
             stderr=log,
             preexec_fn=dies_with_its_supervisor,
-            **{**given, "env": {**given["env"], "HOLDFAST_CONFIG_HASH": options.hash, "NOTIFY_SOCKET": notify}},
+            env={**given["env"], "HOLDFAST_CONFIG_HASH": options.hash, "NOTIFY_SOCKET": notify},
         )
     finally:
         os.close(log)
@@ -301,13 +302,15 @@ def spawn(options: argparse.Namespace, notify: str) -> subprocess.Popen[bytes]:
 def surroundings(options: argparse.Namespace) -> dict[str, t.Any]:
     """Return the subprocess arguments that set COMMAND's environment and account."""
     account = pwd.getpwnam(options.user) if options.user and os.getuid() == 0 else None
-    return {
-        "env": {**os.environ, **variables(options.environment)},
-        "user": account.pw_uid if account else None,
-        "group": account.pw_gid if account else None,
-        "extra_groups": [] if account else None,
-        "umask": 0o077,
-    }
+
+    def enter_account() -> None:  # subprocess has arguments for this only since Python 3.9.
+        os.umask(0o077)
+        if account:
+            os.setgroups([])
+            os.setregid(account.pw_gid, account.pw_gid)
+            os.setreuid(account.pw_uid, account.pw_uid)
+
+    return {"env": {**os.environ, **variables(options.environment)}, "preexec_fn": enter_account}
 
 
 def variables(path: pathlib.Path | None) -> dict[str, str]:
@@ -381,7 +384,7 @@ def main() -> None:
     options = parse(sys.argv[1:])
     try:
         result = VERBS[options.verb](options)
-    except (Failed, OSError) as exc:
+    except (Failed, OSError, subprocess.SubprocessError) as exc:
         sys.exit(f"{options.verb} failed: {exc}")
     print(json.dumps(result))
 

@@ -256,3 +256,25 @@ def test_a_check_runs_to_completion_with_the_environment(supervised: Supervised)
     assert wrong.stderr == "check failed: default_lease_ttl: soon\n"
     assert supervised.result("check", "--", sys.executable, "-c", "pass") == {"changed": False}
     assert not (supervised.run_dir / "state.json").exists()
+
+
+AS_ON_PYTHON_3_8 = """
+import runpy, subprocess, sys
+def popen(*arguments, original=subprocess.Popen, **options):
+    if {"user", "group", "extra_groups", "umask"} & set(options):
+        raise OSError("Python 3.8 lacks these arguments")
+    return original(*arguments, **options)
+subprocess.Popen = popen
+runpy.run_path(sys.argv.pop(1), run_name="__main__")
+"""
+
+
+@pytest.mark.parametrize("verb", ["start", "check"])
+def test_the_account_and_umask_are_set_on_python_3_8(supervised: Supervised, verb: str) -> None:
+    arguments = [sys.executable, "-c", AS_ON_PYTHON_3_8, SUPERVISE, verb, "--user", "nobody"]
+    arguments += ["--run", supervised.run_dir, "--log", supervised.log]
+    arguments += ["--", "/bin/sh", "-c", "echo $(umask) $(id -u) $(id -G); exit 1"]
+    done = subprocess.run(arguments, capture_output=True, text=True, timeout=60, check=False)
+    nobody = pwd.getpwnam("nobody")
+    account = f"{os.getuid()} " if os.getuid() else f"{nobody.pw_uid} {nobody.pw_gid}\n"
+    assert f"0077 {account}" in done.stderr
