@@ -21,11 +21,6 @@ steps:
     changed: 0
   - play: status
     changed: 0
-  - play: rolling_restart
-    variables: {holdfast_reboot: true}
-  - schedule: 3600
-    keep: 0
-  - play: snapshot_schedule
   - hosts: {vault4: bookworm, vault5: bookworm}
   - play: grow
   - play: snapshot
