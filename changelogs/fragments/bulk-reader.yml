@@ -1,6 +1,6 @@
 ---
 minor_changes:
-  - drill, migrate, recover_secrets - large clusters are read several times faster, and with less memory.
+  - drill, migrate, recover_secrets - large clusters are read faster, over connections that stay open.
   - drill, migrate, recover_secrets - long work shows its count, its total and its rate every ten seconds.
   - migration_check - the new option ``known_secrets`` takes the result of ``migration_proof``, which saves a reading.
 bugfixes:

@@ -4,7 +4,7 @@
 
 """An HTTP/1.1 connection for very many small requests.
 
-http.client spends more processor time on a response's headers than the server spends on the whole request.
+With http.client, the client needs about as much processor time as the server.
 """
 
 from __future__ import annotations

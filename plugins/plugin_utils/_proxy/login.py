@@ -23,7 +23,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values im
 REQUIRED_OPTIONS = (
     "ControlMaster=yes",
     "ControlPersist=10",  # The supervisor attaches within this time.
-    "Compression=no",  # TLS cannot be compressed, and the attempt makes a snapshot several times slower.
+    "Compression=no",  # TLS cannot be compressed, so the attempt only costs time.
     "LogLevel=INFO",
     "ClearAllForwardings=yes",
     "ServerAliveInterval=5",
