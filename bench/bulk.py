@@ -58,12 +58,19 @@ def load(server: SingleServer, count: int, connections: int) -> dict[str, float]
 
 
 def latency(server: SingleServer, count: int) -> str:
+    """Describe another client's latency alone, and in the worst period of a whole reading."""
     alone = load(server, count, 1)
     with ThreadPoolExecutor() as pool:
-        beside = pool.submit(load, server, count, 1)
-        while not beside.done():
-            Reader(Api(server.url, server.token)).read()
-    return ", ".join(f"{name} from {alone[name]:.1f} to {beside.result()[name]:.1f} ms" for name in ("p50", "p99"))
+        reading = pool.submit(Reader(Api(server.url, server.token)).read)
+        periods = [load(server, count, 1)]
+        while not reading.done():
+            periods.append(load(server, count, 1))
+        reading.result()
+    changes = []
+    for name in ("p50", "p99"):
+        worst = max(period[name] for period in periods)
+        changes.append(f"{name} from {alone[name]:.1f} to {worst:.1f} ms")
+    return ", ".join(changes)
 
 
 def measure(server: SingleServer, count: int, place: Path, base: str) -> None:
