@@ -22,7 +22,7 @@ from . import bucket, cgroups, jobs
 from .images import Failed, NoImages, image
 from .inside import NO_MACHINES
 from .lab import OURS
-from .packages import ROOT, prepare
+from .packages import OLDER, OLDER_VAULT, OPENBAO, ROOT, prepare
 from .scenario import load, names
 
 CI = "--ci"
@@ -73,10 +73,25 @@ def without_images(suites: set[str]) -> str:
 
 def live_program(release: str) -> tuple[str, str]:
     """Return the path of an OpenBao or Vault binary, and the reason to report if there is none."""
-    done = subprocess.run(
-        [sys.executable, str(ROOT / "tools" / "live_server.py"), release], capture_output=True, text=True, check=False
-    )
+    if release == OPENBAO:
+        return openbao_program()
+    environment = dict(os.environ)
+    if release == OLDER_VAULT:
+        release = OLDER
+        environment.update(BAO_BIN="", BAO_BIN_OLDER="")
+    command = [sys.executable, str(ROOT / "tools" / "live_server.py"), release]
+    done = subprocess.run(command, env=environment, capture_output=True, text=True, check=False)
     return done.stdout.strip(), done.stderr.strip()
+
+
+def openbao_program() -> tuple[str, str]:
+    """Return BAO_BIN if it is OpenBao, and the reason to report otherwise."""
+    program = shutil.which(os.environ.get("BAO_BIN", ""))
+    if program:
+        version = subprocess.run([program, "version"], capture_output=True, text=True, check=False).stdout
+        if version.startswith("OpenBao"):
+            return program, ""
+    return "", "no BAO_BIN names the program of an OpenBao"
 
 
 def main(words: list[str]) -> int:

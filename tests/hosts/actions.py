@@ -15,8 +15,7 @@ import threading
 import time
 import typing as t
 
-import requests
-from framework import used_vault
+from framework import layouts, used_vault
 from framework.release_mirror import Mirror
 from health.cases import of_seed
 from health.cluster import Cluster
@@ -28,6 +27,7 @@ from .detector import Detector
 from .lab import NETWORK, OURS, Lab
 from .ledger import Span
 from .packages import THEIRS, publish
+from .unmanaged import Unmanaged
 from .waits import Waits
 
 
@@ -67,6 +67,12 @@ class Actions:
         self._every = 0
         self.longest = Outage(0, 0)
 
+    @functools.cached_property
+    def _unmanaged(self) -> Unmanaged:
+        if not self._lab.layout:
+            raise Unexpected("this step needs a scenario with a layout")
+        return Unmanaged(self._lab, self._lab.layout)
+
     def hosts(self, hosts: dict[str, str]) -> None:
         """Create bare machines (name -> Debian suite) and add them to the inventory group.
 
@@ -85,6 +91,45 @@ class Actions:
         """Set inventory variables for all later plays."""
         self._lab.variables.update(variables)
 
+    def install(self, names: list[str]) -> None:
+        """Make these hosts a cluster in the scenario's layout, without the collection, and start the clients."""
+        self._unmanaged.install(names)
+        self._judge(math.inf, unsealed=False, without=())
+
+    def inventory(self, file: str, added: list[str] | None = None) -> None:
+        """Let later plays use this file in the administrator's home unedited, or the lab's inventory if it is empty.
+
+        The hosts in `added` go into a second file, with certificates of the layout's CA. After a step `release`, the
+        plays get its file with `-e`.
+        """
+        self._lab.inventories = [file] if file else []
+        if file and layouts.SECRET in (self._lab.home / file).read_text():
+            raise Unexpected(f"{file} contains a value of the servers' environment")
+        if added:
+            self._lab.inventories.append(self._unmanaged.write_added_hosts(added))
+
+    def adopted(self, count: int) -> None:
+        """Check that this many of the layout's servers run the collection's copy of the program.
+
+        The cluster's ID, name, version, seal and members must be the same as after `install`, and its audit log must
+        grow.
+        """
+        names = self._unmanaged.adopted_hosts()
+        if len(names) != count:
+            raise Unexpected(f"the adopted servers are {names}, but there should be {count}")
+        if differences := self._unmanaged.changed_identity():
+            raise Unexpected("; ".join(differences))
+        self._unmanaged.wait_for_audit()
+
+    def unchanged(self, host: str, removed: bool = False) -> None:
+        """Check that one host or `all` have the same files and accounts as after `install`, and none of ours.
+
+        With `removed`, the unit must be stopped and disabled, and the server's data must be gone.
+        """
+        for name in self._lab.members if host == "all" else [host]:
+            if differences := self._unmanaged.changed_files(name, removed):
+                raise Unexpected("\n  ".join([f"{name} has changed:", *differences]))
+
     def release(self, name: str) -> None:
         """Select the release that later plays install.
 
@@ -94,6 +139,8 @@ class Actions:
         - `live`: an OpenBao or Vault release file
         - `older`: an earlier version of that product
         - `vault`: Vault, whichever product `live` is
+        - `older_vault`: an earlier version of that, which the layouts of Vault run
+        - `openbao`: BAO_BIN, which must be OpenBao
         """
         self._lab.release, self._detector.fresh = name, name not in THEIRS
 
@@ -147,10 +194,7 @@ class Actions:
             self._write(host, f"filled/{number}", value=secrets.token_hex(125_000))
 
     def _write(self, host: str, /, path: str, **body: t.Any) -> t.Any:
-        headers = {"X-Vault-Token": json.loads(self._lab.keys.read_text())["root_token"]}
-        with requests.Session() as session:
-            session.trust_env, session.verify = False, str(self._lab.ca)
-            response = session.post(f"{self._lab.url(host)}/v1/{path}", json=body, headers=headers, timeout=60)
+        response = self._lab.request("POST", host, path, body)
         if not response.ok:
             raise Unexpected(f"{path} was not written: {response.text}")
         return response.json() if response.content else {}
@@ -257,6 +301,7 @@ class Actions:
         kills: bool = False,
         prints: str = "",
         unused: bool = False,
+        interrupted: bool = False,
         job: jobs.Job | None = None,
     ) -> None:
         """Run one of the collection's playbooks, or a file of the example or of tests/hosts/playbooks.
@@ -272,6 +317,7 @@ class Actions:
         - `kills`: kill the leader as soon as a server is unavailable; it need not serve afterwards
         - `prints`: a regular expression that the output must match
         - `unused`: the clients do not use the cluster afterwards, because it is sealed or only waits for a restore
+        - `interrupted`: kill the playbook with SIGKILL as soon as one server of the layout is adopted
         - `job`: the launch that runs the playbook; the step `job` sets this
         """
         # No server is in service after these.
@@ -285,17 +331,17 @@ class Actions:
         began, killed = time.monotonic(), list[str]()
         if kills:
             threading.Thread(target=self._kill_leader, args=(began, killed), daemon=True).start()
+        kill_when = self._unmanaged.adopted_hosts if interrupted else None
         play = (
             self._lab.job(job, variables, bool(fails))
             if job
-            else self._lab.play(playbook, variables, fails=bool(fails))
+            else self._lab.play(playbook, variables, fails=bool(fails), kill_when=kill_when)
         )
         if changed is not None and play.changed != changed:
             raise Unexpected(f"{playbook} changed {play.changed} instead of {changed}:\n{play.output}")
         if not re.search(fails or prints, " ".join(play.output.split())):
             raise Unexpected(f"{playbook} did not say {fails or prints!r}:\n{play.output}")
-        if self._bucket and self._bucket.secret in play.output:
-            raise Unexpected(f"{playbook} showed the secret key of the S3 server:\n{play.output}")
+        self._check_secrecy(playbook, play.output)
         if kills and not killed:
             raise Unexpected(f"{playbook} ended before the leader was killed:\n{play.output}")
         most = self._detector.ledger.away(began)
@@ -315,11 +361,20 @@ class Actions:
         if not last:
             self._judge(self._bound if outage is None else outage, unsealed, {*without, *killed})
 
-    def check(self, playbook: str, prints: str) -> None:
-        """Run a playbook with --check. Its output must match the regular expression `prints`."""
-        output = self._lab.play(playbook, {}, check=True).output
-        if not re.search(prints, " ".join(output.split())):
-            raise Unexpected(f"{playbook} --check did not say {prints!r}:\n{output}")
+    def check(
+        self, playbook: str, prints: str = "", variables: dict[str, t.Any] | None = None, fails: str = ""
+    ) -> None:
+        """Run a playbook with --check and --diff. The options are those of `play`."""
+        output = self._lab.play(playbook, variables or {}, fails=bool(fails), check=True).output
+        if not re.search(fails or prints, " ".join(output.split())):
+            raise Unexpected(f"{playbook} --check did not say {fails or prints!r}:\n{output}")
+        self._check_secrecy(playbook, output)
+
+    def _check_secrecy(self, playbook: str, output: str) -> None:
+        if self._bucket and self._bucket.secret in output:
+            raise Unexpected(f"{playbook} showed the secret key of the S3 server:\n{output}")
+        if layouts.SECRET in output or layouts.SEAL_KEY in output:
+            raise Unexpected(f"{playbook} showed a secret of the layout:\n{output}")
 
     def job(
         self, name: str, answers: dict[str, t.Any] | None = None, volume: str = ".holdfast", **options: t.Any
@@ -364,6 +419,7 @@ class Actions:
             outage = max(
                 (Outage(ended - began - self._waits.during(Span(began, ended)), ended - began) for began, ended in gaps)
             )
+            print(f"           longest outage {outage}", flush=True)
             self.longest = max(self.longest, outage)
             if outage.own > bound:
                 raise Unexpected(f"for {outage} no server took a write; {bound} s are allowed")

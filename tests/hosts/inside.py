@@ -24,7 +24,7 @@ NO_MACHINES = 77
 def main(scenario: Scenario, packages: Packages, place: pathlib.Path, report: pathlib.Path) -> int:
     for directory in (str(place), "/run"):
         call("mount", "-t", "tmpfs", "-o", "mode=755", "tmpfs", directory)
-    lab = Lab(place, packages, scenario.service)
+    lab = Lab(place, packages, scenario.service, scenario.layout)
     if scenario.bastion:
         lab.add_bastion(scenario.bastion)
     actions = Actions(lab, scenario.outage)
@@ -40,7 +40,7 @@ def main(scenario: Scenario, packages: Packages, place: pathlib.Path, report: pa
         for name, machine in lab.machines.items():
             if machine.running:
                 log = machine.shell(
-                    "journalctl -n 20 --no-pager -o cat -u holdfast -u openbao -u vault -u 'holdfast-snapshot*'",
+                    "journalctl -n 20 --no-pager -o cat -u holdfast -u openbao -u bao -u vault -u 'holdfast-snapshot*'",
                     check=False,
                 ).stdout
                 print(f"--- {name}:\n{log}")

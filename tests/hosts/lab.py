@@ -8,12 +8,16 @@ import json
 import os
 import pathlib
 import re
+import signal
 import subprocess
 import sys
+import tempfile
 import time
 import typing as t
 
+import requests
 import yaml
+from framework import layouts
 
 from . import jobs
 from .bastion import DOMAIN, Bastion
@@ -46,12 +50,18 @@ class Play(t.NamedTuple):
 class Lab:
     """A test network that lives in this process's namespaces and stores its files in `place`."""
 
-    def __init__(self, place: pathlib.Path, packages: Packages, service: str = OURS) -> None:
+    def __init__(self, place: pathlib.Path, packages: Packages, service: str = OURS, layout: str = "") -> None:
         """Set up the network. `service` is the servers' systemd unit.
 
         For a product other than holdfast, it is also the name of the inventory group and of a program on every host.
+        With a `layout` of tests/framework/layouts.py, the group is named after its product, and the hosts are bare.
         """
         self.place, self.packages, self.service = place, packages, service
+        self.layout, self._scheme = layout, "https"
+        if layout:
+            description = layouts.describe(layout)
+            self.service, self._scheme = description.product, description.scheme
+        self.inventories: list[str] = []  # Files that plays use instead of the lab's own inventory.
         self.machines: dict[str, Machine] = {}
         self.members: list[str] = []  # The hosts in the inventory group.
         self.retired: list[str] = []
@@ -82,7 +92,7 @@ class Lab:
         address = self.machines[name].address if name in self.machines else f"{NETWORK}{11 + len(self.machines)}"
         self._built += 1
         layers = [self.packages.images[suite]]
-        if self.service != OURS:
+        if self.service != OURS and not self.layout:
             layers.insert(0, self.packages.live)
         machine = Machine(name, address, layers, self.place / f"machine-{self._built}", self._key)
         self.machines[name] = machine
@@ -134,7 +144,14 @@ class Lab:
         return self.home / "ca.pem" if self.service != OURS else self._holdfast_home / "pki" / "ca.pem"
 
     def url(self, name: str) -> str:
-        return f"https://{self._address(name)}:8200"
+        return f"{self._scheme}://{self._address(name)}:8200"
+
+    def request(self, method: str, name: str, path: str, body: t.Any = None) -> requests.Response:
+        """Send a request to a server's API, with the root token if there is one yet."""
+        headers = {"X-Vault-Token": json.loads(self.keys.read_text())["root_token"]} if self.keys.exists() else {}
+        with requests.Session() as session:
+            session.trust_env, session.verify = False, str(self.ca)
+            return session.request(method, f"{self.url(name)}/v1/{path}", json=body, headers=headers, timeout=60)
 
     def _address(self, name: str) -> str:
         return f"{name}.{DOMAIN}" if self.bastion else self.machines[name].address
@@ -153,8 +170,18 @@ class Lab:
         for path in self._ssh_sockets.glob("*"):
             subprocess.run(["ssh", "-S", str(path), "-O", "exit", "localhost"], capture_output=True, check=False)
 
-    def play(self, playbook: str, variables: dict[str, t.Any], fails: bool = False, check: bool = False) -> Play:
-        """Run a playbook of the installed collection, or a file, as an administrator would, and wait for it."""
+    def play(
+        self,
+        playbook: str,
+        variables: dict[str, t.Any],
+        fails: bool = False,
+        check: bool = False,
+        kill_when: t.Callable[[], object] | None = None,
+    ) -> Play:
+        """Run a playbook of the installed collection, or a file, as an administrator would, and wait for it.
+
+        With `kill_when`, the run must last until that function returns a true value. Its process group is then killed.
+        """
         command = [
             str(PROGRAMS / "ansible-playbook"),
             *self.arguments(playbook),
@@ -165,25 +192,42 @@ class Lab:
         if self.bastion and not self.direct:
             command = self.bastion.command_outside(command)
         began = time.monotonic()
-        done = subprocess.run(
-            command,
-            env=self.environment(),
-            cwd=self.home,
-            stdin=subprocess.DEVNULL,
-            stdout=subprocess.PIPE,
-            stderr=subprocess.STDOUT,
-            text=True,
-            check=False,
-        )
-        if (done.returncode != 0) != fails:
-            raise PlayFailed(f"{playbook} ended with {done.returncode}:\n{done.stdout[-12000:]}")
-        changed = sum(int(count) for _host, count in RECAP.findall(done.stdout))
-        return Play(began, time.monotonic(), changed, done.stdout)
+        status, output = self._run(command, kill_when)
+        as_expected = status == -signal.SIGKILL if kill_when else (status != 0) == fails
+        if not as_expected:
+            raise PlayFailed(f"{playbook} ended with {status}:\n{output[-12000:]}")
+        changed = sum(int(count) for _host, count in RECAP.findall(output))
+        return Play(began, time.monotonic(), changed, output)
+
+    def _run(self, command: list[str], kill_when: t.Callable[[], object] | None) -> tuple[int, str]:
+        """Return the exit status and the output of a command in the administrator's shell."""
+        # Ansible's workers have their own sessions. They outlive a kill, and would keep a pipe open.
+        with tempfile.NamedTemporaryFile("a", dir=self.place) as log:
+            process = subprocess.Popen(
+                command,
+                env=self.environment(),
+                cwd=self.home,
+                stdin=subprocess.DEVNULL,
+                stdout=log,
+                stderr=subprocess.STDOUT,
+                start_new_session=kill_when is not None,
+            )
+            while kill_when and process.poll() is None:
+                if kill_when():
+                    os.killpg(process.pid, signal.SIGKILL)
+                    break
+                time.sleep(1)
+            return process.wait(), pathlib.Path(log.name).read_text()
 
     def arguments(self, playbook: str) -> list[str]:
         """Write the current inventory, and return the arguments that select it and the playbook."""
         directory = self.home if self._example else FILES
         name = str(directory / playbook) if playbook.endswith(".yml") else f"holdfast.raft.{playbook}"
+        if self.inventories:
+            arguments = [word for path in self.inventories for word in ("-i", path)]
+            if self.release in THEIRS:
+                arguments += ["-e", json.dumps({"holdfast_release": str(self.packages.archives[self.release])})]
+            return [*arguments, name]
         if not self._example:
             return ["-i", self._inventory(), name]
         inventory = self._hosts()["all"]

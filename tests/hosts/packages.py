@@ -17,7 +17,7 @@ import sys
 import tarfile
 import zipfile
 
-from framework import ROOT
+from framework import ROOT, layouts
 from framework.release_mirror import Signer
 from released.versions import COMMITS
 
@@ -32,7 +32,9 @@ TARGETS = tuple(f"{python}-{platform.machine()}-{libc}" for python, libc in PLAT
 THIS = "this"
 PREVIOUS, PREVIOUS_COMMIT = "previous", COMMITS["0.3.0"]
 LIVE, OLDER, VAULT = "live", "older", "vault"  # OpenBao or Vault release files.
-THEIRS = {LIVE, OLDER, VAULT}
+OLDER_VAULT, OPENBAO = "older_vault", "openbao"
+THEIRS = {LIVE, OLDER, VAULT, OLDER_VAULT, OPENBAO}
+RELEASE_OF_PRODUCT = {layouts.VAULT: OLDER_VAULT, layouts.OPENBAO: OPENBAO}  # What a layout's hosts run.
 # Other server releases are made from the checkout by appending a line to this file.
 CHANGED = "src/holdfast/cli/server.py"
 RELEASES = {"next": "# the next release", "broken": 'raise SystemExit("this release is broken")'}

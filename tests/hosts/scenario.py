@@ -12,10 +12,11 @@ import pathlib
 import typing as t
 
 import yaml
+from framework import layouts
 
 from .actions import Actions
 from .lab import OURS
-from .packages import LIVE, THEIRS
+from .packages import LIVE, RELEASE_OF_PRODUCT, THEIRS
 
 FOLDER = pathlib.Path(__file__).resolve().parent / "scenarios"
 
@@ -44,6 +45,7 @@ class Scenario:
     outage: float  # The maximum number of seconds without a successful write, unless a step overrides it.
     steps: list[Step]
     service: str = OURS  # For unmanaged OpenBao or Vault servers, the name of their unit, group and program.
+    layout: str = ""  # The layout in tests/framework/layouts.py that the step `install` sets up.
     bastion: str = ""  # The Debian suite of a bastion, through which alone the plays reach the hosts.
     ci: bool = False  # CI runs the scenario. `make gates` runs the others.
 
@@ -56,11 +58,14 @@ class Scenario:
     @property
     def releases(self) -> set[str]:
         """Return the releases that the scenario installs."""
-        return {step.value for step in self.steps if step.action in ("release", "mirror")}
+        releases = {step.value for step in self.steps if step.action in ("release", "mirror")}
+        if self.layout:
+            releases.add(RELEASE_OF_PRODUCT[layouts.describe(self.layout).product])
+        return releases
 
     @property
     def programs(self) -> set[str]:
-        """Return the OpenBao or Vault releases that the scenario needs, out of `live`, `older` and `vault`."""
+        """Return the OpenBao or Vault releases that the scenario needs, out of THEIRS."""
         return self.releases & THEIRS | ({LIVE} if self.service != OURS else set())
 
 
