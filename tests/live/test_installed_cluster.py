@@ -94,7 +94,7 @@ def test_each_playbook_works_with_its_own_policy(cluster: Installed) -> None:
 
 def test_the_documented_commands_work(cluster: Installed) -> None:
     """The page's inventory is adapted to this cluster's hosts and files."""
-    inventory, _other = blocks("yaml")
+    inventory = blocks("yaml")[0]
     (group,) = yaml.safe_load(inventory).values()
     assert set(group["vars"]) - {"holdfast_service"} <= set(cluster.variables)
     cluster.settle()
@@ -105,6 +105,8 @@ def test_the_documented_commands_work(cluster: Installed) -> None:
     for command in commands:
         if command.endswith(" holdfast.raft.rolling_restart"):
             continue  # The next test covers this.
+        if "holdfast_before_host=" in command:
+            continue  # test_existing_cluster_page.py covers this.
         done = cluster.typed(command.replace("~/production.json", "init.json"))
         assert done.status == 0, done.text
 
