@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
 about: the example whose site.yml imports build between two other plays
-ci: true
 outage: 2
 steps:
   - hosts: {vault1: bookworm, vault2: bookworm, vault3: bookworm, web1: bookworm}

@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
 about: a second administrator, who has at first neither keys nor CA, and whose inventory names other addresses
-ci: true
 outage: 1
 steps:
   - hosts: {vault1: bookworm, vault2: trixie, vault3: bookworm}
