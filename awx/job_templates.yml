@@ -345,6 +345,25 @@ controller_templates:
     survey_enabled: true
     survey_spec: '{{ lookup(''ansible.builtin.file'', ''surveys/migrate.json'') | from_json
       }}'
+  - name: holdfast - adopt
+    description: Write the inventory of servers that another tool has installed, take them over,
+      or give them back.
+    playbook: adopt.yml
+    project: holdfast
+    inventory: holdfast
+    job_type: run
+    credentials:
+      - holdfast hosts
+      - holdfast cluster
+    become_enabled: false
+    diff_mode: true
+    verbosity: 0
+    allow_simultaneous: false
+    job_slice_count: 1
+    ask_limit_on_launch: false
+    timeout: 3600
+    survey_enabled: true
+    survey_spec: '{{ lookup(''ansible.builtin.file'', ''surveys/adopt.json'') | from_json }}'
   - name: holdfast - seal
     description: Seal all servers at once, after a break-in. Nobody can read their data until
       they are unsealed.

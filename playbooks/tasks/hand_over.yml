@@ -6,6 +6,11 @@
   block:
     - name: Run the restart check, and move leadership away
       ansible.builtin.import_tasks: yield.yml
+
+    - name: Check that it serves every mount
+      holdfast.raft.cluster_plan:
+        step: check_mounts
+      when: holdfast_plan.dead_mounts is defined
   rescue:
     - name: Find out whether the new configuration has failed
       holdfast.raft.cluster_plan:
@@ -13,6 +18,7 @@
         result:
           msg: "{{ ansible_failed_result.msg }}"
           stepping_down: "{{ ansible_failed_task.action is search('raft_step_down') }}"
+          checking_mounts: "{{ ansible_failed_task.action is search('cluster_plan') }}"
           denied: "{{ ansible_failed_result.status | default(0) == 403 }}"
       register: holdfast_plan
 

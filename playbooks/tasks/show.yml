@@ -16,6 +16,13 @@
   run_once: true
   when: holdfast_plan.checks_policies | default(false)
 
+- name: Create the cluster's directory on the controller
+  ansible.builtin.include_tasks: create_directories.yml
+  run_once: true
+  vars:
+    _hf_directories: ["{{ _hf_summary.shell_file | dirname }}"]
+  when: _hf_summary.shell | length > 0
+
 - name: Write the shell variables for clients on the controller
   holdfast.raft.on_controller:
     copy:

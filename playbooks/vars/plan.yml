@@ -4,11 +4,15 @@
 # The plan holds no secret, so the token is added here.
 holdfast_api: "{{ holdfast_plan.api | combine({'token': holdfast_token | default('', true)}) }}"
 holdfast_node_cluster_name: "{{ holdfast_plan.name }}"
-holdfast_node_tls_ca_src: "{{ holdfast_ca_cert | default(holdfast_plan.ca, true) | holdfast.raft.absolute }}"
+_hf_own_certificate: "{{ inventory_hostname in holdfast_plan.own_certificates }}"
+holdfast_node_tls_ca_src: >-
+  {{ '' if _hf_own_certificate else holdfast_ca_cert | default(holdfast_plan.ca, true) | holdfast.raft.absolute }}
 holdfast_node_tls_cert_src: >-
-  {{ holdfast_tls_cert | default(holdfast_plan.certificate_dir ~ '/' ~ inventory_hostname ~ '.pem', true) }}
+  {{ '' if _hf_own_certificate
+     else holdfast_tls_cert | default(holdfast_plan.certificate_dir ~ '/' ~ inventory_hostname ~ '.pem', true) }}
 holdfast_node_tls_key_src: >-
-  {{ holdfast_tls_key | default(holdfast_plan.certificate_dir ~ '/' ~ inventory_hostname ~ '.key', true) }}
+  {{ '' if _hf_own_certificate
+     else holdfast_tls_key | default(holdfast_plan.certificate_dir ~ '/' ~ inventory_hostname ~ '.key', true) }}
 holdfast_node_seal_key_src: "{{ holdfast_plan.seal_key }}"
 holdfast_node_previous_seal_key_src: "{{ holdfast_plan.previous_seal_key }}"
 # The operator's name, which other runs see while this one holds the restart lock.
@@ -47,5 +51,7 @@ _hf_location:
   prefix: "{{ _hf_local.holdfast_node_prefix | default(holdfast_node_prefix) | default('', true) }}"
   config_dir: "{{ _hf_local.holdfast_node_config_dir | default(holdfast_node_config_dir) | default('', true) }}"
   data_dir: "{{ _hf_local.holdfast_node_data_dir | default(holdfast_node_data_dir) | default('', true) }}"
+  node_storage_path: "{{ holdfast_node_storage_path | default('', true) }}"
+  unit: "{{ holdfast_node_unit | default('', true) }}"
   run_dir: "{{ _hf_local.holdfast_node_run_dir | default(holdfast_node_run_dir) | default('', true) }}"
   log_dir: "{{ _hf_local.holdfast_node_log_dir | default(holdfast_node_log_dir) | default('', true) }}"

@@ -45,6 +45,14 @@ options:
       data_dir:
         description: The directory that holds each instance's data directory.
         type: str
+      node_storage_path:
+        description: The option C(storage_path) of M(holdfast.raft.holdfast_node).
+        type: str
+        version_added: 0.5.0
+      unit:
+        description: The name of the unit that M(holdfast.raft.holdfast_node) has written.
+        type: str
+        version_added: 0.5.0
       run_dir:
         description: The directory that holds each instance's supervisor state.
         type: str

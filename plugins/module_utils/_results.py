@@ -130,6 +130,28 @@ class NetworkFacts(t.TypedDict, total=False):
     source: str
 
 
+# A host's unit and process are another tool's (old), ours (adopted), or one of each (switching). A managed host has
+# never had another unit.
+Stage = t.Literal["old", "switching", "adopted", "managed"]
+
+
+class Difference(t.TypedDict):
+    """A setting that a server would get another value for. Both values are described without secrets."""
+
+    name: str
+    old: str
+    new: str
+
+
+class Adoption(t.TypedDict):
+    """A host's part in an adoption. `outdated` means that it was adopted with other settings than the inventory has."""
+
+    stage: Stage
+    obstacles: list[str]
+    differences: list[Difference]
+    outdated: bool
+
+
 class Inspection(TaskResult, total=False):
     """The result of holdfast_node. Its keys depend on the requested state."""
 
@@ -153,6 +175,7 @@ class Inspection(TaskResult, total=False):
     previous_version: str
     change: str
     new_defaults: bool
+    adoption: Adoption
     kept: str
     lacks_rclone: bool
     needs_mounts: bool
@@ -189,6 +212,7 @@ class HostInfo(TaskResult, total=False):
     """The result of raft_host_info. With an `error`, it has only `failed_probes` and `not_checked`."""
 
     error: str
+    awaits_adoption: bool
     pid: int
     node_id: str
     data_dir: str

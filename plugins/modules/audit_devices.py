@@ -72,6 +72,12 @@ enabled:
   type: list
   elements: str
   sample: [file/]
+present:
+  description: The devices that were enabled before, by path. A hash stands for each option that may be a secret.
+  returned: if the cluster was asked
+  type: dict
+  sample: {file/: {type: file, description: "", local: false, options: {file_path: /var/log/vault/audit.log}}}
+  version_added: 0.5.0
 """
 
 from urllib.parse import quote
@@ -80,7 +86,7 @@ from ansible.module_utils.basic import AnsibleModule
 
 from ansible_collections.holdfast.raft.plugins.module_utils import _module, _progress
 from ansible_collections.holdfast.raft.plugins.module_utils._api import capabilities
-from ansible_collections.holdfast.raft.plugins.module_utils._audit import SPEC, check_unchanged, devices_in
+from ansible_collections.holdfast.raft.plugins.module_utils._audit import SPEC, check_unchanged, devices_in, masked
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 
 
@@ -102,7 +108,7 @@ def run(module: AnsibleModule) -> dict[str, object]:
                 exc.details.update(enabled=enabled)
                 raise
         enabled.append(f"{device.path}/")
-    return {"changed": bool(enabled), "enabled": enabled}
+    return {"changed": bool(enabled), "enabled": enabled, "present": masked(present)}
 
 
 def main() -> None:

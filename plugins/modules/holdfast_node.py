@@ -145,6 +145,24 @@ options:
     description: The data directory.
     type: path
     default: /var/lib/holdfast
+  storage_path:
+    description:
+      - The exact directory of the server's data, instead of one below O(data_dir). It cannot change later.
+      - An existing directory keeps its owner and mode. O(state=absent) removes only the server's own files from it, and
+        keeps the account.
+    type: path
+    version_added: 0.5.0
+  unit:
+    description: The name of the systemd unit, without C(.service). By default, it is named after the product and
+      O(instance). It must not change later.
+    type: str
+    version_added: 0.5.0
+  unit_settings:
+    description: Additional directives of the systemd unit, such as C(LimitNOFILE), C(ReadWritePaths) or C(After). A
+      list repeats a directive. A change needs a restart.
+    type: dict
+    default: {}
+    version_added: 0.5.0
   run_dir:
     description: The directory for the supervisor's state. Used only without systemd.
     type: path
@@ -237,8 +255,11 @@ options:
     type: dict
     default: {}
   listener_settings:
-    description: Additional keys for the C(listener) stanza. No restart is needed after a change to
-      C(custom_response_headers), C(disable_unauthed_generate_root_endpoints) or C(disable_unauthed_rekey_endpoints).
+    description:
+      - Additional keys for the C(listener) stanza. No restart is needed after a change to
+        C(custom_response_headers), C(disable_unauthed_generate_root_endpoints) or C(disable_unauthed_rekey_endpoints).
+      - With C(tls_cert_file) and C(tls_key_file), the server uses the host's own certificate, and needs none from the
+        controller.
     type: dict
     default: {}
   retry_join:
@@ -467,6 +488,12 @@ previous_version:
   type: str
   sample: openbao-2.6.2
   version_added: 0.5.0
+adoption:
+  description: Internal. The host's stage in an adoption, with the obstacles and the settings that would change.
+  returned: in the playbook C(adopt)
+  type: dict
+  sample: {stage: old, obstacles: [], differences: [], outdated: false}
+  version_added: 0.5.0
 kept:
   description: The reason why nothing was removed. Either O(remove_only) prevented it, or the unit or a directory
     belongs to another program. Empty if the server is gone.
@@ -550,6 +577,7 @@ import typing as t
 from ansible.module_utils.basic import AnsibleModule
 
 from ansible_collections.holdfast.raft.plugins.module_utils import _progress
+from ansible_collections.holdfast.raft.plugins.module_utils._adoption.node import AdoptingNode, ReturningNode
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._host import rejection
 from ansible_collections.holdfast.raft.plugins.module_utils._host.config import NAMED
@@ -599,6 +627,9 @@ SPEC = {
     "archive_cache": text("~/.cache/holdfast", kind="path"),
     "python": text("python3"),
     **{name: text(value, kind="str" if name == "user" else "path") for name, value in NAMED.items()},
+    "storage_path": {"type": "path"},
+    "unit": TEXT,
+    "unit_settings": TABLE,
     "create_user": {"type": "bool", "default": True},
     **{name: {"type": "path", "no_log": False} for name in ("tls_cert_src", "tls_key_src", "tls_ca_src")},
     "tls_cert_content": TEXT,
@@ -631,8 +662,10 @@ SPEC = {
     # - gets_python: in a dry run, the real run would install a Python first.
     # - mounts: the result of mount_info. With it, the wanted version must have their types and that of the seal.
     # - asks_for_mounts: return only `needs_mounts` instead of starting another version without that check.
+    # - adoption: a key of NODES. The release then has no digest if the host's own program is to be copied.
     "_given": {"type": "dict"},
 }
+NODES = {"": Node, "adopt": AdoptingNode, "undo": ReturningNode}
 
 
 def run(module: AnsibleModule) -> Inspection:
@@ -644,7 +677,8 @@ def run(module: AnsibleModule) -> Inspection:
     network: NetworkFacts = {}
     if state == "planned":
         network = rules.inspect(module)
-    node = Node(module, dry=module.check_mode or state == "planned")
+    adoption = (module.params["_given"] or {}).get("adoption", "")
+    node = NODES[adoption](module, dry=module.check_mode or state == "planned")
     if state == "absent":
         inspection = node.absent()
     elif state == "renewed":

@@ -103,7 +103,7 @@ cluster_addr:
   type: str
   sample: https://192.0.2.11:8201
 cluster_name:
-  description: The setting C(cluster_name) of the server's configuration.
+  description: The name of the cluster in the server's configuration.
   returned: success
   type: str
   sample: production
@@ -286,7 +286,7 @@ class Host:
             "installed": self._server.installed,
             "node_id": log.node_id or self._installation.node_id,
             "cluster_addr": address,
-            "cluster_name": settings.value("cluster_name"),
+            "cluster_name": self._installation.cluster_name,
             "auto_unseal": settings.has_auto_unseal,
             "initializes_itself": settings.initializes_itself,
             "audit_blocks": self._installation.audit_blocks,

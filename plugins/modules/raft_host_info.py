@@ -87,6 +87,12 @@ open_files_hard_limit:
   returned: unless there is an RV(error)
   type: int
   sample: 524288
+awaits_adoption:
+  description: Whether O(location.node_storage_path) is set, and a unit of another tool runs the server.
+  returned: without an RV(error)
+  type: bool
+  sample: false
+  version_added: 0.5.0
 seal_error:
   description: The reason why the key service of the configured C(transit) or C(awskms) seal would not unseal the
     server, or an empty string if it works.
@@ -283,6 +289,7 @@ def inspect(module: AnsibleModule, probes: Probes) -> HostInfo:
     info = HostInfo(
         changed=False,
         error="",
+        awaits_adoption=server.awaits_adoption,
         pid=server.service.pid,
         node_id=server.node_id,
         data_dir=server.data_dir,

@@ -158,6 +158,12 @@ options:
     description: The directory with the certificates that the run installs on the hosts (C(HOST.pem), C(HOST.key)). They
       must exist unless O(pki) creates them, and must not be older than the certificates they replace.
     type: path
+  own_certificates:
+    description: The hosts that need no certificate from the controller.
+    type: list
+    elements: str
+    default: []
+    version_added: 0.5.0
   older_certificates:
     description: Allow replacing a host's certificate with an older one.
     type: bool
@@ -819,7 +825,7 @@ def _host_certificates(entry: dict[str, t.Any], params: dict[str, t.Any]) -> ca_
     directory = params["certificate_dir"]
     certificate_file = entry["tls_cert"] or ""
     key_file = entry["tls_key"] or ""
-    if directory:
+    if directory and entry["host"] not in params["own_certificates"]:
         certificate_file = certificate_file or os.path.join(directory, f"{entry['host']}.pem")
         key_file = key_file or os.path.join(directory, f"{entry['host']}.key")
     return ca_checks.HostCertificates(
@@ -914,6 +920,7 @@ def main() -> None:
             "ca_key": {"type": "path", "no_log": False},
             "ca_common_name": {"type": "str", "default": "holdfast API CA"},
             "certificate_dir": {"type": "path"},
+            "own_certificates": {"type": "list", "elements": "str", "default": []},
             "older_certificates": {"type": "bool", "default": False},
             "pki": {"type": "dict"},
             "opening": {"type": "list", "elements": "str", "default": []},

@@ -12,6 +12,8 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import address
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.playbook import Home, Lock, Playbook
 from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import (
+    adopt,
+    adopt_export,
     build,
     clean,
     drill,
@@ -259,6 +261,32 @@ ROLLING_RESTART = Playbook[Plan](
     ),
     policies=("members",),
     steps={"plan": build.rolling_restart, "plan_rollback": restarts.plan_rollback},
+)
+ADOPT = Playbook[Plan](
+    "adopt",
+    variables=(
+        *BUILD_VARIABLES,
+        "holdfast_export_file",
+        "holdfast_accept_differences",
+        "holdfast_undo_adoption",
+        "holdfast_force",
+        "holdfast_confirm",
+    ),
+    includes=(BUILD,),
+    rules=(validation.check_in_service, validation.check_adoption, *SERVER_RULES, *SCHEDULE_RULES),
+    policies=("members", "snapshot", "status"),
+    steps={
+        **BUILD.steps,
+        "read": adopt.read,
+        "write_inventory": adopt_export.write_inventory,
+        "plan": adopt.adopt,
+        "report_rollback_snapshot": adopt.require_snapshot,
+        "plan_rollback": restarts.plan_rollback,
+        "report_adoption": adopt.report_adoption,
+    },
+    written_paths=written_paths.of_snapshot,
+    builds=True,
+    proves_keys=True,
 )
 RECOVER_QUORUM = Playbook[Plan](
     "recover_quorum",

@@ -376,6 +376,11 @@ class Actions:
         if layouts.SECRET in output or layouts.SEAL_KEY in output:
             raise Unexpected(f"{playbook} showed a secret of the layout:\n{output}")
 
+    def volume(self, files: list[str]) -> None:
+        """Copy files of the administrator's home into the directory that jobs mount."""
+        for file in files:
+            shutil.copy(self._lab.home / file, self._lab.volume(".holdfast"))
+
     def job(
         self, name: str, answers: dict[str, t.Any] | None = None, volume: str = ".holdfast", **options: t.Any
     ) -> None:
@@ -393,9 +398,10 @@ class Actions:
             job = job._replace(credential=(json.loads(lab.keys.read_text())["root_token"], lab.ca.read_text()))
         self.play(job.playbook, answers, job=job, **options)
         if lab.keys.exists() and not options.get("unused"):
-            lab.machines[lab.members[-1]].shell(
-                "systemctl restart $(ls /etc | grep -x -e holdfast -e openbao -e vault)"
-            )
+            unit = "$(ls /etc | grep -x -e holdfast -e openbao -e vault)"
+            if lab.layout:
+                unit = layouts.describe(lab.layout).unit
+            lab.machines[lab.members[-1]].shell(f"systemctl restart {unit}")
             self.play("unseal", changed=1, job=usual)
 
     def _kill_leader(self, began: float, killed: list[str]) -> None:

@@ -237,7 +237,8 @@ class Lab:
     def job(self, job: jobs.Job, answers: dict[str, t.Any], fails: bool = False) -> Play:
         """Run a job template as AWX would, and wait for it. Its events must contain none of the cluster's keys."""
         began, secrets = time.monotonic(), self._secrets()
-        status, output, events = jobs.run(job, answers, self._inventory(), self._key, self.packages)
+        inventory = str(self.home / self.inventories[0]) if self.inventories else self._inventory()
+        status, output, events = jobs.run(job, answers, inventory, self._key, self.packages)
         if (status != 0) != fails or not events:
             raise PlayFailed(f"{job.template['name']} ended with {status}:\n{output[-12000:]}")
         if any(secret in events for secret in (*secrets, *self._secrets())):
@@ -257,7 +258,10 @@ class Lab:
 
     def _secrets(self) -> list[str]:
         stored = json.loads(self.keys.read_text()) if self.keys.exists() else None
-        return [stored["root_token"], *stored["keys"], *stored["keys_base64"]] if stored else []
+        if not stored:
+            return []
+        names = ("keys", "keys_base64", "unseal_keys_hex", "unseal_keys_b64")
+        return [stored["root_token"], *(key for name in names for key in stored.get(name) or ())]
 
     def molecule(self, scenario: str) -> None:
         """Run one of the checkout's Molecule scenarios with the roles of the installed collection."""

@@ -116,6 +116,13 @@ MIGRATION = (
     Question("holdfast_confirm", "Name of the old cluster", "Enter it to confirm the move. The plan does not need it."),
     WAIT,
 )
+ADOPTION = (
+    Question("holdfast_export_file", "New inventory", f"{FILE}; only with the old inventory."),
+    Question("holdfast_accept_differences", "Settings that may change", "The names from the check, with commas."),
+    Question("holdfast_undo_adoption", "Give the servers back", choices=("false", "true")),
+    Question("holdfast_confirm", "Name of the cluster", "Enter it to confirm that the servers restart."),
+    WAIT,
+)
 CONFIGURATION = (
     Question(
         "holdfast_config_resend",
@@ -268,6 +275,11 @@ JOBS = {
     ),
     "migration plan": Job(
         "Show what a migration would move, without changing anything.", MIGRATION, playbook="migrate", check=True
+    ),
+    "adopt": Job(
+        "Write the inventory of servers that another tool has installed, take them over, or give them back.",
+        ADOPTION,
+        timeout=3600,
     ),
     "seal": Job(
         "Seal all servers at once, after a break-in. Nobody can read their data until they are unsealed.", timeout=600

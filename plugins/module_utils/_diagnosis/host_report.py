@@ -17,6 +17,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._results import Next
 class HostReport:
     """The result of raft_host_info, which documents the fields. The defaults mean that nothing is known."""
 
+    awaits_adoption: bool = False
     pid: int = 0
     node_id: str = ""
     data_dir: str = ""

@@ -163,6 +163,7 @@ RULES = (
     Rule("wrong_api_addr", "problem", _each(risks.wrong_api_addr), _OUTSIDE),
     Rule("clock_skew", "problem", _each(risks.clock_skew)),
     Rule("mixed_versions", "problem", risks.mixed_versions),
+    Rule("adoption_unfinished", "problem", startup.adoption_unfinished),
     Rule("snapshot_overdue", "problem", risks.snapshot_overdue),
     Rule(
         "probe_failed", "problem", risks.probe_failed, (*OUT_OF_SERVICE, "audit_blocked", "seal_failing", "unhealthy")

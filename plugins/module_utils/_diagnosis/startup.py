@@ -77,6 +77,15 @@ def restart_would_fail(evidence: Evidence, server: ServerFacts) -> Diagnosis | N
     return Diagnosis(server.name, f"{server.label} would not come back after a restart: {cause}", remedy, commands)
 
 
+def adoption_unfinished(evidence: Evidence) -> t.Iterator[Diagnosis]:
+    """Find servers that the inventory describes as adopted, and that another tool's unit runs."""
+    names = [server.name for server in evidence.servers if server.report.awaits_adoption]
+    if names:
+        cause = f"the adoption is not finished, or was overwritten: another tool's unit runs {', '.join(names)}"
+        remedy = "Stop running that tool, and finish the adoption. To undo it instead, set holdfast_undo_adoption=true"
+        yield Diagnosis("", cause, remedy, [playbook("adopt", confirm=evidence.controller.cluster_name)])
+
+
 def restart_in_doubt(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
     """Find a running server that may not come back, such as after a reboot."""
     doubts = [fault for fault in server.report.obstacles if fault["kind"] == "warning"]

@@ -26,6 +26,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._host.config import 
     added_items,
     audit_directories,
     variables,
+    writable_directories,
 )
 from ansible_collections.holdfast.raft.plugins.module_utils._host.removal import is_orphaned
 from ansible_collections.holdfast.raft.plugins.module_utils._host.writer import Writer
@@ -63,14 +64,15 @@ def access_error(options: Options, paths: InstancePaths, home: str, interpreter:
     - `unit`: whether it runs under the systemd unit from `config.unit`.
     """
     account = Account.of(options)
+    data_option = "storage_path" if options.get("storage_path") else "data_dir"
     needed = [("python", path) for path in interpreter]
-    needed += [("prefix", home), ("config_dir", paths.config), ("data_dir", paths.data)]
+    needed += [("prefix", home), ("config_dir", paths.config), (data_option, paths.data)]
     needed += _files(options)
     read_errors = [_unreadable(name, path, account, unit) for name, path in needed]
     errors = itertools.chain(
         _directories(options, unit),
         _mounted("prefix", home, os.ST_NOEXEC, "noexec"),
-        _mounted("data_dir", paths.data, os.ST_RDONLY, "read-only"),
+        _mounted(data_option, paths.data, os.ST_RDONLY, "read-only"),
         *read_errors,
         _unwritable(options, paths, account, unit),
         _plugin_directory(Plugins.of(options, paths.kind), account, unit),
@@ -108,8 +110,8 @@ def log_error(options: Options, file: str, unit: bool) -> str:
 
 
 def _directories(options: Options, unit: bool) -> t.Iterator[str]:
-    for name in ("prefix", "config_dir", "data_dir"):
-        path = options[name]
+    for name in ("prefix", "config_dir", "data_dir", "storage_path"):
+        path = options.get(name) or ""
         if os.path.lexists(path) and not os.path.isdir(path):
             file_type = "a link to nothing" if os.path.islink(path) else "no directory"
             yield f"{name}: {path} is {file_type}"
@@ -134,7 +136,7 @@ def _unreadable(name: str, path: str, account: Account, unit: bool) -> t.Iterato
     for target in _link_chain(path):
         subject = path if target == path else f"{path}, which leads to {target},"
         for top in hidden_directories:
-            if _below(target, top) or _below(target, os.path.realpath(top)):
+            if is_below(target, top) or is_below(target, os.path.realpath(top)):
                 yield (
                     f"{name}: {subject} is hidden from the server by its unit, like everything under {top}: choose "
                     "another path"
@@ -151,20 +153,21 @@ def _unreadable(name: str, path: str, account: Account, unit: bool) -> t.Iterato
 
 def _unwritable(options: Options, paths: InstancePaths, account: Account, unit: bool) -> t.Iterator[str]:
     """Yield an error for each configured path outside the data directory that the server must write to but cannot."""
+    writable = [*map(os.path.realpath, (paths.data, *writable_directories(options))), *WRITABLE]
     storage = "storage_settings" if options["storage"] == "raft" else "ha_storage_settings"
     for name, key, advice in (
         ("settings", "pid_file", f"leave it out, since nothing here needs it, or have it in {paths.data}"),
         (storage, "path", "leave it out, and name the directory with holdfast_node_data_dir"),
     ):
         path = os.path.realpath(os.path.join("/", str(options[name].get(key) or paths.data)))
-        if any(_below(path, writable) for writable in (os.path.realpath(paths.data), *WRITABLE)):
+        if any(is_below(path, directory) for directory in writable):
             continue
         written_path = path if os.path.exists(path) else os.path.dirname(path)
         if unit or _lacks_permission(written_path, account, 0o022):
             yield f"{name}: the server may not write to {path}, its {key}: {advice}"
     for directory in audit_directories(options):
         # Only the supervisor can write to its log directory.
-        supervised = not unit and account.uid != os.getuid() and _below(directory, options["log_dir"])
+        supervised = not unit and account.uid != os.getuid() and is_below(directory, options["log_dir"])
         if supervised or (os.path.isdir(directory) and _lacks_permission(directory, account, 0o022)):
             yield f"audit: the server may not write to {directory}: name a file in a directory of its own"
 
@@ -190,7 +193,8 @@ def _plugin_directory(plugins: Plugins, account: Account, unit: bool) -> t.Itera
 def _files(options: Options) -> t.Iterator[tuple[str, str]]:
     """Yield the option name and path of each user-supplied file that the server reads at startup."""
     listener = options["listener_settings"]
-    if not listener.get("tls_disable", not options["_given"]["tls"]):
+    has_certificate = options["_given"]["tls"] or listener.get("tls_cert_file")
+    if not listener.get("tls_disable", not has_certificate):
         yield from (("listener_settings", listener[name]) for name in LISTENER if listener.get(name))
     for item in added_items(options):
         if item.name == "listener" and not hcl.is_true(item.body, "tls_disable"):
@@ -213,7 +217,8 @@ def _link_chain(path: str) -> list[str]:
     return list(dict.fromkeys([*chain, os.path.realpath(chain[-1])]))
 
 
-def _below(path: str, top: str) -> bool:
+def is_below(path: str, top: str) -> bool:
+    """Return whether `path` is the directory `top`, or is inside it."""
     return f"{path}/".startswith(f"{top}/")
 
 

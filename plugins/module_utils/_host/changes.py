@@ -190,8 +190,7 @@ def keep(backup_dir: str, files: t.Iterable[str], backup_id: str = "") -> None:
         names[file] = str(number) if os.path.exists(file) else ""
         if names[file]:
             _copy(file, os.path.join(backup_dir, names[file]))
-    with open(os.path.join(backup_dir, LIST), "w", encoding="utf-8") as stream:
-        json.dump(names, stream)
+    _files.write(os.path.join(backup_dir, LIST), json.dumps(names).encode())
     if backup_id:
         with open(os.path.join(backup_dir, BACKUP_ID), "w", encoding="utf-8") as stream:
             stream.write(backup_id)
@@ -233,6 +232,14 @@ def forget(backup_dir: str, files: t.Iterable[str]) -> None:
 
 def restore_backup(backup_dir: str) -> bool:
     """Restore the files that `keep` backed up, and return whether there was a backup. A second call does nothing."""
+    has_files = restore_files(backup_dir)
+    if has_files:
+        shutil.rmtree(backup_dir)
+    return has_files
+
+
+def restore_files(backup_dir: str) -> bool:
+    """Restore the files like `restore_backup`, but keep the backup."""
     try:
         with open(os.path.join(backup_dir, LIST), encoding="utf-8") as stream:
             names = json.load(stream)
@@ -243,7 +250,6 @@ def restore_backup(backup_dir: str) -> bool:
             _copy(os.path.join(backup_dir, name), file)
         elif os.path.exists(file):
             os.unlink(file)
-    shutil.rmtree(backup_dir)
     return True
 
 

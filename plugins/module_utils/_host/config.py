@@ -25,6 +25,7 @@ NO_SWAP = "MemorySwapMax=0\n"
 MANAGED = "# Managed by Ansible, with holdfast.raft.holdfast_node: changes made here do not last."
 
 SYSTEMD = "/etc/systemd/system"
+UNIT_NAME = re.compile(r"\w[\w.-]*(?<!\.service)", re.ASCII)
 # needrestart restarts services after a library update, automatically on Ubuntu. All servers would then come back
 # sealed.
 NEEDRESTART = ("/etc/needrestart", "/etc/needrestart/conf.d")
@@ -33,6 +34,22 @@ NEEDRESTART_CONFIG = f"""{MANAGED}
 $nrconf{{override_rc}}{{qr(^WORD)}} = 0;
 """
 HIDDEN = '"…"'
+# This comment names the cluster if the settings give the server another cluster_name.
+OWNER = "# holdfast_cluster_name"
+DEPENDENCIES = ("After", "Before", "Requires", "RequiresMountsFor", "Wants")
+# The directives of the option unit_settings that belong into the section [Unit].
+UNIT_SECTION = re.compile(
+    "|".join(DEPENDENCIES) + r"|(Assert|Condition|Job|On|Propagates|RefuseManual|StartLimit)[A-Z]\w+|\w+PropagatedFrom"
+    r"|(Failure|Success)Action|BindsTo|Conflicts|DefaultDependencies|IgnoreOnIsolate|JoinsNamespaceOf|PartOf"
+    r"|Requisite|StopWhenUnneeded|Upholds|WantsMountsFor"
+)
+# The directives that make directories writable, each with the directory in which its names start.
+WRITABLE_DIRECTORIES = {
+    "ReadWritePaths": "",
+    "RuntimeDirectory": "/run/",
+    "LogsDirectory": "/var/log/",
+    "StateDirectory": "/var/lib/",
+}
 PLAIN_HCL = "# The rest of this file is holdfast_node_hcl."
 # The blocks that have labels. Each label can also be given as a key inside the block, with the name listed here.
 LABELS = {
@@ -80,7 +97,13 @@ class InstancePaths:
             return f"{options[option].rstrip('/')}/{name}"
 
         unit = kind.word if name == "default" else f"{kind.word}-{name}"
-        return cls(below("config_dir"), below("data_dir"), below("run_dir"), below("log_dir"), unit, kind)
+        data = (options.get("storage_path") or below("data_dir")).rstrip("/")
+        return cls(below("config_dir"), data, below("run_dir"), below("log_dir"), options.get("unit") or unit, kind)
+
+    @property
+    def unit_stem(self) -> str:
+        """Return the beginning of the unit's name, which the product's other instances share."""
+        return self.kind.word if self.unit.startswith(self.kind.word) else self.unit
 
     @property
     def configuration(self) -> str:
@@ -111,6 +134,16 @@ class InstancePaths:
     def kept(self) -> str:
         """Return the directory that holds copies of the server's previous configuration files, for a rollback."""
         return f"{self.config}/previous"
+
+    @property
+    def before_adoption(self) -> str:
+        """Return the directory that records the unit which this collection has replaced."""
+        return f"{self.config}/before-adoption"
+
+    @property
+    def removing(self) -> str:
+        """Return the path of the marker file that exists once the removal of an adopted server has begun."""
+        return f"{self.config}/removing"
 
     @property
     def unit_file(self) -> str:
@@ -179,23 +212,20 @@ def without_reloadable(options: Options, kind: Product = HOLDFAST) -> dict[str, 
 def configuration(options: Options, paths: InstancePaths, stanzas: t.Sequence[t.Mapping[str, t.Any]]) -> str:
     """Render a server's HCL configuration."""
     addresses = Addresses.of(options)
-    # The settings may have their own address, such as that of a load balancer.
-    api_addr = None if options["settings"].get("api_addr") else addresses.api
     head = {
-        "api_addr": api_addr,
+        "api_addr": addresses.api,
         "cluster_addr": addresses.cluster,
         "cluster_name": options["cluster_name"],
         "log_level": options["log_level"],
         "log_format": options["log_format"],
     }
-    tls: dict[str, t.Any] = {"tls_disable": True}
-    if options["_given"]["tls"]:
-        tls = {
-            "tls_cert_file": paths.certificate,
-            "tls_key_file": paths.key,
-            "tls_min_version": options["tls_min_version"],
-        }
-    listening = {"address": addresses.listen, "cluster_address": addresses.cluster_listen, **tls}
+    # The settings may have their own address, such as that of a load balancer.
+    for name in ("api_addr", "cluster_addr"):
+        if options["settings"].get(name):
+            del head[name]
+    if options["settings"].get("cluster_name") is not None:
+        head[OWNER] = head.pop("cluster_name")
+    listening = {"address": addresses.listen, "cluster_address": addresses.cluster_listen, **_tls(options, paths)}
     assigned, blocks = _split(options["settings"])
     set_in_hcl = {item.name for item in hcl.parse(options["hcl"])}
     settings = {name: value for name, value in paths.kind.settings.items() if name not in set_in_hcl}
@@ -210,6 +240,22 @@ def configuration(options: Options, paths: InstancePaths, stanzas: t.Sequence[t.
     return "\n".join([*lines, *blocks]) + "\n" + protected(options, paths.kind)
 
 
+def _tls(options: Options, paths: InstancePaths) -> dict[str, t.Any]:
+    """Return the listener's TLS settings, apart from those in the option listener_settings."""
+    listener_settings = options["listener_settings"]
+    version = {"tls_min_version": options["tls_min_version"]}
+    if options["_given"]["tls"]:
+        return {"tls_cert_file": paths.certificate, "tls_key_file": paths.key, **version}
+    defaults = version if listener_settings.get("tls_cert_file") else {"tls_disable": True}
+    return {name: value for name, value in defaults.items() if listener_settings.get(name) is None}
+
+
+def plain_hcl(settings: Options) -> str:
+    """Render top-level settings, in the form of the option `settings`, for the option `hcl`."""
+    assigned, blocks = _split(settings)
+    return "\n".join([*_keys(assigned, ordered=True), *blocks]).strip() + "\n"
+
+
 def _split(settings: Options) -> tuple[dict[str, t.Any], list[str]]:
     """Return the settings that are written as assignments, and the lines of those that are blocks with labels."""
     assigned = {}
@@ -220,7 +266,7 @@ def _split(settings: Options) -> tuple[dict[str, t.Any], list[str]]:
         is_single_block = isinstance(value, dict) and "type" in value
         blocks = None
         if name in LABELS and not is_single_block:
-            blocks = _labelled(value, LABELS[name])
+            blocks = labelled(value, LABELS[name])
         if blocks is None:
             assigned[name] = value
         for labels, body in blocks or ():
@@ -228,7 +274,7 @@ def _split(settings: Options) -> tuple[dict[str, t.Any], list[str]]:
     return assigned, lines
 
 
-def _labelled(value: t.Any, names: tuple[str, ...]) -> list[tuple[tuple[str, ...], Options]] | None:
+def labelled(value: t.Any, names: tuple[str, ...]) -> list[tuple[tuple[str, ...], Options]] | None:
     """Return the labels and the settings of each block that `value` describes, or None if it has another form.
 
     Labels are the keys of nested dictionaries, or the values of the keys `names`. A list repeats a block.
@@ -248,7 +294,7 @@ def _labelled(value: t.Any, names: tuple[str, ...]) -> list[tuple[tuple[str, ...
         parts = [((str(key),), value[key]) for key in sorted(value)]
     labelled_blocks = []
     for outer, part in parts:
-        blocks = _labelled(part, names[len(outer) :])
+        blocks = labelled(part, names[len(outer) :])
         if blocks is None:
             return None
         labelled_blocks += [((*outer, *labels), body) for labels, body in blocks]
@@ -427,6 +473,25 @@ def audit_directories(options: Options) -> list[str]:
     return sorted({device.directory for device in devices_in(json.loads(options["audit"] or "[]")) if device.directory})
 
 
+def unit_settings(options: Options) -> dict[str, list[str]]:
+    """Return the values of each directive in the option unit_settings."""
+    directives = {}
+    for name, value in sorted((options.get("unit_settings") or {}).items()):
+        if value is not None:
+            directives[name] = [str(element) for element in (value if isinstance(value, list) else [value])]
+    return directives
+
+
+def writable_directories(options: Options) -> list[str]:
+    """Return the directories that the option unit_settings lets the server write to."""
+    directives = unit_settings(options)
+    directories = []
+    for name, parent in WRITABLE_DIRECTORIES.items():
+        words = " ".join(directives.get(name, ())).split()
+        directories += [parent + word.lstrip("-+") for word in words]
+    return directories
+
+
 def unit(
     options: Options,
     paths: InstancePaths,
@@ -449,7 +514,17 @@ def unit(
     swap = "" if paths.kind == HOLDFAST else NO_SWAP  # Only holdfast locks its keys in memory.
     lists_interfaces = "mdns" in extras or paths.kind != HOLDFAST
     netlink = " AF_NETLINK" if lists_interfaces else ""
+    dependencies = ""
+    directives = ""
+    for name, values in unit_settings(options).items():
+        lines = "".join(f"{name}={value}\n" for value in values)
+        if UNIT_SECTION.fullmatch(name):
+            dependencies += lines
+        else:
+            directives += lines
     return UNIT.format(
+        dependencies=dependencies,
+        directives=f"\n# holdfast_node_unit_settings\n{directives}" if directives else "",
         managed=MANAGED,
         node_id=_description(options["node_id"]),
         cluster_name=_description(options["cluster_name"]),
@@ -494,7 +569,7 @@ UNIT = """{managed}
 Description={what} node {node_id} of {cluster_name}
 Wants=network-online.target
 After=network-online.target
-StartLimitIntervalSec=0
+{dependencies}StartLimitIntervalSec=0
 
 [Service]
 Type=notify
@@ -539,7 +614,7 @@ RemoveIPC=yes
 SystemCallArchitectures=native
 SystemCallFilter=@system-service
 SystemCallErrorNumber=EPERM
-
+{directives}
 [Install]
 WantedBy=multi-user.target
 """

@@ -49,7 +49,10 @@ def find_conflict(options: t.Mapping[str, t.Any], paths: InstancePaths, pid: int
     if error := ownership_error(paths, unit):
         advice = "give the node another holdfast_node_instance, or directories of its own"
         if paths.kind != HOLDFAST:
-            advice = f"to work with that server as it is, set holdfast_service to its unit; for a new one {advice}"
+            advice = (
+                "to work with that server as it is, set holdfast_service to its unit; to take it over, run the "
+                f"playbook adopt; for a new one {advice}"
+            )
         return f"{error}: {advice}"
     addresses = Addresses.of(options)
     configuration = text_of(paths.configuration)

@@ -13,6 +13,7 @@ import json
 import mmap
 import os
 import re
+import time
 
 from ansible_collections.holdfast.raft.plugins.module_utils._host import config
 
@@ -82,8 +83,11 @@ def storage(configuration: str) -> str:
 
 
 def setting(configuration: str, name: str) -> str:
-    """Return a top-level string of a configuration that this collection has written, or ""."""
-    match = re.search(rf'^{name}\s*=\s*"([^"]*)"', configuration, re.MULTILINE)
+    """Return a top-level string of a configuration that this collection has written, or "".
+
+    A template counts as unknown, because only the server can resolve it.
+    """
+    match = re.search(rf'^{name}\s*=\s*"([^"{{]*)"', configuration, re.MULTILINE)
     return match[1] if match else ""
 
 
@@ -109,6 +113,20 @@ def text_of(path: str) -> str:
 def certificates(path: str) -> str:
     """Return only the certificates in a PEM file, without keys or other content."""
     return "\n".join(re.findall(r"-----BEGIN CERTIFICATE-----.+?-----END CERTIFICATE-----", text_of(path), re.DOTALL))
+
+
+def start_time(pid: int) -> float:
+    """Return the Unix time at which a process started, or 0 if there is none."""
+    fields = text_of(f"/proc/{pid}/stat").rpartition(")")[2].split()
+    if not fields:
+        return 0
+    boot_time = time.time() - time.clock_gettime(time.CLOCK_BOOTTIME)
+    return boot_time + int(fields[19]) / os.sysconf("SC_CLK_TCK")
+
+
+def environment_of_process(pid: int) -> dict[str, str]:
+    """Return the variables that a process was started with, or none if they cannot be read."""
+    return dict(re.findall(r"([^\0=]+)=([^\0]*)", text_of(f"/proc/{pid}/environ")))
 
 
 def hash_of_process(pid: int) -> str | None:

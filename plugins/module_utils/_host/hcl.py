@@ -12,6 +12,7 @@ from __future__ import annotations
 import contextlib
 import json
 import re
+import textwrap
 import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
@@ -29,18 +30,23 @@ _TOKEN = re.compile(
     |(?P<other>.)""",
     re.VERBOSE | re.DOTALL | re.MULTILINE,
 )
+# The servers leave the text between `${` and `}` as it is.
+_ESCAPE = re.compile(r"""\$\{[^{}]*\}|\\(?:[abfnrtv"\\]|[0-7]{3}|x\w{2}|u\w{4}|U\w{8})""")
 
 
 class Item(t.NamedTuple):
     """One assignment or block. `name` is in lower case, because the servers ignore its case.
 
     `values` has the value of an assignment or the elements of a list, as strings. `body` has the items between braces.
+    `key` is the name as it was written, and `data` the value with its type, nested below the labels.
     """
 
     name: str
     labels: tuple[str, ...]
     values: tuple[str, ...]
     body: tuple[Item, ...]
+    key: str
+    data: t.Any
 
 
 class _Token(t.NamedTuple):
@@ -61,6 +67,8 @@ class _Parser:
             kind = str(match.lastgroup)
             if kind == "sign":
                 tokens.append(_Token(match[0], match[0], match.start()))
+            elif kind == "heredoc" and match[0].startswith("<<-"):
+                tokens.append(_Token(kind, textwrap.dedent(match[kind]), match.start()))
             elif kind != "blank":
                 tokens.append(_Token(kind, match[kind], match.start()))
         self._left = [_Token("end", "", len(text.rstrip())), *reversed(tokens)]
@@ -83,24 +91,32 @@ class _Parser:
                 raise self._error("the name of a setting" if end == "end" else "the name of a setting, or }")
             if self._left[-1].kind != "{" and not (len(keys) == 1 and self._take("=")):
                 raise self._error("= after the name of a setting, or { after the labels of a block")
-            items.append(Item(keys[0].lower(), tuple(keys[1:]), *self._value(depth + 1)))
+            key, *labels = keys
+            values, body, data = self._value(depth + 1)
+            for label in reversed(labels):
+                data = {label: data}
+            items.append(Item(key.lower(), tuple(labels), values, body, key, data))
             self._take(",")
         return tuple(items)
 
-    def _value(self, depth: int) -> tuple[tuple[str, ...], tuple[Item, ...]]:
+    def _value(self, depth: int) -> tuple[tuple[str, ...], tuple[Item, ...], t.Any]:
+        """Read a value, and return the `values`, the `body` and the `data` of its item."""
         if depth > MAX_DEPTH:
             raise self._error(f"at most {MAX_DEPTH} nested blocks or lists")
         if self._take("{"):
-            return (), self.items("}", depth)
+            items = self.items("}", depth)
+            return (), items, _merged((item.key, item.data) for item in items)
         if self._take("["):
             values: list[str] = []
             body: list[Item] = []
+            elements = []
             while not self._take("]"):
-                element_values, element_body = self._value(depth + 1)
+                element_values, element_body, element = self._value(depth + 1)
+                elements.append(element)
                 values += element_values
                 body += element_body
                 self._take(",")
-            return tuple(values), tuple(body)
+            return tuple(values), tuple(body), elements
         kinds = ["string", "heredoc", "number"]
         if self._left[-1].text in ("true", "false"):
             kinds.append("word")
@@ -108,13 +124,47 @@ class _Parser:
         if token is None:
             raise self._error("a value; a string needs double quotes")
         value = _unescaped(token.text) if token.kind == "string" else token.text
-        return (value,), ()
+        return (value,), (), _typed(token.kind, value)
+
+
+def _typed(kind: str, text: str) -> t.Any:
+    """Return the value of a token. A number that cannot be read stays a string."""
+    if kind == "word":
+        return text == "true"
+    if kind == "number":
+        with contextlib.suppress(ValueError):
+            return int(text, 8 if re.fullmatch(r"-?0\d+", text) else 0)
+        with contextlib.suppress(ValueError):
+            return float(text)
+    return text
+
+
+def _merged(pairs: t.Iterable[tuple[str, t.Any]]) -> dict[str, t.Any]:
+    """Return the settings of a block. Repeated blocks become a list, and of other values the last one counts."""
+    settings: dict[str, t.Any] = {}
+    for key, value in pairs:
+        earlier_blocks = as_blocks(settings.get(key))
+        if earlier_blocks and as_blocks(value):
+            settings[key] = earlier_blocks + as_blocks(value)
+        else:
+            settings[key] = value
+    return settings
+
+
+def as_blocks(data: t.Any) -> list[dict[str, t.Any]]:
+    """Return a block or a list of blocks as a list. Return [] for any other value."""
+    elements = data if isinstance(data, list) else [data]
+    return elements if all(isinstance(element, dict) for element in elements) else []
 
 
 def _unescaped(text: str) -> str:
-    with contextlib.suppress(ValueError):  # HCL has a few more escapes than JSON.
-        return str(json.loads(f'"{text}"'))
-    return text
+    def replace(escape: re.Match[str]) -> str:
+        if escape[0].startswith("\\"):
+            with contextlib.suppress(ValueError):
+                return escape[0].encode().decode("unicode_escape")
+        return escape[0]
+
+    return _ESCAPE.sub(replace, text)
 
 
 def normalized(text: str | None) -> str:
@@ -135,7 +185,7 @@ def read(text: str) -> tuple[Item, ...]:
     if not normalized(text).lstrip().startswith("{"):
         return parse(text)
     try:
-        return _items(json.loads(normalized(text)))
+        return _items(json.loads(normalized(text), object_pairs_hook=_merged))
     except json.JSONDecodeError as exc:
         raise RaftError(f"line {exc.lineno} is not valid JSON") from None
 
@@ -149,7 +199,7 @@ def _items(value: t.Any) -> tuple[Item, ...]:
     elif isinstance(value, dict):
         for name, inner in value.items():
             text = inner if isinstance(inner, str) else json.dumps(inner)
-            items.append(Item(name, (), (text,), _items(inner)))
+            items.append(Item(name, (), (text,), _items(inner), name, inner))
     return tuple(items)
 
 
@@ -157,7 +207,7 @@ def value_of(items: t.Iterable[Item], name: str) -> str:
     """Return the last value that is assigned to `name`, or ""."""
     for item in reversed(list(items)):
         if item.name == name and item.values:
-            return item.values[0]
+            return str(item.values[0])
     return ""
 
 

@@ -82,14 +82,32 @@ class Program:
         for directory in ("bin", "libexec"):
             os.makedirs(f"{home}/{directory}")
         program = f"{home}/bin/{self._kind.program}"
-        if read(archive, program).digest != self._release.digest:
-            raise RaftError(f"{archive} has changed since the controller inspected this release file: run again")
+        digest = self._extract(archive, program)
         os.chmod(program, 0o755)
         _files.sync(program)
         shutil.copyfile(self._supervisor, f"{home}/libexec/supervise.py")
-        with open(f"{home}/{CHECKSUM}", "w", encoding="utf-8") as record:
-            record.write(self._module.sha256(archive))
         with open(f"{home}/{MARK}", "w", encoding="utf-8") as mark:
-            mark.write(self._release.digest)
+            mark.write(digest)
             mark.flush()
             os.fsync(mark.fileno())
+
+    def _extract(self, archive: str, program: str) -> str:
+        """Write the executable `program`, and return its hash."""
+        if read(archive, program).digest != self._release.digest:
+            raise RaftError(f"{archive} has changed since the controller inspected this release file: run again")
+        home = os.path.dirname(os.path.dirname(program))
+        with open(f"{home}/{CHECKSUM}", "w", encoding="utf-8") as record:
+            record.write(self._module.sha256(archive))
+        return self._release.digest
+
+
+class CopiedProgram(Program):
+    """The installer that takes an executable of this host as its archive."""
+
+    @property
+    def name(self) -> str:
+        return f"{self._kind.word}-{self._release.version}"
+
+    def _extract(self, archive: str, program: str) -> str:
+        shutil.copyfile(archive, program)
+        return str(self._module.sha256(program))

@@ -43,6 +43,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._host import (
     hardening,
     hcl,
     logrotate,
+    replaced_unit,
 )
 from ansible_collections.holdfast.raft.plugins.module_utils._host.access import access_error
 from ansible_collections.holdfast.raft.plugins.module_utils._host.certificates import Certificate
@@ -64,12 +65,21 @@ from ansible_collections.holdfast.raft.plugins.module_utils._host.ownership impo
     LEFT,
     reason_to_keep,
 )
-from ansible_collections.holdfast.raft.plugins.module_utils._host.product import check_kind, installed_product
-from ansible_collections.holdfast.raft.plugins.module_utils._host.removal import drop, is_orphaned, removable, remove
+from ansible_collections.holdfast.raft.plugins.module_utils._host.product import check_kind, installed_product, setting
+from ansible_collections.holdfast.raft.plugins.module_utils._host.removal import (
+    SERVER_DATA,
+    drop,
+    is_orphaned,
+    removable,
+    remove,
+)
 from ansible_collections.holdfast.raft.plugins.module_utils._host.served import served
 from ansible_collections.holdfast.raft.plugins.module_utils._host.service import Process, Service, Start, Systemd
 from ansible_collections.holdfast.raft.plugins.module_utils._host.settings import Settings
-from ansible_collections.holdfast.raft.plugins.module_utils._host.startup import startup_error
+from ansible_collections.holdfast.raft.plugins.module_utils._host.startup import (
+    startup_error,
+    with_provided_certificate,
+)
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, KINDS, OPENBAO
 from ansible_collections.holdfast.raft.plugins.module_utils._results import Inspection
 from ansible_collections.holdfast.raft.plugins.module_utils._seal import blocks
@@ -105,7 +115,7 @@ class Node:
         else:
             self.kind = installed_product(module.params)
         self._only_inspects = bool(package.get("looks"))
-        self.options = config.named(module.params, self.kind)
+        self.options = with_provided_certificate(config.named(module.params, self.kind))
         self.paths = config.InstancePaths.of(self.options, self.kind)
         self.changes = Changes(module, dry)
         self.prefix = self.options["prefix"].rstrip("/")
@@ -155,8 +165,9 @@ class Node:
         start, texts = self._wanted()
         inspection["previous_version"] = self._previous_version()
         configuration = texts[self.paths.configuration]
-        inspection["seal"] = self._seal(configuration, texts.get(self.paths.environment, ""))
-        old_configuration = facts.text_of(self.paths.configuration)
+        old_texts = self._installed_texts(texts)
+        inspection["seal"] = self._seal(old_texts, texts)
+        old_configuration = old_texts[self.paths.configuration]
         added_devices = audit.added(old_configuration, configuration)
         inspection["audit_blocks"] = {
             "configured": list(audit_blocks.declared(old_configuration)),
@@ -300,16 +311,21 @@ class Node:
         difference = [sorted(old_lines - new_lines), sorted(new_lines - old_lines)]
         return _sha256(repr(difference))[:12]
 
-    def _seal(self, configuration: str, environment: str) -> blocks.HostSeal:
-        """Return the seal blocks of the current configuration and of the new `configuration`, without secrets."""
+    def _installed_texts(self, texts: t.Mapping[str, str]) -> t.Mapping[str, str]:
+        """Return the current content of the files that are to become `texts`."""
+        return {path: facts.text_of(path) for path in texts}
+
+    def _seal(self, old_texts: t.Mapping[str, str], texts: t.Mapping[str, str]) -> blocks.HostSeal:
+        """Return the seal blocks of the current files and of the new ones, without secrets."""
+        configuration = texts[self.paths.configuration]
         variables = config.variables(self.options)
         elsewhere = blocks.is_set_elsewhere(self.options["settings"], variables)
         missing = blocks.missing_settings(json.loads(self.options["seal"] or "{}"), variables, self.kind == HOLDFAST)
         if missing and self._service.altered:
             missing = []  # A drop-in file of the unit may set the variables.
-        old_configuration = facts.text_of(self.paths.configuration)
-        old_settings = blocks.settings_in(old_configuration, facts.text_of(self.paths.environment))
-        changes = old_settings != blocks.settings_in(configuration, environment)
+        old_configuration = old_texts[self.paths.configuration]
+        old_settings = blocks.settings_in(old_configuration, old_texts[self.paths.environment])
+        changes = old_settings != blocks.settings_in(configuration, texts[self.paths.environment])
         configured = blocks.describe(old_configuration)
         wanted = None if elsewhere else blocks.describe(configuration)
         return blocks.HostSeal(configured=configured, wanted=wanted, missing=missing, changes=changes)
@@ -385,7 +401,7 @@ class Node:
         only = self.options["remove_only"]
         if self.changes.dry and only == LEFT:  # in a dry run, the server has not left its cluster yet
             only = CLUSTER
-        reason = conflicts.ownership_error(self.paths, self._service.unit)
+        reason = conflicts.ownership_error(self.paths, self._claimed_unit())
         if not reason:
             configuration = facts.text_of(self.paths.configuration)
             reason = reason_to_keep(configuration, only, self.options["cluster_name"], inspection["running"])
@@ -393,21 +409,45 @@ class Node:
         if reason:
             self._module.warn(reason)
             return inspection
-        if inspection["running"] or (self._systemd and os.path.exists(self.paths.unit_file)):
+        if replaced_unit.origin(self.paths):
+            self.changes.file(self.paths.removing, config.MANAGED, self._root_owner(0o600))
+        has_unit = self._systemd and conflicts.is_managed_unit(facts.text_of(self.paths.unit_file))
+        if inspection["running"] or has_unit:
             self.changes.do("stop", self._service.stop)
         if not self.changes.dry:
             self._check_stopped()
+            if replaced_unit.restore(self.paths):
+                self._module.run_command(["systemctl", "daemon-reload"])
         self._remove_logrotate_file()
         # Remove the configuration last. If a removal fails, the next run needs it to identify the server.
-        self._remove_directories([self.paths.data, self.paths.run, self.paths.log])
+        if self.options["storage_path"]:  # That directory may hold other files.
+            self._remove_directories([self.paths.data], only=SERVER_DATA)
+            self._remove_directories([self.paths.run, self.paths.log])
+        else:
+            self._remove_directories([self.paths.data, self.paths.run, self.paths.log])
+        self._remove_installation()
+        inspection["running"] = False
+        inspection["has_data"] = False
+        return inspection
+
+    def _remove_installation(self) -> None:
+        """Remove the configuration and, unless another instance needs them, the files that instances share."""
         self._remove_directories([self.paths.config])
         if os.path.isdir(self.prefix) and not self.changes.dry:
             with open(os.path.join(self.prefix, ".lock"), "w", encoding="utf-8") as lock:
                 fcntl.flock(lock, fcntl.LOCK_EX)  # instances on one host may be removed at the same time
                 self._remove_shared_files()
-        inspection["running"] = False
-        inspection["has_data"] = False
-        return inspection
+
+    def _claimed_unit(self) -> str:
+        """Return the file of the existing unit with this node's name, or "" if that unit may be replaced.
+
+        The removal of an adopted server leaves its old unit behind, stopped, disabled and without data.
+        """
+        is_like_adopted = self.options["unit"] and self.options["storage_path"]
+        if not is_like_adopted or not replaced_unit.is_foreign(self._service.unit):
+            return self._service.unit
+        has_data = facts.has_state(self.paths.data) and not os.path.exists(self.paths.removing)
+        return self._service.unit if self._service.pid or self._service.enabled or has_data else ""
 
     def _check_stopped(self) -> None:
         """Raise Refused if a process still runs with this node's configuration."""
@@ -419,15 +459,15 @@ class Node:
                 "Set holdfast_node_service_manager to the manager that runs it, or stop it"
             )
 
-    def _remove_directories(self, directories: t.Iterable[str]) -> None:
+    def _remove_directories(self, directories: t.Iterable[str], only: t.Sequence[str] = ()) -> None:
         """Remove as much of the directories as possible, then raise RaftError if anything remains."""
         failures: list[str] = []
 
         def remove_directory(directory: str) -> None:
-            failures.extend(remove(directory))
+            failures.extend(remove(directory, only))
 
         for directory in directories:
-            if removable(directory):
+            if removable(directory, only):
                 self.changes.do(f"no {directory}", functools.partial(remove_directory, directory))
         _raise_if_not_removed(failures)
 
@@ -453,11 +493,26 @@ class Node:
             )
         if self._only_inspects:
             return
-        error = conflicts.find_conflict(options, self.paths, self._service.pid, self._service.unit)
-        if not error:
-            error = startup_error(options, self.paths, self._service.pid)
+        error = self._storage_path_error() or self._conflict() or startup_error(options, self.paths, self._service.pid)
         if error:
             raise Refused(f"{error}. Nothing was changed")
+
+    def _conflict(self) -> str:
+        """Return the reason why other software keeps the node from running, or ""."""
+        return conflicts.find_conflict(self.options, self.paths, self._service.pid, self._claimed_unit())
+
+    def _storage_path_error(self) -> str:
+        """Return an error if the option storage_path would give an installed server another data directory, or ""."""
+        installed = setting(facts.text_of(self.paths.configuration), "path")
+        was_exact = os.path.basename(installed) != self.options["instance"]
+        if not installed or not (was_exact or self.options["storage_path"]):
+            return ""
+        if os.path.realpath(installed) == os.path.realpath(self.paths.data) or not facts.has_state(installed):
+            return ""
+        return (
+            f"this server has its data in {installed}, and would start with {self.paths.data}. Set "
+            f"holdfast_node_storage_path to {installed}. To move the data, remove the server and add it again"
+        )
 
     def _access_error(self, home: str, interpreter: t.Sequence[str]) -> str:
         """Return the reason why the server could not access a path that it needs, or "".
@@ -483,8 +538,7 @@ class Node:
         options = self.options
         paths = self.paths
         package = options["_given"]
-        installer = Holdfast if self.kind == HOLDFAST else Program
-        self._server: Server = installer(self._module, self.prefix)
+        self._server = self._installer()
         home = f"{self.prefix}/{self._server.name}"
         variables = config.variables(options)
         stanzas = config.joins(options, paths)
@@ -515,6 +569,14 @@ class Node:
             texts[paths.unit_file] = unit(digest)
         return start, texts
 
+    def _installer(self) -> Server:
+        installer = Holdfast if self.kind == HOLDFAST else Program
+        return installer(self._module, self.prefix)
+
+    def _archive(self) -> str:
+        """Return the file on this host to install from, or "" if the controller has not sent it yet."""
+        return str(self.options["_given"]["path"])
+
     def _is_installed(self, home: str) -> bool:
         return facts.Installed.below(self.prefix).current == os.path.basename(home) and self._has_version(home)
 
@@ -525,7 +587,7 @@ class Node:
     def _install(self, home: str) -> None:
         if not self._only_inspects:
             hardening.check_fapolicyd(self._module, self.kind, self.prefix)
-        archive = self.options["_given"]["path"]
+        archive = self._archive()
         if not archive and not self.changes.dry and not self._has_version(home):
             raise ArchiveNeeded(self._server.target)
         self.changes.do(f"version {os.path.basename(home)}", lambda: self._run_installer(archive, home))
@@ -601,6 +663,9 @@ class Node:
         server_owner = self._server_owner(0o700)
         parents = {options["config_dir"]: self._owner(0o750), options["data_dir"]: server_owner}
         instance = {paths.config: self._owner(0o750), paths.data: server_owner}
+        if options["storage_path"]:  # An existing directory keeps its owner and mode, like a shared parent.
+            del parents[options["data_dir"]]
+            parents[paths.data] = instance.pop(paths.data)
         if not self._systemd:
             # The supervisor runs as root and trusts the content of these directories, so the server must not be able to
             # write there.
@@ -619,8 +684,9 @@ class Node:
                 changes.directory(directory, owner)
         for directory, owner in instance.items():
             changes.directory(directory, owner)
-        for directory in config.audit_directories(options):
-            if not os.path.isdir(directory):
+        writable = [path for path in config.writable_directories(options) if not path.startswith("/run/")]
+        for directory in (*config.audit_directories(options), *writable):
+            if not os.path.exists(directory):
                 changes.directory(directory, server_owner)
         plugins = config.Plugins.of(options, self.kind)
         if plugins.directory and not os.path.isdir(plugins.directory):
@@ -631,7 +697,7 @@ class Node:
         for directory in config.NEEDRESTART:
             if not os.path.isdir(directory):
                 self.changes.directory(directory, Owner("root", "root", 0o755))
-        text = config.NEEDRESTART_CONFIG.replace("WORD", self.kind.word)
+        text = config.NEEDRESTART_CONFIG.replace("WORD", self.paths.unit_stem)
         self.changes.file(self._needrestart_file, text, Owner("root", "root", 0o644), for_diff=str)
 
     def _link_command(self) -> None:
@@ -717,7 +783,10 @@ class Node:
 
     @property
     def _needrestart_file(self) -> str:
-        return f"{config.NEEDRESTART[-1]}/{self.kind.word}.conf"
+        """Return the path of our exclusion. The administrator may have an own file with the usual name."""
+        stem = f"{config.NEEDRESTART[-1]}/{self.paths.unit_stem}"
+        text = facts.text_of(f"{stem}.conf")
+        return f"{stem}-holdfast.conf" if text and not text.startswith(config.MANAGED) else f"{stem}.conf"
 
     def _belongs_to_server(self, directory: str) -> bool:
         """Return whether `directory` belongs to the server's own operating system account.
@@ -766,7 +835,10 @@ class Node:
         paths = self.paths
         for path, text in texts.items():
             if path == paths.unit_file:
-                self.changes.file(path, text, Owner("root", "root", 0o644), for_diff=str)
+                if not self.changes.dry:
+                    replaced_unit.save(paths, self._service.unit)
+                for_diff = None if replaced_unit.is_foreign(path) else str  # Another tool's unit may hold secrets.
+                self.changes.file(path, text, Owner("root", "root", 0o644), for_diff=for_diff)
             elif path in (paths.certificate, paths.key):
                 self.changes.file(path, text, self._owner(0o640))
             elif path == paths.environment:
@@ -781,14 +853,18 @@ class Node:
         if self.changes.done and not self.changes.dry:
             hardening.restore_labels(self._module, [self.prefix, paths.config, paths.data, *texts])
 
-    def _switch(self, start: Start, texts: t.Mapping[str, str]) -> None:
+    def _prepare_restart(self, start: Start, texts: t.Mapping[str, str]) -> None:
+        """Write and validate the files of the next start."""
         paths = self.paths
+        self._write_change(texts)
+        self._process.check(start)
+        amend(paths.kept, paths.configuration, lambda old: blocks.for_rollback(old, texts[paths.configuration]))
+
+    def _switch(self, start: Start, texts: t.Mapping[str, str]) -> None:
         stopped = False
         self._back_up(texts)
         try:
-            self._write_change(texts)
-            self._process.check(start)
-            amend(paths.kept, paths.configuration, lambda old: blocks.for_rollback(old, texts[paths.configuration]))
+            self._prepare_restart(start, texts)
             stopped = True
             _progress.record("stopped the server for its restart")
             self._service.restart(start)
@@ -812,10 +888,13 @@ class Node:
         """Remove the installed versions, parent directories and account that the host's server instances share.
 
         They are kept if another instance still has a configuration or data on the host, or runs one of these versions.
+        With storage_path, the account and the parent of data directories may be another tool's, and stay.
         """
         options = self.options
-        units = map(facts.text_of, glob.glob(f"{config.SYSTEMD}/{self.kind.word}*.service"))
+        units = map(facts.text_of, glob.glob(f"{config.SYSTEMD}/{self.paths.unit_stem}*.service"))
         directories = [options["config_dir"], options["data_dir"], options["run_dir"], options["log_dir"], self.prefix]
+        if options["storage_path"]:
+            directories = [options["config_dir"], self.prefix]
         if self._systemd and not any(conflicts.is_managed_unit(unit) for unit in units):
             self.changes.no_file(self._needrestart_file)
             directories += reversed(config.NEEDRESTART)
@@ -832,7 +911,7 @@ class Node:
         for directory in directories:
             if drop(directory):
                 self.changes.done.append(f"no {directory}")
-        if options["create_user"]:
+        if options["create_user"] and not options["storage_path"]:
             self.changes.no_account(options["user"], options["data_dir"])
 
     def _has_other_instance(self) -> bool:
@@ -841,7 +920,7 @@ class Node:
             if any(os.path.exists(f"{directory}/{kind.word}.hcl") for kind in KINDS.values()):
                 return True
         for directory in glob.glob(os.path.join(glob.escape(self.options["data_dir"]), "*")):
-            if facts.has_state(directory):
+            if directory != self.paths.data and facts.has_state(directory):
                 return True
         return facts.in_use(self.prefix)
 

@@ -15,9 +15,9 @@ import typing as t
 from ansible.module_utils.basic import AnsibleModule
 
 from ansible_collections.holdfast.raft.plugins.module_utils._audit import masked
-from ansible_collections.holdfast.raft.plugins.module_utils._host import audit_blocks, config
+from ansible_collections.holdfast.raft.plugins.module_utils._host import audit_blocks, config, replaced_unit
 from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import text_of
-from ansible_collections.holdfast.raft.plugins.module_utils._host.product import product_of_service
+from ansible_collections.holdfast.raft.plugins.module_utils._host.product import product_of_service, setting
 from ansible_collections.holdfast.raft.plugins.module_utils._host.service import (
     STATE_PROPERTIES,
     Process,
@@ -32,7 +32,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._host.settings impor
 
 # The defaults of holdfast_node's options that say where a server is.
 DEFAULTS = {**config.NAMED, "instance": "default", "cluster_name": "holdfast", "service_manager": "auto"}
-NAMES = ("service", "storage_path", *(name for name in DEFAULTS if name != "user"))
+NAMES = ("service", "storage_path", "unit", "node_storage_path", *(name for name in DEFAULTS if name != "user"))
 SPEC = {"location": {"type": "dict", "required": True, "options": {name: {"type": "str"} for name in NAMES}}}
 LAUNCH_PROPERTIES = (
     "LoadState,User,Group,SupplementaryGroups,DynamicUser,AmbientCapabilities,WorkingDirectory,ReadWritePaths,"
@@ -51,6 +51,7 @@ class Installation:
     - `program`: its executable.
     - `paths`: its directories, if this collection has installed it.
     - `properties`: the output of `systemctl show` for its unit.
+    - `awaits_adoption`: the inventory describes a managed server, but another tool's unit runs it.
     """
 
     service: Service
@@ -61,6 +62,7 @@ class Installation:
     program: str
     paths: config.InstancePaths | None = None
     properties: str = dataclasses.field(default="", repr=False)
+    awaits_adoption: bool = False
 
     @property
     def configured_data_dir(self) -> str:
@@ -80,6 +82,12 @@ class Installation:
         return masked(devices)
 
     @property
+    def cluster_name(self) -> str:
+        """Return the name of the cluster for which the server was installed, or else its setting cluster_name."""
+        owner = setting(text_of(self.paths.configuration), config.OWNER) if self.paths else ""
+        return owner or self.settings.value("cluster_name")
+
+    @property
     def node_id(self) -> str:
         """Return the node ID from the settings or, if the server has generated one, from its data directory."""
         generated = text_of(f"{self.data_dir}/node-id").strip() if self.data_dir else ""
@@ -94,7 +102,17 @@ def locate(module: AnsibleModule) -> Installation:
     location = {name: value for name, value in module.params["location"].items() if value}
     if "service" in location:
         return _unmanaged(module, location)
-    return _managed(module, {**DEFAULTS, **location})
+    server = _managed(module, {**DEFAULTS, **location, "storage_path": location.get("node_storage_path")})
+    if "node_storage_path" in location and _has_foreign_unit(server):
+        return dataclasses.replace(_unmanaged(module, {"service": server.unit}), awaits_adoption=True)
+    return server
+
+
+def _has_foreign_unit(server: Installation) -> bool:
+    """Return whether another tool has written the server's unit, or its process was not started by our unit."""
+    if not server.unit:
+        return False
+    return replaced_unit.is_foreign(server.service.unit) or server.service.running() == ""
 
 
 def _managed(module: AnsibleModule, location: config.Options) -> Installation:

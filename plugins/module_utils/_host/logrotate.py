@@ -91,7 +91,7 @@ def _reload_units(paths: config.InstancePaths) -> str:
 
     Several of them may share a log.
     """
-    units = f"grep -lxF {shlex.quote(config.MANAGED)} {config.SYSTEMD}/{paths.kind.word}*.service"
+    units = f"grep -lxF {shlex.quote(config.MANAGED)} {config.SYSTEMD}/{paths.unit_stem}*.service"
     return (
         f'for unit in $({units}); do ! systemctl is-active --quiet "${{unit##*/}}" || systemctl reload '
         '"${unit##*/}"; done'

@@ -12,7 +12,7 @@ import time
 
 from ansible_collections.holdfast.raft.plugins.module_utils._address import endpoint
 from ansible_collections.holdfast.raft.plugins.module_utils._api.tls import unverified_context
-from ansible_collections.holdfast.raft.plugins.module_utils._host.product import setting
+from ansible_collections.holdfast.raft.plugins.module_utils._host.product import cluster_of, setting
 
 ANY = "any"
 CLUSTER = "cluster"
@@ -30,7 +30,7 @@ def reason_to_keep(configuration: str, only: str, cluster: str, running: bool) -
     """
     if only == ANY or not configuration:
         return ""
-    cluster_name = setting(configuration, "cluster_name")
+    cluster_name = cluster_of(configuration)
     if cluster_name != cluster:
         return f"the server on this host belongs to the cluster {cluster_name}, not to {cluster}: it and its data stay"
     deadline = time.monotonic() + REMOVAL_TIMEOUT_S

@@ -11,7 +11,13 @@ import re
 import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import Refused
-from ansible_collections.holdfast.raft.plugins.module_utils._host.config import MANAGED, InstancePaths, Options, named
+from ansible_collections.holdfast.raft.plugins.module_utils._host.config import (
+    MANAGED,
+    OWNER,
+    InstancePaths,
+    Options,
+    named,
+)
 from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import text_of
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, KINDS, Product
 
@@ -52,7 +58,7 @@ def _managed_servers(options: Options) -> t.Iterator[tuple[Product, str, Instanc
         paths = InstancePaths.of(named(options, kind), kind)
         text = text_of(paths.configuration)
         if text.startswith(MANAGED):
-            yield kind, setting(text, "cluster_name"), paths
+            yield kind, cluster_of(text), paths
 
 
 def setting(configuration: str, name: str) -> str:
@@ -61,13 +67,18 @@ def setting(configuration: str, name: str) -> str:
     return t.cast(str, json.loads(match.group(1))) if match else ""
 
 
+def cluster_of(configuration: str) -> str:
+    """Return the name of the cluster for which holdfast_node wrote a configuration, or ""."""
+    return setting(configuration, OWNER) or setting(configuration, "cluster_name")
+
+
 def product_of_service(options: Options) -> Product:
     """Return the product like `installed_product`, even if its configuration was edited or deleted."""
     product = installed_product(options)
     for kind in (product, *KINDS.values()):
         paths = InstancePaths.of(named(options, kind), kind)
         service = text_of(paths.unit_file) + text_of(f"{paths.run}/last.json")
-        cluster = setting(text_of(paths.configuration), "cluster_name")
+        cluster = cluster_of(text_of(paths.configuration))
         if cluster == options["cluster_name"] or (not cluster and f"-config={paths.configuration}" in service):
             return kind
     return product

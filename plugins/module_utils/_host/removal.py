@@ -10,24 +10,34 @@ Whatever the administrator set up is preserved: mount points, a symbolic link in
 from __future__ import annotations
 
 import errno
+import fnmatch
 import grp
 import os
 import pwd
 import re
 import stat
+import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import LOST_AND_FOUND, text_of
 
+# The entries that a server and a recovery create in a data directory.
+SERVER_DATA = ("raft", "vault.db", "node-id", "identity", "before-recovery-*")
 
-def removable(directory: str) -> bool:
+
+def removable(directory: str, only: t.Sequence[str] = ()) -> bool:
     """Return whether `remove` would delete anything in `directory`."""
-    if os.path.islink(directory):
-        return os.path.isdir(directory) and any(_is_removable(f"{directory}/{name}") for name in os.listdir(directory))
-    return os.path.isdir(directory) and _is_removable(directory)
+    if not os.path.isdir(directory):
+        return False
+    if only or os.path.islink(directory):
+        return any(_is_removable(f"{directory}/{name}") for name in _named(directory, only))
+    return _is_removable(directory)
 
 
-def remove(directory: str) -> list[str]:
-    """Remove as much of `directory` as possible, and return the paths that remain, each with the reason."""
+def remove(directory: str, only: t.Sequence[str] = ()) -> list[str]:
+    """Remove as much of `directory` as possible, and return the paths that remain, each with the reason.
+
+    With `only`, remove just the entries whose names match these patterns.
+    """
     failures: list[str] = []
     try:
         flags = os.O_RDONLY | os.O_DIRECTORY
@@ -38,11 +48,20 @@ def remove(directory: str) -> list[str]:
         reason = "a symbolic link that root does not own" if os.path.islink(directory) else exc.strerror
         return [f"{directory} ({reason})"]
     try:
-        _empty(descriptor, directory, failures)
+        _empty(descriptor, directory, failures, only)
     finally:
         os.close(descriptor)
-    drop(directory)
+    if not only:
+        drop(directory)
     return failures
+
+
+def _named(directory: str | int, patterns: t.Sequence[str]) -> list[str]:
+    """Return the entries of a directory that match one of the patterns. Without patterns, return all."""
+    names = os.listdir(directory)
+    if not patterns:
+        return names
+    return [name for name in names if any(fnmatch.fnmatchcase(name, pattern) for pattern in patterns)]
 
 
 def drop(directory: str) -> bool:
@@ -68,13 +87,13 @@ def is_orphaned(directory: str, mode: int) -> bool:
     return False
 
 
-def _empty(descriptor: int, path: str, failures: list[str]) -> None:
+def _empty(descriptor: int, path: str, failures: list[str], only: t.Sequence[str] = ()) -> None:
     """Delete the contents of the open directory `descriptor`, adding failures to `failures`.
 
     It uses file descriptors, so that the node's account, which other instances share, cannot redirect it with a
     symbolic link.
     """
-    for name in os.listdir(descriptor):
+    for name in _named(descriptor, only):
         if name == LOST_AND_FOUND:
             continue
         is_directory = False

@@ -73,6 +73,10 @@ class Service(t.Protocol):
         """Return the file of the systemd unit with this service's name, whoever wrote it, or "" if there is none."""
 
     @property
+    def enabled(self) -> bool:
+        """Return whether the service starts with the host."""
+
+    @property
     def altered(self) -> bool:
         """Return whether the administrator has customised the service, which makes its file access unpredictable."""
 
@@ -135,13 +139,17 @@ class Systemd:
         return self._show().get("FragmentPath", "")
 
     @property
+    def enabled(self) -> bool:
+        return self._show().get("UnitFileState") == "enabled"
+
+    @property
     def altered(self) -> bool:
         """Return whether the unit has drop-ins.
 
         The directory is checked too, because systemd lists none for a missing unit.
         """
         drop_ins = self._show().get("DropInPaths")
-        if drop_ins is None or f"/{self._paths.kind.word}" in drop_ins:
+        if drop_ins is None or f"/{self._paths.unit_stem}" in drop_ins:
             return True
         return bool(glob.glob(f"{self._paths.unit_file}.d/*.conf"))
 
@@ -160,7 +168,7 @@ class Systemd:
             return match.group(1) if match else ""
 
     def settled(self) -> bool:
-        return self._show().get("UnitFileState") == "enabled" and self._show().get("NeedDaemonReload") == "no"
+        return self.enabled and self._show().get("NeedDaemonReload") == "no"
 
     def start(self, start: Start) -> None:
         """Start and enable the unit.
@@ -168,7 +176,7 @@ class Systemd:
         A new unit that fails is stopped and not enabled. Otherwise systemd would retry it, and it could take another
         program's port.
         """
-        was_enabled = self._show().get("UnitFileState") == "enabled"
+        was_enabled = self.enabled
         # A unit in a restart loop still uses the old files. A healthy server must not be restarted.
         in_restart_loop = self.pid and self.running() is None
         self._call("daemon-reload")
@@ -221,6 +229,7 @@ class Process:
         self._current = os.path.join(prefix, "current")
         self.files = (f"{paths.run}/last.json",)
         self.unit = ""
+        self.enabled = False
         self.altered = False
         self.log_command = f"tail -n 50 {shlex.quote(paths.log_file)}"
 

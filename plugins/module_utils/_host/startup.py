@@ -2,7 +2,7 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""Checks of added blocks for errors that a server finds at its start, but not when it validates its configuration."""
+"""Checks for errors that a server finds at its start, but not when it validates its configuration."""
 
 from __future__ import annotations
 
@@ -21,10 +21,15 @@ TLS_FILES = ("tls_cert_file", "tls_key_file")
 
 
 def startup_error(options: config.Options, paths: config.InstancePaths, pid: int) -> str:
-    """Return the reason why the server would not start with its added blocks, or "".
+    """Return the reason why the server would not start with the host's own certificate or its added blocks, or "".
 
     `pid` is that of the running server, or 0.
     """
+    if missing := _missing_tls_files(options):
+        return (
+            f"holdfast_node_listener_settings: this host has no {' and no '.join(missing.values())}. Put its "
+            "certificate and key there, or set holdfast_tls_cert and holdfast_tls_key for it"
+        )
     items = [item for item in config.added_items(options) if item.labels]
     listeners = [item.body for item in items if (item.name, item.labels) == ("listener", ("tcp",))]
     errors = [
@@ -35,6 +40,22 @@ def startup_error(options: config.Options, paths: config.InstancePaths, pid: int
     if paths.kind != HOLDFAST and not registrations.issubset(REGISTRATIONS):
         errors.append(f"the type of service_registration must be {' or '.join(REGISTRATIONS)}")
     return f"holdfast_node_settings or holdfast_node_hcl: {errors[0]}" if errors else ""
+
+
+def _missing_tls_files(options: config.Options) -> dict[str, str]:
+    """Return the settings of the listener that name a certificate or key which this host lacks."""
+    settings = options["listener_settings"]
+    if str(settings.get("tls_disable")).lower() in hcl.TRUE:
+        return {}
+    files = {name: str(settings.get(name) or "") for name in TLS_FILES}
+    return {name: file for name, file in files.items() if os.path.isabs(file) and not os.path.exists(file)}
+
+
+def with_provided_certificate(options: config.Options) -> dict[str, t.Any]:
+    """Return the options so that a host which lacks its own certificate uses the one from the controller."""
+    missing = _missing_tls_files(options) if (options["_given"] or {}).get("tls") else {}
+    settings = {name: value for name, value in options["listener_settings"].items() if name not in missing}
+    return {**options, "listener_settings": settings}
 
 
 def _tls_errors(listeners: t.Iterable[t.Sequence[hcl.Item]], paths: config.InstancePaths) -> t.Iterator[str]:

@@ -105,9 +105,12 @@ class NodeTask:
     def run(self, options: Values, task_arguments: Values) -> Values:
         """Run the module as often as needed. `options` are the task's arguments with their defaults."""
         arguments = {name: value for name, value in task_arguments.items() if name not in CONTROLLER_OPTIONS}
-        if options["state"] in ("absent", "previous"):
+        if options["state"] == "absent" or (options["state"] == "previous" and not self._adoption):
             return self._call(arguments)
         packages = self._packages(options, task_arguments.get("prefix") or options["prefix"])
+        if options["state"] == "previous":
+            controller_inputs = {**_description(packages.described()), "adoption": self._adoption}
+            return self._call({**arguments, "_given": controller_inputs})
         result = self._apply(options, dict(arguments), packages)
         plans_upgrade = options["state"] == "planned" and result.get("archive_for") and result.get("previous_version")
         if plans_upgrade and not self._only_inspects(options) and packages.falls_back(result["archive_for"]):
@@ -115,6 +118,13 @@ class NodeTask:
         if result.get("changed"):
             return result
         return {**result, "installations": self._listings}
+
+    @property
+    def _adoption(self) -> str:
+        """Return `adopt` or `undo` in the playbook adopt, and otherwise "". Its plan outlasts it."""
+        if _forecast.is_users_play(self.task_vars):
+            return ""
+        return str((self.task_vars.get("holdfast_plan") or {}).get("adoption") or "")
 
     def _packages(self, options: Values, prefix: str) -> HostPackage:
         """Return the provider of the host's package. It reuses what an earlier task has listed below `prefix`."""
@@ -139,6 +149,7 @@ class NodeTask:
             listing=listing,
             is_repair=playbook in REPAIRS and not _forecast.is_users_play(self.task_vars),
             warn=self.warn,
+            copies_program=bool(self._adoption),
         )
 
     def _only_inspects(self, options: Values) -> bool:
@@ -157,6 +168,7 @@ class NodeTask:
         if not dry_run:
             check_certificate(options, contents)
         controller_inputs: Values = {**_description(package), "path": "", "looks": self._only_inspects(options)}
+        controller_inputs["adoption"] = self._adoption
         controller_inputs["ca"] = bool(options["tls_ca_src"] or contents["tls_ca"])
         controller_inputs["tls"] = bool(options["tls_cert_src"] or contents["tls_cert"])
         arguments.update(
@@ -168,7 +180,7 @@ class NodeTask:
 
         digest = _digest(arguments)
         settled = inspection.get("running") and not inspection.get("planned") and not inspection.get("restart")
-        if inspection.get("digest") == digest and settled and options["state"] == "present":
+        if inspection.get("digest") == digest and settled and options["state"] == "present" and not self._adoption:
             return {**inspection, "changed": False, "done": []}
         if not boolean(self._variable("holdfast_force") or False, strict=False):
             controller_inputs.update(self._type_check(options))
@@ -180,11 +192,13 @@ class NodeTask:
         while True:
             # A dry run that needs no archive names the platform too, in a complete result.
             needs_archive = "archive_for" in result and not (dry_run and "running" in result)
+            has_uploaded = "supervisor" in controller_inputs
             if result.get("needs_mounts") and "mounts" not in controller_inputs:
                 controller_inputs["mounts"] = self._read_mounts(options)
-            elif needs_archive and not controller_inputs["path"] and (not dry_run or "mounts" in controller_inputs):
+            elif needs_archive and not has_uploaded and (not dry_run or "mounts" in controller_inputs):
                 package = packages.built(result["archive_for"])
-                controller_inputs.update(_description(package), path=self.host.upload(package.path))
+                controller_inputs.update(_description(package))
+                controller_inputs["path"] = self.host.upload(package.path) if package.path else ""
                 controller_inputs["supervisor"] = self.host.upload(SUPERVISOR) if package.release else ""
             else:
                 break

@@ -10,7 +10,7 @@ import json
 import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._host import hcl
+from ansible_collections.holdfast.raft.plugins.module_utils._host import config, hcl
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST
 from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import Values
 from ansible_collections.holdfast.raft.plugins.plugin_utils._role import validation
@@ -30,6 +30,7 @@ def validate(options: Values, package: Package, auto_join: t.Any, pgp: bool) -> 
     errors = [f"holdfast_retry_join: {error}" for error in validation.retry_join_errors(stanzas)]
     errors += [f"holdfast_environment: {error}" for error in validation.environment_errors(variables)]
     errors += [f"holdfast_node_hcl: {error}" for error in validation.hcl_errors(options["hcl"], options["settings"])]
+    errors += validation.unit_errors(options["unit"], config.unit_settings(options))
     if not errors:
         errors = validation.storage_errors(
             options["storage"], options["postgresql_url"], variables, [stanzas, auto_join]

@@ -16,6 +16,7 @@ import typing as t
 from ansible import constants
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._host.release import Release
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST
 from ansible_collections.holdfast.raft.plugins.plugin_utils._role import checksum, download, installations
 from ansible_collections.holdfast.raft.plugins.plugin_utils._role.package import Package, Packages
@@ -27,6 +28,8 @@ class HostPackage:
 
     - `listing`: a function that returns the output of `installations.command` on the host.
     - `is_repair`: whether the run may continue with the host's holdfast if the collection's own cannot be built.
+    - `copies_program`: whether a version stands for the program of the server that is adopted. That package has no
+      path and no digest.
     """
 
     source: download.Source
@@ -35,12 +38,15 @@ class HostPackage:
     listing: t.Callable[[], str]
     is_repair: bool
     warn: t.Callable[[str], None]
+    copies_program: bool = False
 
     def described(self) -> Package:
         """Return the package that the host is to run. Its path is empty if it is described from an installation."""
         release = self.source.release
         if release == "auto":
             return self._own_server()
+        if copy := self._copy():
+            return copy
         is_download = download.is_download(release)
         if is_download:
             download.validate(self.source)
@@ -60,7 +66,13 @@ class HostPackage:
 
     def built(self, target: str) -> Package:
         """Return the verified package for a platform. Download or build it unless it is in the cache."""
-        return self._packages.built(target)
+        return self._copy() or self._packages.built(target)
+
+    def _copy(self) -> Package | None:
+        version = download.version_in(self.source.release) if self.copies_program else None
+        if not version:
+            return None
+        return Package("", version.number, [], Release(version.product.name, version.number, "", ""))
 
     def falls_back(self, target: str) -> bool:
         """Build the archive that a repair would install, and return whether that has failed in this run."""

@@ -35,6 +35,11 @@ class Registered:
         return self._result("_hf_unit")
 
     @property
+    def old_server(self) -> Variables:
+        """Return the result of adoption_info, which has secrets."""
+        return self._result("_hf_old_server")
+
+    @property
     def data(self) -> Variables:
         """Return the result of raft_data before the first change."""
         return self._result("_hf_data")

@@ -221,7 +221,14 @@ SETTINGS = {
     "holdfast_config_resend_only": Setting(
         "list", "The paths of the entries to send again, such as a user with a changed password."
     ),
-    "holdfast_export_file": Setting("path", "The file on the controller that gets the cluster's configuration."),
+    "holdfast_export_file": Setting(
+        "path", "The file on the controller that gets the cluster's configuration or, in adopt, its new inventory."
+    ),
+    # Adoption
+    "holdfast_accept_differences": Setting(
+        "list", "The settings that may change when the servers are [adopted](adopt.md), as the check names them."
+    ),
+    "holdfast_undo_adoption": Setting("bool", "Give adopted servers their old units back.", default="false"),
     # PostgreSQL
     "holdfast_storage": Setting("str", "The storage backend.", default="raft", choices=("raft", "postgresql")),
     "holdfast_postgresql_url": Setting("str", "The database's libpq connection string."),
@@ -264,7 +271,7 @@ SETTINGS = {
         "installed ones, and a changed seal that cannot be verified. rekey: cancel another rekey that is in progress. "
         "Any restart: go on although the seal does not work. build, grow, recover_quorum: go on although a "
         "port between two hosts is closed. upgrade, and every playbook that changes the version: skip the check that "
-        "the new one has the types of all mounts and of the seal.",
+        "the new one has the types of all mounts and of the seal. adopt: go on although status finds a problem.",
         default="false",
     ),
     # Quorum loss
@@ -429,6 +436,7 @@ PLAIN = (str, int, float, list, dict)
 PREFIX = "holdfast_"
 # Inventories that are older than these variables may use a similar name for something else, so that is never an error.
 ADDED_AFTER_0_2 = (
+    "holdfast_accept_differences",
     "holdfast_accept_policies",
     "holdfast_adopt_home",
     "holdfast_persistent_paths",
@@ -450,6 +458,9 @@ ADDED_AFTER_0_2 = (
     "holdfast_node_audit_log_days",
     "holdfast_node_hcl",
     "holdfast_node_rollback",
+    "holdfast_node_storage_path",
+    "holdfast_node_unit",
+    "holdfast_undo_adoption",
     "holdfast_tls_server_name",
     "holdfast_old_keys_dir",
     "holdfast_recover_despite_quorum",

@@ -6,14 +6,18 @@
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import functools
 import os
 import time
 import typing as t
 
+from ansible.errors import AnsibleError
+
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.schedule import Schedule
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._host.hcl import TRUE
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.blocks import is_disabled
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.hosts import Member, check_role_only_variables
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.paths import ControllerPaths, home_of
@@ -102,6 +106,25 @@ class Plan:
     @functools.cached_property
     def paths(self) -> ControllerPaths:
         return ControllerPaths.of(self.variables, self.name, not self.foreign(installs=True), self.environment)
+
+    @functools.cached_property
+    def own_certificates(self) -> list[str]:
+        """Return the hosts whose listener has its own certificate or no TLS, and for which the controller has none."""
+        certificates = self.paths.certificates
+        if certificates.issued_by_us or self.service:
+            return []
+        hosts = []
+        for host in self.wanted:
+            values = self.hostvars[host]
+            if values.get("holdfast_tls_cert") or os.path.exists(f"{certificates.directory}/{host}.pem"):
+                continue
+            with contextlib.suppress(AnsibleError):  # The settings may need a variable that this playbook lacks.
+                listener = values.get("holdfast_node_listener_settings")
+                if not isinstance(listener, t.Mapping):
+                    continue
+                if listener.get("tls_cert_file") or str(listener.get("tls_disable")).lower() in TRUE:
+                    hosts.append(host)
+        return hosts
 
     @functools.cached_property
     def removed(self) -> list[str]:
@@ -261,6 +284,7 @@ class Plan:
             "home": self.paths.home,
             "ca": self.paths.certificates.ca,
             "certificate_dir": self.paths.certificates.directory,
+            "own_certificates": self.own_certificates,
             "seal_key": self.seal_key,
             "stored_seal_key": self.seal_key if os.path.isfile(self.seal_key) else "",
             "previous_seal_key": self.previous_seal_key,

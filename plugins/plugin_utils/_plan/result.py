@@ -96,6 +96,7 @@ class PlanResult(t.TypedDict, total=False):
     home: str
     ca: str
     certificate_dir: str
+    own_certificates: list[str]  # the hosts that get no certificate from the controller
     seal_key: str
     stored_seal_key: str  # the same path if the file exists, or else empty
     previous_seal_key: str
@@ -161,6 +162,11 @@ class PlanResult(t.TypedDict, total=False):
     audited: bool
     serves: bool  # The cluster is unsealed at the end of the run.
     configures: bool
+
+    # adopt
+    adoption: str  # `adopt` or `undo`, or empty while it writes the inventory
+    dead_mounts: list[str]  # the paths of the mounts that served nothing before the run
+    returned: list[str]  # the hosts that get their old unit back
 
     # Firewalls and ports
     firewall: FirewallPlan

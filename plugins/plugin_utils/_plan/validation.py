@@ -389,6 +389,32 @@ def check_snapshot_directory(plan: Plan) -> str:
     )
 
 
+def check_adoption(plan: Plan) -> str:
+    """Refuse an adoption with the wrong inventory, with --limit, or without the cluster's name as confirmation."""
+    left_out = sorted(set(plan.groups[plan.group]) - set(plan.initial_hosts))
+    if left_out:
+        return f"An adoption needs all servers, and the play leaves out {', '.join(left_out)}. Run it without --limit"
+    if plan.service:
+        if plan.variables.text("holdfast_export_file") and not plan.variables.flag("holdfast_undo_adoption"):
+            return check_export_file(plan)
+        return (
+            "This inventory sets holdfast_service, so it describes the servers before their adoption. Nothing was "
+            "changed. Write the new one with -e holdfast_export_file=FILE, and give that one to all later runs"
+        )
+    if not plan.release:
+        return (
+            "This inventory has neither holdfast_service nor holdfast_release. Nothing was changed. To begin an "
+            "adoption, set holdfast_service to the servers' systemd unit; see docs/adopt.md"
+        )
+    confirmed = plan.variables.text("holdfast_confirm")
+    if confirmed == plan.name or (plan.check_mode and not confirmed):
+        return check_token_password(plan)
+    return (
+        f"All servers of the cluster {plan.name} would restart under another unit; nothing was changed. Run this with "
+        f"--check first. To confirm, set holdfast_confirm={plan.name}"
+    )
+
+
 def check_raft_storage(plan: Plan) -> str:
     """Refuse to recover a cluster whose data is in a database. Its Raft log only serves to elect the active server."""
     if not plan.in_database:

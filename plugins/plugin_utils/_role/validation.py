@@ -13,7 +13,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._api.client import c
 from ansible_collections.holdfast.raft.plugins.module_utils._audit import Device, devices_in
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._host import hcl
-from ansible_collections.holdfast.raft.plugins.module_utils._host.config import LABELS
+from ansible_collections.holdfast.raft.plugins.module_utils._host.config import LABELS, UNIT_NAME
 from ansible_collections.holdfast.raft.plugins.module_utils._host.release import Release
 from ansible_collections.holdfast.raft.plugins.module_utils._products import (
     HOLDFAST,
@@ -62,6 +62,27 @@ NOT_IN_HCL = {
     "cluster_name": "holdfast_cluster_name",
     "initialize": "the playbook build, which stores the cluster's keys",
 }
+NOT_IN_UNIT = {
+    **dict.fromkeys(("Environment", "EnvironmentFile"), "use holdfast_environment"),
+    **dict.fromkeys(("Alias", "Also", "ExecStart", "RequiredBy", "Type", "WantedBy"), "leave it out"),
+    "User": "use holdfast_node_user",
+    "Group": "use holdfast_node_group",
+}
+
+
+def unit_errors(name: str | None, directives: t.Mapping[str, t.Sequence[str]]) -> list[str]:
+    """Return the errors in the name and the added directives of the unit. No error quotes a value."""
+    errors = []
+    if name and not UNIT_NAME.fullmatch(name):
+        errors.append("holdfast_node_unit must be a plain name without .service, such as vault")
+    for directive, values in directives.items():
+        if not re.fullmatch(r"[A-Z][A-Za-z0-9]+", directive):
+            errors.append(f"holdfast_node_unit_settings: {directive!r} is not the name of a directive")
+        elif directive in NOT_IN_UNIT:
+            errors.append(f"holdfast_node_unit_settings: {directive} cannot be set here; {NOT_IN_UNIT[directive]}")
+        elif any(re.search(r"[\x00-\x1f]|\\\s*$", value) for value in values):
+            errors.append(f"holdfast_node_unit_settings: the value of {directive} must be one line of text")
+    return errors
 
 
 def hcl_errors(text: str | None, settings: t.Collection[str]) -> list[str]:

@@ -280,6 +280,7 @@ def _options(plan: Plan) -> Options:
         "ca_common_name": ca_name(plan),
         "new_ca": variables.flag("holdfast_pki_new_ca"),
         "certificate_dir": paths.certificates.directory,
+        "own_certificates": plan.own_certificates,
         # With the collection's own CA, the better remedy is to issue new keys for all hosts.
         "older_certificates": not paths.certificates.own_ca and variables.flag("holdfast_force"),
         "force_seal": variables.flag("holdfast_force"),

@@ -86,7 +86,9 @@ def list_controller_files(plan: Plan, run_module: RunModule, earlier: PlanResult
             )
         }
     shares = paths.keys.shares_file
-    files = [shares, f"{shares}.pending", f"{shares}.lock"] if shares else []
+    files = []
+    if shares and not _is_from_before_adoption(plan, shares):
+        files = [shares, f"{shares}.pending", f"{shares}.lock"]
     files += [
         paths.shares,
         paths.seal_key,
@@ -108,6 +110,12 @@ def list_controller_files(plan: Plan, run_module: RunModule, earlier: PlanResult
         "directories": [paths.secrets, paths.home],
         "certified": certified,
     }
+
+
+def _is_from_before_adoption(plan: Plan, key_file: str) -> bool:
+    """Return whether a key file is the operator's own. Backups that this collection does not know may need it."""
+    is_adopted = any(plan.hostvars[host].get("holdfast_node_storage_path") for host in plan.wanted)
+    return is_adopted and not plan.paths.keys.owners and not key_file.startswith(f"{plan.paths.secrets}/")
 
 
 def list_snapshot_keys(plan: Plan, _run_module: RunModule, earlier: PlanResult) -> ModuleResult:

@@ -13,9 +13,10 @@ import http
 import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._results import ClusterInfo
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule, raft_info
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import PlanResult, kept
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, PlanResult, kept
 
 
 def hand_over(plan: Plan, restarting: t.Sequence[str]) -> PlanResult:
@@ -44,6 +45,19 @@ def _undoable(plan: Plan, restarting: t.Sequence[str]) -> list[str]:
     return [*changed_by_interrupted_run, *changing[:-1]]
 
 
+def dead_mounts(info: ClusterInfo) -> list[str]:
+    """Return the mounts that serve nothing. Only a leader runs their plugins."""
+    return [mount["path"] for mount in info["observed"]["dead_mounts"]]
+
+
+def check_mounts(_plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
+    """Raise RaftError if a mount served requests when the plan was made, and no longer does."""
+    failed = [path for path in dead_mounts(raft_info(run_module)) if path not in earlier["dead_mounts"]]
+    if failed:
+        raise RaftError(f"the new leader does not serve {', '.join(failed)}")
+    return {}
+
+
 def plan_rollback(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
     """Plan the rollback after the failed handover in `result`.
 
@@ -55,7 +69,7 @@ def plan_rollback(plan: Plan, run_module: RunModule, earlier: PlanResult) -> Pla
     serves = info["members"] or info["observed"]["membership_status"] == http.HTTPStatus.FORBIDDEN
     # A server that fails as the leader may give leadership back.
     came_back = stepping_down and "timed out" in error and not (info["sealed"] or info["not_answering"])
-    if serves and not came_back:
+    if serves and not came_back and not plan.result.get("checking_mounts"):
         raise RaftError(error)
     message = (
         f"With the new configuration, no server is active or serves requests as the leader. So it was rolled back on "

@@ -21,6 +21,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation imp
 from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import (
     failure,
     ports,
+    restarts,
     rollback,
     seal_check,
     show,
@@ -36,6 +37,7 @@ def _add_nothing(_plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> P
 SHARED_STEPS: dict[str, Step[Plan]] = {
     "read": _add_nothing,
     "check_ports": ports.check_ports,
+    "check_mounts": restarts.check_mounts,
     "check_seals": seal_check.check_seals,
     "report_rollback_snapshot": version_change.report_rollback_snapshot,
     "show": show.show,

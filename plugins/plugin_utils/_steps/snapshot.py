@@ -37,10 +37,10 @@ def snapshot(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanRes
     }
 
 
-def rollback_path(plan: Plan, run_module: RunModule) -> str:
+def rollback_path(plan: Plan, run_module: RunModule, occasion: str = "upgrade") -> str:
     """Return a new path in holdfast_snapshot_dir, with a name that holdfast_snapshot_keep never deletes."""
     stem, ending = os.path.splitext(_new_path(plan, _cluster_id(run_module)))
-    return f"{stem}-before-upgrade{ending}"
+    return f"{stem}-before-{occasion}{ending}"
 
 
 def _cluster_id(run_module: RunModule) -> str:

@@ -20,6 +20,9 @@ holdfast_node_python: python3
 holdfast_node_prefix: /opt/holdfast
 holdfast_node_config_dir: /etc/holdfast
 holdfast_node_data_dir: /var/lib/holdfast
+holdfast_node_storage_path: ""
+holdfast_node_unit: ""
+holdfast_node_unit_settings: {}
 holdfast_node_run_dir: /run/holdfast
 holdfast_node_log_dir: /var/log/holdfast
 holdfast_node_user: holdfast

@@ -140,6 +140,20 @@ argument_specs:
         type: path
         description: The data directory.
         default: /var/lib/holdfast
+      holdfast_node_storage_path:
+        type: path
+        description: The exact directory of the server's data, instead of one below O(holdfast_node_data_dir).
+          It cannot change later. An existing directory keeps its owner and mode. V(absent)
+          removes only the server's own files from it, and keeps the account.
+      holdfast_node_unit:
+        type: str
+        description: The name of the systemd unit, without C(.service). By default, it is named
+          after the product and O(holdfast_node_instance). It must not change later.
+      holdfast_node_unit_settings:
+        type: dict
+        description: Additional directives of the systemd unit, such as C(LimitNOFILE), C(ReadWritePaths)
+          or C(After). A list repeats a directive. A change needs a restart.
+        default: {}
       holdfast_node_run_dir:
         type: path
         description: The directory for the supervisor's state. Used only without systemd.
@@ -240,7 +254,8 @@ argument_specs:
         type: dict
         description: Additional keys for the C(listener) stanza. No restart is needed after
           a change to C(custom_response_headers), C(disable_unauthed_generate_root_endpoints)
-          or C(disable_unauthed_rekey_endpoints).
+          or C(disable_unauthed_rekey_endpoints). With C(tls_cert_file) and C(tls_key_file),
+          the server uses the host's own certificate, and needs none from the controller.
         default: {}
       holdfast_node_retry_join:
         type: list

@@ -32,6 +32,9 @@
       {{ _holdfast_node_local.holdfast_node_config_dir | default(holdfast_node_config_dir) | default(omit, true) }}
     data_dir: >-
       {{ _holdfast_node_local.holdfast_node_data_dir | default(holdfast_node_data_dir) | default(omit, true) }}
+    storage_path: "{{ holdfast_node_storage_path | default(omit, true) }}"
+    unit: "{{ holdfast_node_unit | default(omit, true) }}"
+    unit_settings: "{{ holdfast_node_unit_settings }}"
     run_dir: "{{ _holdfast_node_local.holdfast_node_run_dir | default(holdfast_node_run_dir) | default(omit, true) }}"
     log_dir: "{{ _holdfast_node_local.holdfast_node_log_dir | default(holdfast_node_log_dir) | default(omit, true) }}"
     user: "{{ holdfast_node_user | default(omit, true) }}"

@@ -15,8 +15,11 @@ steps:
   - play: adopt
     variables:
       holdfast_confirm: production
-      holdfast_node_unit_settings: {InaccessiblePaths: /var/log/vault/audit.log}
-      holdfast_accept_differences: unit.InaccessiblePaths
+      holdfast_node_unit_settings:
+        InaccessiblePaths: /var/log/vault/audit.log
+        AmbientCapabilities: CAP_IPC_LOCK
+        CapabilityBoundingSet: CAP_IPC_LOCK
+      holdfast_accept_differences: unit
       holdfast_wait_timeout: 40
     fails: rolled back
     outage: 150
@@ -40,3 +43,4 @@ steps:
     removed: true
   - shell: test -s /var/vault/notes.txt && test -s /var/log/vault/audit.log
     host: vault1
+  - shell: test -s init.json

@@ -42,3 +42,5 @@ steps:
     without: [vault3]
   - unchanged: vault3
     removed: true
+  # The old unit stays behind, and does not keep the host from joining again.
+  - play: grow

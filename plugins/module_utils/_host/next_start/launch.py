@@ -15,13 +15,16 @@ import json
 import os
 import pwd
 import re
-import time
 import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._address import Endpoint
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import NotPossible
 from ansible_collections.holdfast.raft.plugins.module_utils._host.conflicts import listeners
-from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import text_of
+from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import (
+    environment_of_process,
+    start_time,
+    text_of,
+)
 from ansible_collections.holdfast.raft.plugins.module_utils._host.location import Installation
 from ansible_collections.holdfast.raft.plugins.module_utils._host.service import parse_properties
 from ansible_collections.holdfast.raft.plugins.module_utils._host.settings import Settings, configuration_files
@@ -145,11 +148,7 @@ class Launch:
     @functools.cached_property
     def start_time(self) -> float:
         """Return the Unix time at which the process started, or 0 if there is none."""
-        fields = text_of(f"/proc/{self.pid}/stat").rpartition(")")[2].split()
-        if not fields:
-            return 0
-        boot_time = time.time() - time.clock_gettime(time.CLOCK_BOOTTIME)
-        return boot_time + int(fields[19]) / os.sysconf("SC_CLK_TCK")
+        return start_time(self.pid)
 
     def has_changed(self, *paths: str) -> bool:
         """Return whether any of the files may differ from what the running process has read."""
@@ -213,7 +212,7 @@ def _of_process(pid: int) -> Settings | None:
     """Return the settings that a server's command line names, or None if it is no server or cannot be read."""
     words = text_of(f"/proc/{pid}/cmdline").split("\0")
     programs = [word for word in words[:2] if _is_server(word) and os.path.isabs(word)]
-    environment = dict(re.findall(r"([^\0=]+)=([^\0]*)", text_of(f"/proc/{pid}/environ")))
+    environment = environment_of_process(pid)
     files = configuration_files(" ".join(words))
     if not programs or not environment or not all(map(os.path.isabs, files)):
         return None

@@ -401,6 +401,11 @@ CASES = {
     "many elections long ago": ({"observed": {"leader_age": 9000, "lost_elections": 9}}, [], []),
     "many elections": ({"observed": {"leader_age": 5, "lost_elections": 3}}, ["frequent_elections "], []),
     "mixed versions": ({"n3": {"node": {"version": "1.0"}}}, ["mixed_versions "], ["upgrade"]),
+    "half adopted": (
+        {"n3": {"report": {"awaits_adoption": True}}},
+        ["adoption_unfinished "],
+        ["adopt -e holdfast_confirm=NAME"],
+    ),
     "a certificate expires": ({"n3": SOON}, ["certificate_expiring n3"], ["build"]),
     "a certificate from elsewhere expires": (
         {

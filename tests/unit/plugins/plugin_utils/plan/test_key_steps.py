@@ -98,6 +98,12 @@ def test_clean_without_a_key_file_has_nothing_to_keep(home):
     assert (found["keeps"], found["shares_file"]) == (False, "")
 
 
+@pytest.mark.parametrize(("storage_path", "deleted"), [("", ["theirs.json"]), ("/opt/vault/data", [])])
+def test_clean_keeps_the_key_file_from_before_an_adoption(home, storage_path, deleted):
+    hosts = {"n1": {"holdfast_node_storage_path": storage_path}}
+    assert home.relative(home.clean(hosts=hosts, holdfast_shares_file=home.add("theirs.json"))["files"]) == deleted
+
+
 def test_clean_deletes_only_the_clusters_own_files(home):
     own = [*KEYS, "secrets/init.json.pending", "secrets/init.json.lock", "env", "out-of-service"]
     home.add(*own, "shares/ada", "migration/record.json", "secrets/notes", "old-keys/a.keys.json", "snapshots/notes")

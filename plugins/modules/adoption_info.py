@@ -1,0 +1,113 @@
+#!/usr/bin/python
+
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+from __future__ import annotations
+
+DOCUMENTATION = r"""
+module: adoption_info
+short_description: Internal. Describe an unmanaged OpenBao or Vault server as inventory variables
+version_added: 0.5.0
+description:
+  - Internal. The playbook C(adopt) uses it to write an inventory.
+  - It runs on the server's host, usually with C(become). Its result has secrets, so its task needs C(no_log).
+author:
+  - The holdfast developers (@holdfast)
+extends_documentation_fragment:
+  - holdfast.raft._attributes.info_module
+options:
+  service:
+    description: The server's systemd unit.
+    type: str
+    required: true
+  url:
+    description: The address at which the controller reaches the server's API.
+    type: str
+    required: true
+seealso:
+  - module: holdfast.raft.holdfast_node
+"""
+
+EXAMPLES = r"""
+- name: Read the server's settings
+  holdfast.raft.adoption_info:
+    service: vault
+    url: https://192.0.2.11:8200
+  become: true
+  no_log: true
+"""
+
+RETURN = r"""
+variables:
+  description: The variables of the host. They are empty if the server was not understood.
+  returned: success
+  type: dict
+  sample: {holdfast_node_id: node-a, holdfast_node_storage_path: /opt/vault/data}
+obstacles:
+  description: The reasons why the server cannot be adopted as it is.
+  returned: success
+  type: list
+  elements: str
+  sample: []
+"""
+
+import typing as t
+
+from ansible.module_utils.basic import AnsibleModule
+
+from ansible_collections.holdfast.raft.plugins.module_utils._adoption import unit
+from ansible_collections.holdfast.raft.plugins.module_utils._adoption.old_server import DROP_INS, OldServer
+from ansible_collections.holdfast.raft.plugins.module_utils._adoption.variables import variables_of
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._host import config, replaced_unit
+from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import text_of
+from ansible_collections.holdfast.raft.plugins.module_utils._host.service import Systemd, parse_properties
+
+
+def describe(module: AnsibleModule) -> dict[str, t.Any]:
+    """Return the module's result. Raise RaftError if the server is not understood."""
+    systemctl = module.get_bin_path("systemctl")
+    if not systemctl:
+        raise RaftError("this host has no systemd")
+    properties = parse_properties(module.run_command([systemctl, "show", "-p", "Id", module.params["service"]])[1])
+    name = properties.get("Id", module.params["service"]).rpartition(".service")[0]  # It may be an alias.
+    if not config.UNIT_NAME.fullmatch(name):
+        raise RaftError("its unit is an instance of a template, or has an unusual name. Give it a plain unit")
+    service = Systemd(module, config.InstancePaths(config="", data="", run="", log="", unit=name))
+    if service.unit and not replaced_unit.is_foreign(service.unit):
+        raise RaftError("this collection has written its unit. Use the inventory with which it was built or adopted")
+    server = OldServer.read(service.unit, text_of(service.unit))
+    obstacles = [*server.obstacles(), *server.process_obstacles(service.pid)]
+    if service.altered:
+        obstacles.append(DROP_INS)
+    if unknown := unit.unknown(server.directives):
+        obstacles.append(
+            f"its unit has {', '.join(unknown)}. Copy each into holdfast_node_unit_settings, or name it in "
+            f"holdfast_accept_differences, as in unit.{next(iter(unknown))}"
+        )
+    word = server.setup.product.word
+    variables = {
+        "holdfast_release": f"{word} {server.version}",
+        "holdfast_node_unit": name,
+        # The default directories of both belong to the packages.
+        "holdfast_node_prefix": f"/opt/{word}-releases",
+        "holdfast_node_config_dir": f"/etc/{word}-managed",
+        **variables_of(server.setup, module.params["url"]),
+    }
+    return {"variables": variables, "obstacles": obstacles}
+
+
+def main() -> None:
+    spec = {name: {"type": "str", "required": True} for name in ("service", "url")}
+    module = AnsibleModule(argument_spec=spec, supports_check_mode=True)
+    try:
+        result = describe(module)
+    except (RaftError, OSError) as exc:  # With no_log, a failure would show no reason.
+        result = {"variables": {}, "obstacles": [str(exc)]}
+    module.exit_json(changed=False, **result)
+
+
+if __name__ == "__main__":
+    main()
