@@ -66,6 +66,7 @@ NAVIGATION = {
         "docs/releases",
         "docs/openbao",
         "docs/existing-cluster",
+        "docs/adopt",
         "docs/hosts",
         "docs/firewalls",
         "docs/bastion",
