@@ -364,6 +364,24 @@ controller_templates:
     timeout: 3600
     survey_enabled: true
     survey_spec: '{{ lookup(''ansible.builtin.file'', ''surveys/adopt.json'') | from_json }}'
+  - name: holdfast - adoption plan
+    description: Show the settings that an adoption would change, without changing anything.
+    playbook: adopt.yml
+    project: holdfast
+    inventory: holdfast
+    job_type: check
+    credentials:
+      - holdfast hosts
+      - holdfast cluster
+    become_enabled: false
+    diff_mode: true
+    verbosity: 0
+    allow_simultaneous: false
+    job_slice_count: 1
+    ask_limit_on_launch: false
+    timeout: 1800
+    survey_enabled: true
+    survey_spec: '{{ lookup(''ansible.builtin.file'', ''surveys/adopt.json'') | from_json }}'
   - name: holdfast - seal
     description: Seal all servers at once, after a break-in. Nobody can read their data until
       they are unsealed.

@@ -281,6 +281,12 @@ JOBS = {
         ADOPTION,
         timeout=3600,
     ),
+    "adoption plan": Job(
+        "Show the settings that an adoption would change, without changing anything.",
+        ADOPTION,
+        playbook="adopt",
+        check=True,
+    ),
     "seal": Job(
         "Seal all servers at once, after a break-in. Nobody can read their data until they are unsealed.", timeout=600
     ),

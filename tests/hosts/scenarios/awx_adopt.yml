@@ -15,6 +15,8 @@ steps:
   - job: adopt
     answers: {holdfast_export_file: /var/lib/holdfast-controller/production.yml}
   - inventory: .holdfast/production.yml
+  - job: adoption plan
+    prints: no setting changes
   - job: adopt
     answers: {holdfast_confirm: production}
     prints: fewer than three voters
