@@ -11,7 +11,6 @@ from ansible_collections.holdfast.raft.plugins.module_utils._host import instanc
 from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import text_of
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed
 
-
 pytestmark = pytest.mark.slow
 
 

@@ -404,7 +404,7 @@ CASES = {
     "half adopted": (
         {"n3": {"report": {"awaits_adoption": True}}},
         ["adoption_unfinished "],
-        ["adopt -e holdfast_confirm=NAME"],
+        ["adopt -e holdfast_confirm=prod"],
     ),
     "a certificate expires": ({"n3": SOON}, ["certificate_expiring n3"], ["build"]),
     "a certificate from elsewhere expires": (
