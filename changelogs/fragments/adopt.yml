@@ -20,5 +20,5 @@ breaking_changes:
     meaning. Rename variables of your own that have these names.
 bugfixes:
   - holdfast_node - an administrator's own needrestart file with the product's name is no longer replaced or removed.
-  - playbooks - ``build`` no longer fails at its end if the keys and certificates are outside ``holdfast_home``, and that
-    directory does not exist.
+  - playbooks - ``build`` no longer fails at its end if the keys and certificates are outside ``holdfast_home``, and
+    that directory does not exist.
