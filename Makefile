@@ -170,7 +170,7 @@ test: venv ## Run the fast tests and linters (no root); KEEP_GOING=1 continues a
 
 .PHONY: test-slow
 test-slow: venv ## Run the remaining CI tests; tests are skipped if they need root, PostgreSQL or Vault and it is unavailable
-	@$(PARTS) --jobs=2 test-collection-slow test-node-slow test-live test-hosts test-pythons \
+	@$(PARTS) --jobs=2 test-collection-slow test-node-slow test-live test-hosts test-newest-python \
 	  test-released test-sanity check test-roles check-workflows
 
 .PHONY: test-all
@@ -213,6 +213,10 @@ test-node: venv ## Run the server's tests
 .PHONY: test-pythons
 test-pythons: venv ## Run `make cluster` and `make test` in a copy without .git, on the newest Python or on VERSIONS="3.12 3.13"
 	$(BIN)/python -m tools.ci.pythons $(VERSIONS)
+
+.PHONY: test-newest-python
+test-newest-python: venv
+	$(BIN)/python -m tools.ci.pythons --cluster-only
 
 .PHONY: test-released
 test-released: venv ## Check compatibility with the interfaces, requests, inventories and data of released versions

@@ -9,7 +9,7 @@ import re
 from tools.gates import sources
 from tools.gates.parts import Part
 
-WHOLE_TREE_GATES = ("licences", "sanity", "importer", "site", "released")
+WHOLE_TREE_GATES = ("licences", "sanity", "importer", "site", "released", "pythons")
 SERVER_GATES = ("kubernetes", "sim", "mutants", "faults", "attack", "ui", "terraform", "clients")
 # The test code that a gate runs, besides the `source` of each part.
 TEST_CODE = {

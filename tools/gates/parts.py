@@ -317,6 +317,7 @@ GATES: Gates = {
     "health": health,
     "sequences": sequences,
     "kubernetes": lambda: [of_node("kubernetes", *PYTEST[2:], "tests/unit/discovery/test_k8s.py")],
+    "pythons": lambda: [Part("pythons", (sys.executable, "-m", "tools.ci.pythons"))],
     "sim": sim,
     "mutants": lambda: [of_node("mutants", "tests.sim.mutants")],
     "faults": faults,
