@@ -19,12 +19,15 @@ from ansible_collections.holdfast.raft.plugins.module_utils._adoption.setup impo
     cluster_address_of,
     is_true,
 )
+from ansible_collections.holdfast.raft.plugins.module_utils._host import hcl
 from ansible_collections.holdfast.raft.plugins.module_utils._results import Difference
 
 # These may hold a secret under any name.
 PRIVATE = ("audit", "environment", "initialize", "plugin", "seal", "service_registration")
 SECRET_NAME = re.compile(r"token|secret|password|passphrase|credential|key$|key_id$|pin$|submission_url", re.IGNORECASE)
-SECRET_TEXT = re.compile(r"://[^/]*@|(token|secret|passw|credential|(api|access|private)_?key)\w*\s*=", re.IGNORECASE)
+SECRET_TEXT = re.compile(
+    r"://[^/]*@|(token|secret|passw|credential|(api|access|private)_?key)\w*\s*=|PRIVATE KEY", re.IGNORECASE
+)
 
 
 def differences(old: Setup, new: Setup) -> list[Difference]:
@@ -77,6 +80,8 @@ def _name_and_body(block: Block) -> tuple[str, Data]:
     name = ".".join((block.name, *block.labels))
     if name == "storage.raft":
         body["path"] = str(body.get("path") or "").rstrip("/")
+        if stanzas := hcl.as_blocks(body.get("retry_join")):
+            body["retry_join"] = [{key: value for key, value in stanza.items() if value != ""} for stanza in stanzas]
     if block.name == "audit":
         name = name.rstrip("/")
         body = {key: value for key, value in body.items() if value}

@@ -24,6 +24,9 @@ FIRST_UNPRIVILEGED_PORT = 1024
 VISIBLE_DEVICES = ("/dev/log", "/dev/null", "/dev/random", "/dev/shm", "/dev/stderr", "/dev/stdout", "/dev/urandom")
 # The server does not open these, or tolerates that they are missing.
 HARMLESS_VARIABLES = ("environment.HOME", "environment.PATH")
+# Our unit gives the server its own, empty ones.
+TEMPORARY_DIRECTORIES = ("/tmp", "/var/tmp")
+TEMPORARY_VARIABLES = ("TMPDIR", "VAULT_PLUGIN_TMPDIR")
 
 
 def unit_settings(setup: Setup, directives: unit.Directives) -> dict[str, str]:
@@ -67,7 +70,8 @@ def _output_directories(setup: Setup) -> list[str]:
     files += [address_of(listener) for listener in setup.named("listener") if listener.labels == ("unix",)]
     directories = {os.path.dirname(file) for file in files}
     directories.add(str(setup.settings.get("plugin_tmpdir") or ""))
-    return sorted(path for path in directories if os.path.isabs(path))
+    directories.update(setup.environment.get(name, "").rstrip("/") for name in TEMPORARY_VARIABLES)
+    return sorted(path for path in directories if os.path.isabs(path) and path not in TEMPORARY_DIRECTORIES)
 
 
 def unsupported_settings(setup: Setup) -> list[str]:
@@ -80,6 +84,9 @@ def unsupported_settings(setup: Setup) -> list[str]:
         has_tls = listener.labels == ("tcp",) and not is_true(listener.body.get("tls_disable"))
         if has_tls and not listener.body.get("tls_cert_file"):
             errors.append(f"its listener {address_of(listener)} has no tls_cert_file. One with ACME cannot be adopted")
+    for name, value in setup.environment.items():
+        if "\n" in value:
+            errors.append(f"its variable {name} has several lines. Write it on one, or move the value into a file")
     if any(is_true(block.body.get("local")) for block in setup.named("audit")):
         errors.append("an audit block has `local`, which holdfast_audit cannot express. Replace that device")
     return errors
@@ -91,11 +98,13 @@ def hidden_paths(setup: Setup, directives: unit.Directives) -> list[str]:
     if unit.last(directives, "ProtectHome") not in ("yes", "true", "tmpfs"):
         shown += ["/home", "/root", "/run/user"]
     if unit.last(directives, "PrivateTmp") not in ("yes", "true"):
-        shown += ["/tmp", "/var/tmp"]
+        shown += TEMPORARY_DIRECTORIES
     errors = []
     for name, value in effective(setup).items():
         path = str(value).replace("file://", "", 1)
         if name in HARMLESS_VARIABLES or any(access.is_below(path, device) for device in VISIBLE_DEVICES):
+            continue
+        if name.lower().endswith("tmpdir") and path.rstrip("/") in TEMPORARY_DIRECTORIES:
             continue
         for directory in shown:
             if access.is_below(path, directory):

@@ -167,6 +167,10 @@ def _read_flags(arguments: t.Sequence[str], directory: str) -> tuple[list[str], 
     overrides = {}
     words = iter(arguments)
     for word in words:
+        if not word.startswith("-"):  # The server reads no further flags. An empty variable at the end does no harm.
+            if word or any(words):
+                raise RaftError("its command has an argument that is not a flag, or an empty variable. Remove it")
+            break
         flag, sign, value = word.lstrip("-").partition("=")
         if flag != "config" and flag not in FLAGS:
             raise RaftError(f"its command has the flag -{flag}, which our unit cannot pass on. Remove it")

@@ -26,6 +26,8 @@ VARIABLES = {
     "log_level": ("LOG_LEVEL",),
 }
 RAFT_VARIABLES = {"path": ("RAFT_PATH",), "node_id": ("RAFT_NODE_ID",)}
+# The settings of the storage block that apply if the top level lacks its own, in the order of their precedence.
+STORAGE_ADDRESSES = {"redirect_addr": "api_addr", "advertise_addr": "api_addr", "cluster_addr": "cluster_addr"}
 LOG_LEVELS = {"": "info", "notice": "info", "warning": "warn", "err": "error"}
 
 
@@ -72,6 +74,9 @@ class Setup:
             repeated.append("storage")
         if repeated:
             raise RaftError(f"its configuration sets {', '.join(repeated)} more than once. Keep one value")
+        for storage_name, name in STORAGE_ADDRESSES.items():
+            if address := setup.raft.pop(storage_name, ""):
+                setup.settings[name] = setup.settings.get(name) or address
         setup._apply_variables(setup.settings, VARIABLES)
         setup._apply_variables(setup.raft, RAFT_VARIABLES)
         return setup

@@ -19,10 +19,18 @@ Directives = t.Dict[str, t.List[str]]
 SHELLS = ("sh", "bash", "dash")
 NETWORK_TARGETS = ("network.target", "network-online.target")
 # These keep their values. Those in LISTS add up if they are repeated.
-LISTS = (*config.DEPENDENCIES, *config.WRITABLE_DIRECTORIES, "SupplementaryGroups", "IPAddressAllow", "IPAddressDeny")
+LISTS = (
+    *config.DEPENDENCIES,
+    *config.WRITABLE_DIRECTORIES,
+    "CacheDirectory",
+    "ConfigurationDirectory",
+    "SupplementaryGroups",
+    "IPAddressAllow",
+    "IPAddressDeny",
+)
 KEPT = re.compile(
     r"Limit(?!CORE)[A-Z]+|Memory(Min|Low|High|Max|Limit)|CPU\w+|IO\w+|\w+DirectoryMode|RuntimeDirectoryPreserve"
-    r"|Nice|OOMScoreAdjust|Slice|Standard(Output|Error)|Syslog\w+|TasksMax|UMask|WorkingDirectory"
+    r"|\w+Accounting|Nice|OOMScoreAdjust|Slice|Standard(Output|Error)|Syslog\w+|TasksMax|UMask|WorkingDirectory"
 )
 # Our unit has its own value for these, or does not need them.
 REPLACED = (
@@ -44,6 +52,13 @@ REPLACED = (
 )
 # Our unit has the same effect without these.
 DEFAULTS = {"LimitNOFILE": "65536", "StandardOutput": "journal", "StandardError": "journal", "UMask": "0077"}
+# The hard limit of a unit without LimitNOFILE. The servers raise their soft limit to it.
+SYSTEMD_FILE_LIMIT = "524288"
+# Our unit does the work of these commands. A unit that a shell has written has often lost its $MAINPID.
+KNOWN_COMMANDS = {
+    "ExecReload": re.compile(r"(\S*env )?\S*kill \W*(signal\W|s )?(SIG)?HUP( \$\{?MAINPID\}?)?"),
+    "ExecStartPre": re.compile(r"\S*setcap \W?cap_ipc_lock[=+]+ep\W? \S*/(vault|bao)"),
+}
 # The server's settings decide whether it needs these.
 KNOWN_CAPABILITIES = ("CAP_IPC_LOCK", "CAP_NET_BIND_SERVICE", "CAP_SYSLOG")
 
@@ -83,6 +98,11 @@ def command(directives: Directives, environment: t.Mapping[str, str]) -> list[st
     """
     words = _words("ExecStart", last(directives, "ExecStart"))
     if len(words) == 3 and os.path.basename(words[0]) in SHELLS and words[1] == "-c":
+        if redirection := re.search(r">>\s*(/\S+)\s+2>&1\s*$", words[2]):
+            raise RaftError(
+                "its unit redirects the log in a shell. Replace that with the directive "
+                f"StandardOutput=append:{redirection[1]}"
+            )
         if re.search(r"[;&|<>`(*]", words[2]):
             raise RaftError("its unit starts it through a shell script. Let ExecStart name the server itself")
         words = _words("ExecStart", re.sub(r"^\s*exec\s", "", words[2]))
@@ -92,6 +112,8 @@ def command(directives: Directives, environment: t.Mapping[str, str]) -> list[st
             expanded += environment.get(word[1:], "").split()
         else:
             expanded.append(re.sub(r"\$\{(\w+)\}", lambda match: environment.get(match[1], ""), word))
+    if not expanded:
+        raise RaftError("its unit starts nothing. Let ExecStart name the server itself")
     return expanded
 
 
@@ -115,7 +137,7 @@ def without_conditions(directives: Directives, paths: t.Collection[str]) -> Dire
 
 def kept(directives: Directives) -> dict[str, str]:
     """Return the directives that our unit must get too."""
-    settings = {}
+    settings = {} if "LimitNOFILE" in directives else {"LimitNOFILE": SYSTEMD_FILE_LIMIT}
     for name, values in directives.items():
         if name in LISTS:
             words = [word for word in " ".join(values).split() if word not in NETWORK_TARGETS]
@@ -131,8 +153,8 @@ def unknown(directives: Directives) -> dict[str, str]:
     settings = {}
     for name, values in directives.items():
         value = " ".join(values)
-        if name == "ExecReload":
-            is_known = bool(re.fullmatch(r"\S*kill \W*(signal\W|s )?(SIG)?HUP \$\{?MAINPID\}?", value))
+        if name in KNOWN_COMMANDS:
+            is_known = bool(KNOWN_COMMANDS[name].fullmatch(value))
         elif name == "WantedBy":
             is_known = set(value.split()) <= {"multi-user.target", "default.target"}
         elif name == "AmbientCapabilities":

@@ -97,6 +97,8 @@ def _addresses(settings: Data, listener: Block, url: str) -> Data:
     cluster_addr = default_cluster_addr
     if "{{" not in str(settings.get("cluster_addr")):  # Only the server can resolve its templates.
         cluster_addr = str(settings.pop("cluster_addr", cluster_addr))
+    if cluster_addr != cluster_addr.lower():  # The variable is written in lower case, and Raft compares the spelling.
+        settings["cluster_addr"] = cluster_addr
     if _address.endpoint(cluster_addr) != _address.endpoint(default_cluster_addr):
         variables["holdfast_node_cluster_addr"] = cluster_addr
     if address_of(listener) != _address.listener(url):

@@ -20,6 +20,14 @@ from ansible_collections.holdfast.raft.plugins.module_utils._products import VAU
 UNIT_PROPERTIES = "ExecStart,Environment,EnvironmentFiles"
 # The variable that overrides a setting, without its prefix.
 VARIABLES = {"cluster_addr": "CLUSTER_ADDR", "path": "RAFT_PATH", "node_id": "RAFT_NODE_ID"}
+# In an environment file, quotes count only at the start of a value. They and a backslash continue it on the next line.
+_QUOTED = re.compile(r"""'(?P<single>[^']*)'?|"(?P<double>(?:[^"\\]|\\.)*)"?""", re.DOTALL)
+_ASSIGNMENT = re.compile(
+    rf"""^[ \t]*(?P<name>\w[^=\n]*)=[ \t]*
+    (?P<quoted>(?:(?:{_QUOTED.pattern})[ \t]*)*)
+    (?P<plain>(?:[^\\\n]|\\.)*)""",
+    re.VERBOSE | re.DOTALL | re.MULTILINE,
+)
 
 
 class Block(t.NamedTuple):
@@ -145,18 +153,18 @@ def _block(kind: str, body: t.Sequence[hcl.Item]) -> Block:
 
 def read_environment(files: t.Iterable[str]) -> dict[str, str]:
     """Return the variables in environment files, as systemd reads them."""
-    text = "\n".join(hcl.normalized(text_of(file)) for file in files)
-    assignments = re.findall(r"(?m)^[ \t]*(\w+)[ \t]*=[ \t]*(.*?)\s*$", text)
-    return {name: _unquoted(value) for name, value in assignments}
+    environment = {}
+    for file in files:
+        for assignment in _ASSIGNMENT.finditer(hcl.normalized(text_of(file))):
+            name = assignment["name"].rstrip()
+            if name.isidentifier():
+                quoted = "".join(map(_unquoted, _QUOTED.finditer(assignment["quoted"])))
+                environment[name] = quoted + re.sub(r"\\\n|\\(.)|[ \t]+\Z", r"\1", assignment["plain"])
+    return environment
 
 
-def _unquoted(value: str) -> str:
-    is_quoted = len(value) > 1 and value[0] == value[-1] and value[0] in "\"'"
-    if not is_quoted:
-        return value
-    if value[0] == "'":
-        return value[1:-1]
-    return re.sub(r'\\(["\\`$])', r"\1", value[1:-1])
+def _unquoted(quoted: re.Match[str]) -> str:
+    return quoted["single"] or re.sub(r'\\\n|\\(["\\`$])', r"\1", quoted["double"] or "")
 
 
 def configuration_files(command: str) -> list[str]:

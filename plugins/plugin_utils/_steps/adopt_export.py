@@ -102,7 +102,7 @@ def _host_variables(plan: Plan, host: str, server_variables: Values, info: Clust
             f"No inventory was written, because {host} is not known as the member {variables['holdfast_node_id']}. Run "
             "the playbook status"
         )
-    if "cluster_addr" in variables["holdfast_node_settings"]:  # That is a template, which the server has resolved.
+    if "cluster_addr" in variables["holdfast_node_settings"]:  # That may be a template, which the server resolves.
         variables["holdfast_node_cluster_addr"] = member["address"]
     if not member["voter"]:
         variables["holdfast_node_non_voter"] = True

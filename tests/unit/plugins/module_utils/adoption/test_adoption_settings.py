@@ -85,6 +85,27 @@ def test_the_defaults_of_the_collection_would_be_differences(host):
             "node_unit_settings",
             {"AmbientCapabilities": "CAP_NET_BIND_SERVICE"},
         ),
+        (
+            {"environment": "A=a,\\\nb\\ c \n# B='\nexport C=d\nE=\nF=\"g\" 'h'\nI=it's"},
+            "environment",
+            {"A": "a,b c", "B": None, "C": None, "E": "", "F": "gh", "I": "it's"},
+        ),
+        (
+            {"environment": "TMPDIR=/proc/a\nVAULT_PLUGIN_TMPDIR=/proc/b"},
+            "node_unit_settings",
+            {"ReadWritePaths": "/proc/a /proc/b"},
+        ),
+        (
+            {"environment": "VAULT_CLUSTER_ADDR=https://VAULT01.example:8201"},
+            "node_settings",
+            {"cluster_addr": "https://VAULT01.example:8201"},
+        ),
+        ({"unit": "LimitNOFILE="}, "node_unit_settings", {"LimitNOFILE": "524288"}),
+        (
+            {"unit": "ConfigurationDirectory=a\nCacheDirectory=b\nMemoryAccounting=yes"},
+            "node_unit_settings",
+            {"ConfigurationDirectory": "a", "CacheDirectory": "b", "MemoryAccounting": "yes"},
+        ),
         ({"unit": "After=data.mount \\\n  network.target"}, "node_unit_settings", {"After": "data.mount"}),
     ],
 )
@@ -103,11 +124,56 @@ def test_older_spellings_and_unused_certificates_are_no_differences(host, patter
     assert host.differences(host.options()) == []
 
 
+@pytest.mark.parametrize(
+    "additions",
+    [
+        {"unit": "ExecReload=\nExecReload=/bin/kill --signal HUP"},
+        {"unit": "ExecReload=\nExecReload=/usr/bin/env kill -s SIGHUP $MAINPID"},
+        {"unit": "ExecStartPre=/sbin/setcap 'cap_ipc_lock=+ep' /usr/bin/vault"},
+        {"unit": "PrivateTmp=no", "environment": "TMPDIR=/tmp"},
+    ],
+)
+def test_harmless_lines_of_handwritten_units_are_no_obstacles(host, additions):
+    change(host, **additions)
+    assert host.export()["obstacles"] == []
+    assert "unit_settings" not in host.options()
+    assert host.differences(host.options()) == []
+
+
+def test_an_empty_argument_is_ignored_only_at_the_end(host):
+    host.edit(host.layout.unit_file, r"\nLimitNOFILE", " ${UNSET}\nLimitNOFILE")
+    assert host.differences(host.options()) == []
+    change(host, flags="${UNSET}")
+    assert "an argument that is not a flag" in host.export()["obstacles"][0]
+
+
+def test_an_empty_value_in_retry_join_is_no_difference(host):
+    host.edit(f"{host.root}/etc/vault.d/vault.hcl", "leader_api_addr", 'leader_tls_servername = ""\nleader_api_addr')
+    assert host.differences(host.options()) == []
+
+
+def test_addresses_in_the_storage_block_count_unless_the_top_level_has_them(host):
+    file = f"{host.root}/etc/vault.d/vault.hcl"
+    host.edit(file, "cluster_addr .*", "")
+    host.edit(file, "node_id ", 'cluster_addr = "https://a:9201"\nredirect_addr = "https://unused"\nnode_id')
+    options = host.options()
+    assert options["cluster_addr"] == "https://a:9201"
+    assert "api_addr" not in options["settings"]
+    assert host.differences(options) == []
+
+
+def test_a_line_of_a_long_secret_does_not_become_the_name_of_a_variable(host):
+    change(host, environment='KEY="first line\nc2VjcmV0==\nlast line"\nNEXT=1')
+    exported = host.export()
+    assert list(exported["variables"]["holdfast_environment"]) == ["KEY", "NEXT"]
+    assert "its variable KEY has several lines" in exported["obstacles"][0]
+
+
 def test_root_keeps_its_access_to_the_files_of_other_accounts():
     setup = Setup.of(OPENBAO, (), {})
     assert needs.unit_settings(setup, {})["CapabilityBoundingSet"] == "CAP_DAC_OVERRIDE"
-    assert needs.unit_settings(setup, {"User": ["openbao"]}) == {}
-    assert needs.unit_settings(setup, {"CapabilityBoundingSet": ["CAP_SYSLOG"]}) == {}
+    assert needs.unit_settings(setup, {"User": ["openbao"]}) == {"LimitNOFILE": "524288"}
+    assert needs.unit_settings(setup, {"CapabilityBoundingSet": ["CAP_SYSLOG"]}) == {"LimitNOFILE": "524288"}
 
 
 @pytest.mark.parametrize(
@@ -116,6 +182,7 @@ def test_root_keeps_its_access_to_the_files_of_other_accounts():
         ([{"auto_join": "provider=aws tag_key=role tag_value=vault"}], False),
         ([{"auto_join": "provider=aws secret_access_key=a"}], True),
         ({"telemetry": {"circonus_api_url": "https://ada:a@example.com/"}}, True),
+        ('[{"leader_client_key": "-----BEGIN EC PRIVATE KEY-----"}]', True),
         ({"tls_key_file": "/a"}, False),
     ],
 )
@@ -137,6 +204,7 @@ def test_a_difference_shows_no_secret(host):
     "directive",
     [
         "ExecStartPost=/bin/unseal",
+        "ExecStartPre=/sbin/setcap cap_ipc_lock=+ep /usr/bin/vault\nExecStartPre=/bin/fetch",
         "LoadCredential=a:/b",
         "AmbientCapabilities=CAP_DAC_OVERRIDE",
         "ConditionPathExists=/mnt/a",
@@ -166,6 +234,8 @@ def test_an_unknown_directive_can_be_copied(host):
         ({"unit": "ExecStart=\nExecStart=/usr/bin/docker run vault server"}, "A container or a wrapper"),
         ({"unit": "ExecStart=\nExecStart=/bin/sh -c '. /etc/a; exec vault server'"}, "a shell script"),
         ({"flags": "-config=/etc/%i.hcl"}, "has a specifier"),
+        ({"unit": "ExecStart=\nExecStart=/bin/sh -c 'exec vault server >> /a.log 2>&1'"}, "=append:/a.log"),
+        ({"unit": "ExecStart=\nExecStart=/bin/sh -c $UNSET"}, "starts nothing"),
         ({"flags": "-recovery"}, "the flag -recovery"),
         ({"flags": "-config=/missing.hcl"}, "/missing.hcl is missing"),
         ({"unit": "EnvironmentFile=/missing"}, "/missing was not found"),
