@@ -126,6 +126,18 @@
           run_once: true
           when: not holdfast_plan.leave_sealed
 
+        - name: Check whether the votes would move
+          holdfast.raft.cluster_plan:
+            step: check_switchover
+          run_once: true
+          when: holdfast_plan.checks_switchover
+
+        - name: Show the switchover
+          ansible.builtin.debug:
+            msg: "{{ holdfast_plan.switchover }}"
+          run_once: true
+          when: holdfast_plan.switchover | length > 0
+
         - name: Join the servers
           ansible.builtin.import_tasks: tasks/join.yml
           vars:

@@ -4,6 +4,8 @@
 # and the others join it again. Hosts that cannot be reached must be named in holdfast_remove. Every server's old data
 # stays in a folder before-recovery-TIME in its data directory.
 #
+# When lost hosts return, another run stops their servers, moves their data aside and joins them.
+#
 # With --check, it only shows each server's log and which one it would keep. An interrupted run can be repeated.
 - name: Check the recovery
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true)) }}"
@@ -56,8 +58,22 @@
       register: holdfast_plan
       run_once: true
 
+    # They could take the recovered servers back as soon as the ports are open.
+    - name: Stop the old members that are back
+      holdfast.raft.raft_data:
+        location: "{{ _hf_location }}"
+        state: stopped
+      become: "{{ _hf_become }}"
+      when: inventory_hostname in holdfast_plan.former_members
+
     - name: Open and check the ports
       ansible.builtin.import_tasks: tasks/open_ports.yml
+
+    - name: Keep the lost hosts out before a server starts
+      ansible.builtin.import_tasks: tasks/prune_rules.yml
+      vars:
+        _hf_must_prune: "{{ not _hf_force }}"
+      when: inventory_hostname in holdfast_plan.fencing
 
     - name: Keep the CA and the certificates for the recovered cluster
       holdfast.raft.on_controller:
@@ -220,7 +236,7 @@
       become: "{{ _hf_become }}"
       when: inventory_hostname in holdfast_plan.starting
 
-    - name: Close the cluster port for the lost hosts
+    - name: Close the cluster port for former members and addresses
       ansible.builtin.import_tasks: tasks/prune_rules.yml
       when: inventory_hostname in holdfast_plan.pruning
 

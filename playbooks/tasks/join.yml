@@ -1,11 +1,12 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-# Joins the hosts in the plan's `joining` to the server at _hf_leader_url, and waits until the plan's voters vote.
+# Joins the hosts in the plan's `joining` to the server at _hf_leader_url, and gives all members their roles.
 - name: Let every server join
   holdfast.raft.raft_join:
     url: "{{ _hf_member.url }}"
     node_id: "{{ _hf_member.node_id }}"
     non_voter: "{{ _hf_member.non_voter }}"
+    keep_role: "{{ not ansible_check_mode }}"  # In check mode, this task predicts the changes of the next one.
     leader_api_addr: "{{ _hf_leader_url }}"
     leader_ca_cert_file: "{{ holdfast_plan.api.ca_cert }}"
     leader_tls_servername: >-
@@ -25,8 +26,9 @@
 - name: Wait until all of them vote
   holdfast.raft.raft_peer:
     node_ids: "{{ holdfast_plan.voters }}"
+    non_voters: "{{ holdfast_plan.non_voters }}"
     wait_timeout: "{{ _hf_wait_timeout }}"
   run_once: true
   when:
     - not ansible_check_mode
-    - holdfast_plan.voters | length > 0
+    - (holdfast_plan.voters + holdfast_plan.non_voters) | length > 0

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
 # Removes the firewall rules for former members and addresses. The cluster works with them, so a failure is only a
-# warning.
+# warning, unless _hf_must_prune is set.
 - name: Remove the outdated firewall rules
   holdfast.raft.firewall_rules:
     cluster_name: "{{ holdfast_plan.name }}"
@@ -12,8 +12,8 @@
     state: pruned
   register: _hf_pruned
   become: "{{ _hf_become }}"
-  ignore_errors: true
-  ignore_unreachable: true
+  ignore_errors: "{{ not _hf_must_prune | default(false) }}"
+  ignore_unreachable: "{{ not _hf_must_prune | default(false) }}"
 
 - name: Warn about firewall rules that may remain
   ansible.builtin.debug:

@@ -19,6 +19,7 @@ holdfast_node_previous_seal_key_src: "{{ holdfast_plan.previous_seal_key }}"
 _hf_user: "{{ lookup('ansible.builtin.env', 'USER') }}"
 # This host's server, and the settings that may differ between hosts.
 _hf_member: "{{ holdfast_plan.members[inventory_hostname] }}"
+_hf_non_voter: "{{ holdfast_plan.members[inventory_hostname].non_voter | default(false) }}"
 _hf_local: "{{ lookup('holdfast.raft.local_defaults') }}"
 _hf_service: "{{ holdfast_service | default(holdfast_plan.service, true) }}"
 _hf_wait_timeout: "{{ holdfast_wait_timeout | default(120, true) | int }}"

@@ -101,6 +101,8 @@ class Preflight(_OptionalPreflight):
     initialized: bool
     settled: bool
     has_leader: bool
+    leader: str
+    roles: dict[str, str]
     versions: list[str]
     certificates_due: bool
     restarting: list[str]
@@ -159,6 +161,7 @@ class Inspection(TaskResult, total=False):
     configuration: str
     running: bool
     has_data: bool
+    lost_members: list[str]
     storage: str
     api_addr: str
     cluster_addr: str
@@ -218,6 +221,7 @@ class HostInfo(TaskResult, total=False):
     data_dir: str
     seal_error: str | None
     has_data: bool | None
+    lost_members: list[str]
     free_bytes: int | None
     open_files: int
     open_files_limit: int

@@ -538,6 +538,14 @@ archive_for:
   returned: when an installation is predicted
   type: str
   sample: cp311-x86_64-glibc2.36
+lost_members:
+  description: If this server has survived a quorum recovery, the node IDs of the old members that took no part in it
+    and have not joined again.
+  returned: O(state) is V(planned)
+  type: list
+  elements: str
+  sample: [vault2, vault3]
+  version_added: 0.5.0
 network:
   description: The host's active firewalls and the server's listen addresses, for the playbooks.
   returned: O(state) is V(planned)
@@ -586,6 +594,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._host.install_holdfa
 from ansible_collections.holdfast.raft.plugins.module_utils._host.instance import ArchiveNeeded, Node
 from ansible_collections.holdfast.raft.plugins.module_utils._lists import tidy
 from ansible_collections.holdfast.raft.plugins.module_utils._network import rules
+from ansible_collections.holdfast.raft.plugins.module_utils._recovery.directory import DataDirectory
 from ansible_collections.holdfast.raft.plugins.module_utils._results import Inspection, NetworkFacts
 from ansible_collections.holdfast.raft.plugins.module_utils._upgrade.managed import check_types
 
@@ -704,6 +713,7 @@ def run(module: AnsibleModule) -> Inspection:
         inspection["planned"] = node.changes.done
         inspection["done"] = []
         inspection["network"] = network
+        inspection["lost_members"] = DataDirectory(node.paths.data).lost_members()
         if module.get_bin_path("dnf") and not module.get_bin_path("rclone"):
             inspection["lacks_rclone"] = True
         return inspection

@@ -67,6 +67,14 @@ has_data:
   returned: unless there is an RV(error)
   type: bool
   sample: true
+lost_members:
+  description: If this server has survived a quorum recovery, the node IDs of the old members that took no part in it
+    and have not joined again.
+  returned: if RV(has_data) is true
+  type: list
+  elements: str
+  sample: [vault2, vault3]
+  version_added: 0.5.0
 free_bytes:
   description: The free space on the disk of that directory. Null if it is unknown.
   returned: unless there is an RV(error)
@@ -224,6 +232,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._host import facts, 
 from ansible_collections.holdfast.raft.plugins.module_utils._host.next_start.trial import Trial
 from ansible_collections.holdfast.raft.plugins.module_utils._host.probing import Probes
 from ansible_collections.holdfast.raft.plugins.module_utils._network.ports import connect_all
+from ansible_collections.holdfast.raft.plugins.module_utils._recovery.directory import DataDirectory
 from ansible_collections.holdfast.raft.plugins.module_utils._results import HostInfo
 
 LOG_LINES = 50
@@ -240,6 +249,8 @@ def inspect_data(directory: str, info: HostInfo) -> None:
     if disk.f_blocks:
         info["free_bytes"] = disk.f_bavail * disk.f_frsize
     info["has_data"] = bool(os.listdir(directory)) and facts.has_state(directory)
+    if info["has_data"]:
+        info["lost_members"] = DataDirectory(directory).lost_members()
 
 
 def inspect_open_files(pid: int, info: HostInfo) -> None:

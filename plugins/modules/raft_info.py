@@ -40,6 +40,11 @@ options:
     type: bool
     default: true
     version_added: 0.3.0
+  nodes_only:
+    description: Return only RV(nodes). No request is sent that needs a token.
+    type: bool
+    default: false
+    version_added: 0.5.0
   read_metrics:
     description:
       - With O(probe), whether to read C(sys/metrics) for the free disk space, the number of leases and frequent
@@ -285,6 +290,11 @@ def info(module: AnsibleModule) -> ClusterInfo:
     return result
 
 
+def nodes_only(module: AnsibleModule) -> dict[str, object]:
+    settings = _module.settings_of(module, needs_token=False)
+    return {"changed": False, "nodes": raft_info.read_statuses(module.params["url"], settings)}
+
+
 def _token_hint(module: AnsibleModule, token: str | None) -> str:
     """Return a note for an error message that says where the token came from, or where it is missing."""
     source = module.params["token_file"]
@@ -302,13 +312,14 @@ def main() -> None:
             **_module.authentication(),
             **stored_keys.options(),
             "probe": {"type": "bool", "default": True},
+            "nodes_only": {"type": "bool", "default": False},
             "read_metrics": {"type": "bool", "default": True},
             "read_snapshot": {"type": "bool", "default": False},
             "status_timeout": {"type": "float"},
         },
         supports_check_mode=True,
     )
-    _module.run(module, info)
+    _module.run(module, nodes_only if module.params["nodes_only"] else info)
 
 
 if __name__ == "__main__":

@@ -121,6 +121,13 @@ options:
       - A server that loses this setting while joining is demoted afterwards.
     type: bool
     default: false
+  keep_role:
+    description:
+      - Leave the role of a server that has joined already. M(holdfast.raft.raft_peer) can then change the roles of all
+        members in a safe order.
+    type: bool
+    default: false
+    version_added: 0.5.0
   wait_for:
     description:
       - The state to wait for, if the unseal keys and the token allow it. V(role) waits until the server is a voter, or
@@ -338,6 +345,7 @@ def _prepare(
         log_command=params["log_command"] or "",
         background=params["retry"] and not params["wait"],
         predicted=is_predicted,
+        keeps_role=params["keep_role"],
     )
 
 
@@ -397,6 +405,7 @@ def main() -> None:
             "retry": {"type": "bool", "default": False},
             "log_command": {"type": "str"},
             "non_voter": {"type": "bool", "default": False},
+            "keep_role": {"type": "bool", "default": False},
             "wait_for": {"type": "str", "choices": ["member", "role"], "default": "role"},
             "replace": {"type": "bool", "default": False},
         },

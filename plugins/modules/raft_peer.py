@@ -51,6 +51,14 @@ options:
     type: str
     choices: [voter, non_voter]
     default: voter
+  non_voters:
+    description:
+      - Other members that become non-voters in the same plan. They are demoted after all promotions, and the leader
+        last.
+    type: list
+    elements: str
+    default: []
+    version_added: 0.5.0
   dr_operation_token:
     description:
       - With O(state=absent), a token to send with each removal. Vault Enterprise requires it on a disaster recovery
@@ -137,6 +145,7 @@ leader:
 from ansible.module_utils.basic import AnsibleModule
 
 from ansible_collections.holdfast.raft.plugins.module_utils import _forecast, _module
+from ansible_collections.holdfast.raft.plugins.module_utils._api.models import NON_VOTER
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._raft.membership import as_lines, informed_view, reconcile
 from ansible_collections.holdfast.raft.plugins.module_utils._raft.planner import ABSENT
@@ -147,6 +156,9 @@ def run(module: AnsibleModule) -> dict[str, object]:
     role = ABSENT if params["state"] == "absent" else params["role"]
     if params["dr_operation_token"] and role != ABSENT:
         raise RaftError("dr_operation_token is used only to remove a server: give it with state=absent only")
+    both = sorted(set(params["node_ids"]) & set(params["non_voters"]))
+    if both:
+        raise RaftError(f"both node_ids and non_voters name {', '.join(both)}; name each server only once")
     removal = {}
     if params["dr_operation_token"]:
         removal["dr_operation_token"] = params["dr_operation_token"]
@@ -157,6 +169,7 @@ def run(module: AnsibleModule) -> dict[str, object]:
     if forecast.joined:
         predicted_view = forecast.applied_to(informed_view(cluster, waiter))
     wanted_roles = dict.fromkeys(params["node_ids"], role)
+    wanted_roles.update(dict.fromkeys(params["non_voters"], NON_VOTER))
     outcome = reconcile(
         cluster,
         wanted_roles,
@@ -174,8 +187,11 @@ def run(module: AnsibleModule) -> dict[str, object]:
         module.warn(f"{voter_count} voters tolerate no more failures than {voter_count - 1} voters")
 
     removed_ids = [step.node_id for step in outcome.steps if step.action == "remove"]
+    changes = _module.changes(outcome.before.summary(), outcome.after.summary())
+    if any(step.action == "promote" for step in outcome.steps):  # It may only have cancelled a pending demotion.
+        changes["changed"] = True
     return {
-        **_module.changes(outcome.before.summary(), outcome.after.summary()),
+        **changes,
         **_forecast.unchecked(module, "the health of new members", forecast.joined),
         **_forecast.predict(module, removed=removed_ids),
         "steps": as_lines(outcome.steps),
@@ -193,6 +209,7 @@ def main() -> None:
             "node_ids": {"type": "list", "elements": "str", "required": True, "aliases": ["node_id"]},
             "state": {"type": "str", "choices": ["present", "absent"], "default": "present"},
             "role": {"type": "str", "choices": ["voter", "non_voter"], "default": "voter"},
+            "non_voters": {"type": "list", "elements": "str", "default": []},
             "dr_operation_token": {"type": "str", "no_log": True},
             "force": {"type": "bool", "default": False},
         },

@@ -245,6 +245,18 @@ has_leader:
   type: bool
   sample: true
   version_added: 0.5.0
+leader:
+  description: The leader's node ID. Empty if the membership cannot be read.
+  returned: success
+  type: str
+  sample: n1
+  version_added: 0.5.0
+roles:
+  description: The role of each member, by node ID. Empty if the membership cannot be read.
+  returned: success
+  type: dict
+  sample: {n1: voter, n2: non_voter}
+  version_added: 0.5.0
 versions:
   description: The versions of the initialized servers that respond.
   returned: success
@@ -637,6 +649,8 @@ class PlannedRun:
             "initialized": work.initialized,
             "settled": preflight_checks.is_settled(work, self.hosts, self.observed),
             "has_leader": self.observed.view is not None or any(node.is_leader for node in nodes),
+            "leader": self.observed.leader_id,
+            "roles": self.observed.view.summary() if self.observed.view else {},
             "versions": sorted(versions),
             "certificates_due": self.certificates_due,
             "restarting": _names(preflight_checks.leader_last(work.restarting, self.observed)),

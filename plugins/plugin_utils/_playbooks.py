@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.variables import role_variables
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import addresses, validation, written_paths
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import addresses, validation, written_paths, zones
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.playbook import Home, Lock, Playbook
 from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import (
@@ -26,6 +26,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import (
     show,
     shrink,
     snapshot,
+    switchover,
 )
 
 RELEASE_VARIABLES = ("holdfast_release", "holdfast_release_mirror", "holdfast_release_key", "holdfast_release_checksum")
@@ -65,7 +66,9 @@ CONFIG_VARIABLES = (
     "holdfast_confirm",
 )
 
+ZONE_RULES = (zones.check_zones, zones.check_active_zone)
 SERVER_RULES = (
+    *ZONE_RULES,
     addresses.check_loopback,
     validation.check_unique_settings,
     validation.check_ca_change_covers_all,
@@ -81,12 +84,13 @@ STATUS = Playbook[Plan](
     lock=Lock.NEVER,
     home=Home.ANY,
     variables=("holdfast_data_dir", "holdfast_snapshot_schedule", "holdfast_status_fail", "holdfast_certificate_days"),
-    rules=(validation.check_schedule,),
+    rules=(validation.check_schedule, zones.check_active_zone),
     policies=("status",),
     steps={"plan": show.status},
     first_step="plan",
     sends_secrets=False,
     diagnoses=True,
+    needs_one_leader=False,
 )
 SEAL = Playbook[Plan](
     "seal",
@@ -94,6 +98,7 @@ SEAL = Playbook[Plan](
     home=Home.ANY,
     policies=("seal",),
     sends_secrets=False,
+    needs_one_leader=False,
 )
 UNSEAL = Playbook[Plan](
     "unseal",
@@ -103,6 +108,7 @@ UNSEAL = Playbook[Plan](
     rules=(validation.check_in_service,),
     steps={"wait_for_leader": show.wait_for_leader},
     sends_secrets=False,
+    needs_one_leader=False,
 )
 
 # Snapshots
@@ -149,6 +155,7 @@ RESTORE = Playbook[Plan](
     ),
     rules=(
         validation.check_in_service,
+        zones.check_active_zone,
         validation.check_snapshot_file,
         validation.check_restore_confirmation,
         validation.check_key_storage,
@@ -179,6 +186,7 @@ DRILL = Playbook[Plan](
     rules=(validation.check_drill, validation.check_schedule),
     steps={"read": drill.read_drill, "plan": drill.plan_drill},
     sends_secrets=False,
+    needs_one_leader=False,
 )
 RECOVER_SECRETS = Playbook[Plan](
     "recover_secrets",
@@ -204,6 +212,7 @@ BUILD = Playbook[Plan](
     policies=("members",),
     steps={
         "plan": build.build,
+        "check_switchover": switchover.check_after_unseal,
         "instruct_key_holders": build.instruct_key_holders,
         "plan_rollback": restarts.plan_rollback_unless_denied,
     },
@@ -304,6 +313,7 @@ RECOVER_QUORUM = Playbook[Plan](
         validation.check_in_service,
         validation.check_service_is_known,
         validation.check_raft_storage,
+        zones.check_active_zone,
         validation.check_removed_hosts,
         validation.check_removed_hosts_cluster,
         validation.check_recovery_covers_all,
@@ -324,6 +334,7 @@ RECOVER_QUORUM = Playbook[Plan](
     },
     written_paths=written_paths.of_snapshot,
     removes_servers=True,
+    needs_one_leader=False,
 )
 
 # Certificates and keys
@@ -332,6 +343,7 @@ RENEW_CERTIFICATES = Playbook[Plan](
     includes=(BUILD,),
     steps={"read": renew_certificates.hosts, "plan": renew_certificates.renew},
     sends_secrets=False,
+    needs_one_leader=False,
 )
 ROTATE_CERTIFICATES = Playbook[Plan](
     "rotate_certificates",
@@ -340,6 +352,7 @@ ROTATE_CERTIFICATES = Playbook[Plan](
     rules=(
         validation.check_in_service,
         validation.check_managed_servers,
+        zones.check_active_zone,
         validation.check_own_certificates,
         validation.check_ca_to_rotate,
         addresses.check_loopback,
@@ -428,6 +441,7 @@ SHRINK = Playbook[Plan](
     steps={"read": shrink.all_hosts, "plan": shrink.shrink},
     sends_secrets=False,
     removes_servers=True,
+    needs_one_leader=False,
 )
 CLEAN = Playbook[Plan](
     "clean",
@@ -448,6 +462,7 @@ CLEAN = Playbook[Plan](
     steps={"read": clean.all_hosts, "plan": clean.clean, "list_controller_files": clean.list_controller_files},
     written_paths=written_paths.of_clean,
     sends_secrets=False,
+    needs_one_leader=False,
 )
 DECOMMISSION = Playbook[Plan](
     "decommission",

@@ -84,6 +84,7 @@ NEW = (
         "Number of keys required to unseal; empty: as in the inventory, or 3.",
         bounds=(1, 255),
     ),
+    Question("holdfast_confirm", "Name of the cluster", "Only needed to switch to another zone, or to remove a mount."),
     WAIT,
 )
 SAVED = Question("holdfast_snapshot_file", "File", f"{FILE}; empty: a new file in holdfast_snapshot_dir.")

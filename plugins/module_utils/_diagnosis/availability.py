@@ -182,8 +182,15 @@ def quorum_lost(evidence: Evidence) -> t.Iterator[Diagnosis]:
     if unreached:
         variables["remove"] = ",".join(server.name for server in unreached)
         action = "Start those hosts if you can. Otherwise continue"
-    commands = remedies.recover_quorum(evidence, "they are lost for good", **variables)
-    yield Diagnosis("", cause, f"{action} from a surviving server (docs/quorum-loss.md)", commands)
+    standbys = [server for server in with_data if server.expected.non_voter and server not in unreached]
+    if evidence.controller.active_zone and standbys:
+        zone = standbys[0].expected.zone
+        commands = remedies.recover_quorum(evidence, "the lost hosts stay off", **variables, active_zone=zone)
+        remedy = f"{action} in the zone {zone}, and make it the inventory's holdfast_active_zone (docs/sites.md)"
+    else:
+        commands = remedies.recover_quorum(evidence, "they are lost for good", **variables)
+        remedy = f"{action} from a surviving server (docs/quorum-loss.md)"
+    yield Diagnosis("", cause, remedy, commands)
 
 
 def _quoted(servers: t.Iterable[ServerFacts]) -> str:

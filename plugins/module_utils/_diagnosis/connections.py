@@ -47,7 +47,8 @@ def _failed_on_hosts(evidence: Evidence) -> t.Iterator[BrokenConnection]:
         for target in servers:
             url = cluster_url(target)
             reason = origin.report.connections.get(url)
-            if reason and (_votes(origin) or _votes(target)):
+            # The standbys need each other once their zone is active.
+            if reason and (_votes(origin) or _votes(target) or evidence.controller.active_zone):
                 cause = f"{origin.name} cannot reach {target.name} at its cluster address {hostport(url)} ({reason})"
                 works_in_reverse = target.report.connections.get(cluster_url(origin)) == ""
                 has_substitute = works_in_reverse and target.node.product == HOLDFAST.name

@@ -17,6 +17,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._api.models import C
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.record import Record
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.host_report import HostReport
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, KINDS
+from ansible_collections.holdfast.raft.plugins.module_utils._raft.split_brain import still_lost
 
 Port = t.Literal["open", "refused", "silent"]
 
@@ -144,6 +145,7 @@ class Expected:
     node_id: str = ""
     cluster_addr: str = ""
     non_voter: bool = False
+    zone: str = ""
     service: str = ""
     certificate_expiry: float | None = None
     certificate_names: t.Sequence[str] | None = None
@@ -164,6 +166,7 @@ class Controller:
     - `server_name`: the name that is expected in every certificate, instead of the server's address.
     - `missing_files`: the CA and token files that are needed and do not exist.
     - `wrong_keys`: the stored keys that the cluster does not accept. `old_keys`: the directory of earlier keys.
+    - `retired_leaders`: the node IDs of the retired or removed hosts that lead a copy of the cluster, by host.
     """
 
     cluster_name: str = "NAME"
@@ -178,6 +181,8 @@ class Controller:
     missing_files: t.Sequence[str] = ()
     wrong_keys: t.Sequence[str] = ()
     old_keys: str = ""
+    active_zone: str = ""
+    retired_leaders: t.Mapping[str, str] = dataclasses.field(default_factory=dict, hash=False)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -200,6 +205,11 @@ class ServerFacts:
         if self.expected.host:
             return self.expected.host
         return self.member.node_id if self.member else self.node.url
+
+    @property
+    def node_id(self) -> str:
+        """Return the node ID that the server's host reports, or else that of its member or of the inventory."""
+        return self.report.node_id or (self.member.node_id if self.member else self.expected.node_id)
 
     @property
     def label(self) -> str:
@@ -294,6 +304,18 @@ class Evidence:
     def is_foreign(self, server: ServerFacts) -> bool:
         """Return whether a server belongs to another cluster than the one that was examined."""
         return server.node.cluster_id not in ("", self.observed.cluster_id) and bool(self.observed.cluster_id)
+
+    @functools.cached_property
+    def lost_members(self) -> set[str]:
+        """Return the node IDs of the old members that a quorum recovery has left out."""
+        recorded = [node_id for server in self.servers for node_id in server.report.lost_members]
+        view = self.observed.view or ClusterView(())
+        return still_lost(recorded, view.leader_id, view.summary())
+
+    def is_former_member(self, server: ServerFacts) -> bool:
+        """Return whether a server may still have the cluster's data from before a quorum recovery."""
+        has_no_data = server.empty or server.report.has_data is False
+        return server.node_id in self.lost_members and not has_no_data
 
     def is_no_member(self, server: ServerFacts) -> bool:
         """Return whether a server is certainly no member.

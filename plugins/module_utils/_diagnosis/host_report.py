@@ -22,6 +22,7 @@ class HostReport:
     node_id: str = ""
     data_dir: str = ""
     has_data: bool | None = None
+    lost_members: t.Sequence[str] = ()
     seal_error: str | None = None
     free_bytes: int | None = None
     open_files: int = 0

@@ -36,7 +36,8 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
 )
 from ansible_collections.holdfast.raft.plugins.module_utils._host.probing import Probes
 from ansible_collections.holdfast.raft.plugins.module_utils._raft.membership import patient_view
-from ansible_collections.holdfast.raft.plugins.module_utils._results import ClusterInfo, MemberStatus
+from ansible_collections.holdfast.raft.plugins.module_utils._raft.split_brain import after_election
+from ansible_collections.holdfast.raft.plugins.module_utils._results import ClusterInfo, MemberStatus, NodeStatus
 from ansible_collections.holdfast.raft.plugins.module_utils._text import aligned
 
 UNKNOWN = (
@@ -120,7 +121,7 @@ def read(
         listeners = {}
         if probe and not settings.use_proxy:
             listeners = {url: pool.submit(probes.listener, url, short) for url in urls}
-        nodes = read_nodes(urls, short)
+        nodes = after_election(read_nodes(urls, short), short)
     if listeners:
         ports = {node.url: listeners[node.url].result() for node in nodes}
     else:
@@ -175,6 +176,12 @@ def read(
     if stored_keys:
         result["stored_keys"] = stored_keys
     return result
+
+
+def read_statuses(urls: t.Sequence[str], settings: Settings) -> list[NodeStatus]:
+    """Return only the status of each address, which needs no token."""
+    nodes = read_nodes([url.rstrip("/") for url in urls], settings)
+    return [node.as_dict() for node in after_election(nodes, settings)]
 
 
 def _leader_client(url: str, nodes: t.Sequence[Node], observed: Observation, settings: Settings) -> Client:

@@ -224,16 +224,50 @@ def health_unknown(evidence: Evidence) -> t.Iterator[Diagnosis]:
 
 def _lacks_vote(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
     member = server.member
-    if member is None or member.voter or server.expected.non_voter or not server.unsealed:
+    if member is None or server.expected.non_voter or not server.unsealed:
+        return None
+    if member.voter and not member.permanent_non_voter:
         return None
     if not member.permanent_non_voter:
         return Diagnosis(
             server.name, f"{server.label} has no vote yet", "Autopilot promotes it once it has caught up and is stable"
         )
     command = module("raft_peer", node_ids=[member.node_id], role="voter") if server.service else playbook("build")
-    return Diagnosis(
-        server.name, f"{server.label} has no vote", "Promote it, or set holdfast_node_non_voter for it", [command]
-    )
+    state = "is marked as a non-voter, and will lose its vote" if member.voter else "has no vote"
+    remedy = "Promote it" if evidence.controller.active_zone else "Promote it, or set holdfast_node_non_voter for it"
+    return Diagnosis(server.name, f"{server.label} {state}", remedy, [command])
+
+
+def _surplus_voters(evidence: Evidence) -> list[ServerFacts]:
+    """Return the servers that vote, although the inventory makes them non-voters."""
+    return [
+        server for server in evidence.servers if server.expected.non_voter and server.member and server.member.voter
+    ]
+
+
+def unwanted_vote(evidence: Evidence) -> t.Iterator[Diagnosis]:
+    """Find voters that should be non-voters. Either a change of roles is due, or the inventory is outdated."""
+    surplus = _surplus_voters(evidence)
+    if not surplus:
+        return
+    controller = evidence.controller
+    cause = f"the inventory gives no vote to {', '.join(server.name for server in surplus)}, and the cluster does"
+    if controller.active_zone:
+        correction = f"set holdfast_active_zone to {surplus[0].expected.zone}"
+    else:
+        correction = "remove holdfast_node_non_voter from the hosts that should vote"
+    voter_ids = [server.member.node_id for server in evidence.voters if server.member]
+    if not voter_ids:
+        yield Diagnosis("", cause, f"None of the inventory's voters is a member, so {correction}, and run status again")
+        return
+    if not evidence.managed:
+        command = module("raft_peer", node_ids=voter_ids, non_voters=[server.node_id for server in surplus])
+    elif controller.active_zone:
+        command = playbook("build", confirm=controller.cluster_name)
+    else:
+        command = playbook("build")
+    remedy = f"If the inventory is outdated, {correction}. Otherwise apply its roles"
+    yield Diagnosis("", cause, remedy, only_if("the inventory is right", [command]))
 
 
 def needed_vote(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:

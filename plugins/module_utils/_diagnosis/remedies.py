@@ -34,12 +34,18 @@ def show_log(server: ServerFacts) -> str:
     return f"Read its log on {server.name}: {command}"
 
 
+def _reached(evidence: Evidence) -> list[ServerFacts]:
+    """Return the servers whose hosts are up, without those that a recovery has left out. These must not start."""
+    servers = [server for server in evidence.servers if server.probe.port != "silent"]
+    return [server for server in servers if not evidence.is_former_member(server)]
+
+
 def _limited(evidence: Evidence, name: str) -> str:
     """Return a playbook's name, with a --limit that leaves out the lost and the empty servers.
 
     It would fail on those.
     """
-    hosts = [server.name for server in evidence.servers if not server.empty and server.probe.port != "silent"]
+    hosts = [server.name for server in _reached(evidence) if not server.empty]
     partial = evidence.has_inventory and 0 < len(hosts) < len(evidence.servers)
     return f"{name} --limit {shlex.quote(','.join(hosts))}" if partial else name
 
@@ -93,7 +99,7 @@ def recover_quorum(evidence: Evidence, condition: str, **variables: str) -> list
 def join(evidence: Evidence, server: ServerFacts) -> list[Command]:
     """Return the commands that make an empty server a member, starting it if necessary."""
     if not server.service:
-        reached = [other.name for other in evidence.servers if other.probe.port != "silent"]
+        reached = [other.name for other in _reached(evidence)]
         if evidence.has_inventory and len(reached) < len(evidence.servers):
             return [playbook(f"build --limit {shlex.quote(','.join(reached))}")]
         return [playbook("build")]

@@ -16,11 +16,13 @@ from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis import (
     availability,
     certificate_names,
     connections,
+    former_members,
     membership,
     plugins,
     risks,
     seal,
     startup,
+    zones,
 )
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.evidence import Evidence, ServerFacts
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.finding import Diagnosis, Finding, Severity
@@ -63,7 +65,13 @@ OUT_OF_SERVICE = (
     "no_log",
 )
 
+# With these findings, the membership may be that of the wrong side. Every other remedy could then harm the right one.
+SPLIT_BRAIN = ("two_leaders", "old_leader")
+
 RULES = (
+    Rule("two_leaders", "problem", former_members.two_leaders),
+    Rule("old_leader", "problem", former_members.old_leader),
+    Rule("former_member", "problem", _each(former_members.former_member)),
     Rule("not_initialized", "problem", availability.not_initialized),
     Rule("missing_files", "problem", availability.missing_files),
     Rule("wrong_keys", "problem", risks.wrong_keys),
@@ -151,6 +159,7 @@ RULES = (
     Rule("low_tolerance", "problem", connections.low_tolerance, (*OUT_OF_SERVICE, "no_connection", "unhealthy")),
     Rule("health_unknown", "problem", membership.health_unknown),
     Rule("needed_vote", "problem", _each(membership.needed_vote), OUT_OF_SERVICE),
+    Rule("no_standby", "problem", zones.no_standby),
     Rule("seal_failing", "problem", _each(seal.seal_failing)),
     Rule("dead_mount", "problem", risks.dead_mount),
     Rule("plugin_missing", "problem", _each(plugins.plugin_missing), (*_OUTSIDE, "restart_would_fail")),
@@ -172,7 +181,9 @@ RULES = (
     Rule("restart_in_doubt", "warning", _each(startup.restart_in_doubt), ("restart_would_fail",)),
     Rule("one_way_connection", "warning", connections.one_way_connection, (*_FAILING, "old_address", "no_log")),
     Rule("plugin_in_doubt", "warning", plugins.plugin_in_doubt, ("restart_would_fail",)),
-    Rule("no_vote", "warning", _each(membership.no_vote), (*OUT_OF_SERVICE, "needed_vote")),
+    Rule("unwanted_vote", "warning", membership.unwanted_vote),
+    Rule("no_vote", "warning", _each(membership.no_vote), (*OUT_OF_SERVICE, "needed_vote", "unwanted_vote")),
+    Rule("zone_has_quorum", "warning", zones.zone_has_quorum),
     Rule("two_voters", "warning", membership.two_voters, (*_OUTSIDE, "needed_vote")),
     Rule("unknown_member", "warning", membership.unknown_member),
     Rule(
@@ -194,10 +205,15 @@ def diagnose(evidence: Evidence) -> list[Finding]:
     """Return the findings in the order of the table, which is also the order in which to repair them."""
     matched: list[Finding] = []  # A hidden finding still hides its own symptoms.
     findings = []
+    former = [server.name for server in evidence.servers if evidence.is_former_member(server)]
     for rule in RULES:
         causes = [finding for finding in matched if finding.rule in rule.hidden_by]
         for diagnosis in rule.check(evidence):
             finding = Finding(rule.name, rule.severity, *certificate_names.with_safe_remedy(evidence, diagnosis))
+            if rule.name in SPLIT_BRAIN:
+                return [finding]
+            if finding.server in former and rule.name != "former_member":
+                continue
             matched.append(finding)
             if not any(_hides(cause, finding) for cause in causes):
                 findings.append(finding)

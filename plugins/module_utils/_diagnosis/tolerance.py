@@ -12,7 +12,7 @@ import typing as t
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.connections import broken_connections
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.evidence import Evidence
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.finding import Finding
-from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.rules import OUT_OF_SERVICE
+from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.rules import OUT_OF_SERVICE, SPLIT_BRAIN
 
 
 def failure_tolerance(evidence: Evidence, findings: t.Sequence[Finding]) -> int:
@@ -21,7 +21,7 @@ def failure_tolerance(evidence: Evidence, findings: t.Sequence[Finding]) -> int:
     Autopilot's number is the upper limit. It needs some seconds to notice a fault, and misses others.
     """
     view = evidence.observed.view
-    if view is None:
+    if view is None or any(finding.rule in SPLIT_BRAIN for finding in findings):
         return -1
     health = {voter.node_id: is_healthy(evidence, findings, voter.node_id) for voter in view.voters}
     if None in health.values():

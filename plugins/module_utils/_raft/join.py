@@ -128,6 +128,7 @@ class Join:
     view: ClusterView | None = None
     background: bool = False  # the server retries in the background, and this run does not wait
     predicted: bool = False  # in check mode, the cluster does not exist yet, so there is no token and there are no keys
+    keeps_role: bool = False  # `role` applies only if this run sends the join request
     membership_error: str = ""  # from the last attempt to read the membership, or ""
 
     def observe(self) -> dict[str, t.Any]:
@@ -166,6 +167,8 @@ class Join:
         role = self.role if self.cluster or self.predicted else "unknown"
         if role == VOTER and self.wait_for == "member" and not (member and member.voter):
             role = LEARNER
+        if self.keeps_role and member and not self.node.outside:
+            role = role_of(member)
         if self.background and not self.node.initialized:
             return self._state(joining=True)
         state = {"initialized": True, "sealed": sealed, "role": role}
@@ -181,6 +184,7 @@ class Join:
         if not self.node.outside and (member or self.view is None or not self.node.sealed):
             return
         view = self.view
+        self.keeps_role = False
         self.view = None  # It is stale from here on.
         if member and self.cluster:
             reconcile(self.cluster, {self.node_id: ABSENT}, self.waiter, view=view)
@@ -288,7 +292,8 @@ class Join:
         if self.cluster and wait and not self.node.sealed:
             view = self.view if self._member() else self._wait_until_listed()
             waits_for_role = self.wait_for == "role"
-            outcome = reconcile(self.cluster, {self.node_id: self.role}, self.waiter, wait=waits_for_role, view=view)
+            roles = {} if self.keeps_role else {self.node_id: self.role}
+            outcome = reconcile(self.cluster, roles, self.waiter, wait=waits_for_role, view=view)
             self.view = outcome.after
         elif self.view is None:
             self.view = self._read_view()

@@ -322,7 +322,8 @@ def _effective(view: ClusterView, step: Step) -> bool:
         return server is not None and not server.voter and not server.unseen and server.permanent_non_voter is not False
     if step.action == "promote":
         return server is not None and not server.permanent_non_voter
-    return server is not None and server.voter
+    # A server that has just joined may turn out to be marked as a non-voter. It then needs a promotion.
+    return server is not None and (server.voter or bool(server.permanent_non_voter))
 
 
 def as_lines(steps: t.Iterable[Step]) -> list[str]:

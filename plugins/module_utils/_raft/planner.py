@@ -167,12 +167,13 @@ def _candidates(view: ClusterView, wanted: Wanted) -> t.Iterator[Step]:
     dead = [member for member in to_remove if member.healthy is False]
     for server in sorted(dead, key=lambda member: member.voter):
         yield Step("remove", server.node_id)
-    to_promote = [member for member in view.servers if wanted.get(member.node_id) == VOTER and not member.voter]
-    for server in to_promote:
-        if server.permanent_non_voter:
+    wanted_voters = [member for member in view.servers if wanted.get(member.node_id) == VOTER]
+    for server in wanted_voters:
+        if server.permanent_non_voter:  # A voter with this mark would lose its vote later.
             yield Step("promote", server.node_id)
-    for server in to_promote:
-        yield Step("wait", server.node_id)
+    for server in wanted_voters:
+        if not server.voter:
+            yield Step("wait", server.node_id)
     to_demote = [member for member in view.servers if wanted.get(member.node_id) == NON_VOTER and _would_vote(member)]
     for server in to_demote:
         if not server.leader:

@@ -190,6 +190,21 @@ class DataDirectory:
                 )
         return None
 
+    def lost_members(self) -> list[str]:
+        """Return the node IDs of the members that a recovery has left out, and that have not joined again."""
+        record = self.record()
+        if record is None:
+            return []
+        if self.has_peers():
+            return record["absent"]
+        try:
+            log = self.log()
+        except Unreadable:
+            return []  # The record alone may be outdated.
+        if log is None:
+            return []
+        return sorted(set(record["absent"]) - {peer.node_id for peer in log.members})
+
     def write_record(self, record: Record, folder: str = "") -> None:
         """Write a record into `folder`, or replace the newest one."""
         path = f"{folder}/{RECORD}" if folder else self._records()[-1]

@@ -65,9 +65,25 @@ class Member:
             node_id=node_id,
             url=address,
             cluster_addr=url(cluster or address, endpoint(address)[1] + 1, keep=bool(cluster)),
-            non_voter=flag(values.get("holdfast_node_non_voter"), False),
+            non_voter=_is_non_voter(host, values),
             names=_certificate_names(values, address),
         )
+
+
+def zone_of(host: str, values: Variables) -> str:
+    """Return the zone of a host, or an empty string."""
+    return _plain(host, values, "holdfast_zone").strip()
+
+
+def active_zone_of(host: str, values: Variables) -> str:
+    """Return the zone whose hosts vote according to this host's variables, or an empty string."""
+    return _plain(host, values, "holdfast_active_zone").strip()
+
+
+def _is_non_voter(host: str, values: Variables) -> bool:
+    if active_zone := active_zone_of(host, values):
+        return zone_of(host, values) != active_zone
+    return flag(values.get("holdfast_node_non_voter"), False)
 
 
 def api_address(host: str, values: Variables) -> str:

@@ -32,6 +32,8 @@ INVENTORY_ONLY = (
     "holdfast_node_api_addr",
     "holdfast_node_cluster_addr",
     "holdfast_node_non_voter",
+    "holdfast_zone",
+    "holdfast_active_zone",
     "holdfast_pki_api_addr",
     "holdfast_pki_subject_alt_names",
     "holdfast_tls_cert",

@@ -52,6 +52,12 @@ SETTINGS = {
     "holdfast_cluster_name": Setting(
         "str", "Name of the cluster. Playbooks that destroy data need it as confirmation.", default="holdfast"
     ),
+    "holdfast_zone": Setting(
+        "str", "The [zone](sites.md) of a host: the site, rack or hypervisor with which it fails. Set it for all hosts."
+    ),
+    "holdfast_active_zone": Setting(
+        "str", "The zone whose hosts vote. All others are non-voters, and form a [standby site](sites.md#two-sites)."
+    ),
     "holdfast_local_dir": Setting(
         "path",
         "Run a [test cluster](molecule.md) on the controller, without root or systemd, and keep all its files in this "
@@ -269,6 +275,7 @@ SETTINGS = {
         "one that lacks the current token. snapshot: overwrite another cluster's snapshot. rotate_certificates: "
         "replace certificates younger than a day. build: accept external certificates that are older than the "
         "installed ones, and a changed seal that cannot be verified. rekey: cancel another rekey that is in progress. "
+        "recover_quorum: fail over although the lost site could reach the recovered one. "
         "Any restart: go on although the seal does not work. build, grow, recover_quorum: go on although a "
         "port between two hosts is closed. upgrade, and every playbook that changes the version: skip the check that "
         "the new one has the types of all mounts and of the seal. adopt: go on although status finds a problem.",
@@ -424,6 +431,8 @@ LOCATION_VARIABLES = (
 # The variables that every playbook reads.
 COMMON_VARIABLES = (
     *LOCATION_VARIABLES,
+    "holdfast_zone",
+    "holdfast_active_zone",
     "holdfast_token",
     "holdfast_proxy",
     "holdfast_postgresql_url",
@@ -438,6 +447,8 @@ PREFIX = "holdfast_"
 ADDED_AFTER_0_2 = (
     "holdfast_accept_differences",
     "holdfast_accept_policies",
+    "holdfast_active_zone",
+    "holdfast_zone",
     "holdfast_adopt_home",
     "holdfast_persistent_paths",
     "holdfast_proxy",

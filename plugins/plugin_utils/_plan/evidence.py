@@ -45,7 +45,10 @@ def gather(plan: Plan, info: ClusterInfo, earlier: PlanResult) -> Evidence:
     snapshot_target = ""
     if plan.playbook.diagnoses and plan.schedule:
         snapshot_target = plan.schedule.to
+    retired_leaders = plan.servers(earlier.get("retired_leaders", ()))
     controller = Controller(
+        active_zone=plan.active_zone,
+        retired_leaders={host: member.node_id for host, member in retired_leaders.items()},
         cluster_name=plan.name,
         issues_certificates=plan.paths.certificates.issued_by_us,
         key_holders=plan.leave_sealed,
@@ -81,6 +84,7 @@ def _expected(plan: Plan, member: MemberEntry) -> Expected:
         node_id=member["node_id"],
         cluster_addr=member["cluster_addr"],
         non_voter=member["non_voter"],
+        zone=plan.zones.get(host, ""),
         service=service,
         certificate_expiry=describe_certificate(certificate)[0],
         certificate_names=addresses.names_in(certificate),

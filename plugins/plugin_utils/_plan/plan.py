@@ -19,7 +19,12 @@ from ansible_collections.holdfast.raft.plugins.module_utils._backup.schedule imp
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._host.hcl import TRUE
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.blocks import is_disabled
-from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.hosts import Member, check_role_only_variables
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.hosts import (
+    Member,
+    active_zone_of,
+    check_role_only_variables,
+    zone_of,
+)
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.paths import ControllerPaths, home_of
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.registered import Registered
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.unmanaged import group_of, unmanaged_error
@@ -146,6 +151,16 @@ class Plan:
     def servers(self, hosts: t.Iterable[str]) -> dict[str, Member]:
         """Return the server that the inventory describes for each of these hosts."""
         return {host: Member.of(host, self.hostvars[host]) for host in hosts}
+
+    @functools.cached_property
+    def zones(self) -> dict[str, str]:
+        """Return the zone of each host of the group, which is empty if it has none."""
+        return {host: zone_of(host, self.hostvars[host]) for host in self.groups[self.group]}
+
+    @functools.cached_property
+    def active_zone(self) -> str:
+        """Return the zone whose hosts vote, or an empty string if the zones do not decide that."""
+        return max((active_zone_of(host, self.hostvars[host]) for host in self.wanted), default="")
 
     @functools.cached_property
     def leavers(self) -> list[str]:

@@ -56,6 +56,7 @@ class Playbook(t.Generic[PlanT]):
     written_paths: t.Callable[[PlanT], list[str]] | None = None
 
     sends_secrets: bool = True  # It gives the servers values from the inventory, which a lookup may have generated.
+    needs_one_leader: bool = True  # It refuses to run while two servers lead copies of the cluster.
     creates_cluster: bool = False  # It is the playbook for a new cluster.
     builds: bool = False  # It runs the plays of build.yml.
     upgrades: bool = False  # Its own plays save a snapshot and check the policies, even if no version changes.

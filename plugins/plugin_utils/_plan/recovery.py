@@ -14,7 +14,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._recovery.directory 
 from ansible_collections.holdfast.raft.plugins.module_utils._recovery.log import Peer, Position
 from ansible_collections.holdfast.raft.plugins.module_utils._text import aligned
 
-Stage = t.Literal["recover", "continue", "finished"]
+Stage = t.Literal["recover", "continue", "rejoin", "finished"]
 BY_HAND = '"Recover by hand" in docs/quorum-loss.md'
 
 
@@ -67,8 +67,8 @@ class Host:
 class Decision:
     """The work of one run.
 
-    - `stage`: `recover` makes the survivor the only voter, `continue` completes an interrupted run, and `finished`
-      changes nothing.
+    - `stage`: `recover` makes the survivor the only voter, `continue` completes an interrupted run, `rejoin` takes the
+      lost members of a finished recovery back, and `finished` changes nothing.
     - `emptied`: the hosts whose servers are stopped and whose data is moved aside.
     - `absent`: the node IDs of the old members that the run cannot reach, and that may still have data.
     """
@@ -77,6 +77,72 @@ class Decision:
     survivor: Host
     emptied: tuple[Host, ...]
     absent: tuple[str, ...]
+
+
+def decide_among(hosts: t.Sequence[Host], leaders: t.Sequence[str], despite_quorum: bool) -> Decision:
+    """Decide what a run does while any number of servers lead, or raise Refused."""
+    if decision := _rejoin(hosts, leaders):
+        return decision
+    recovered_ids = {node_id for host in hosts if host.unfinished for node_id in host.membership}
+    recovered = [host.name for host in hosts if host.node_id in recovered_ids]
+    if len(leaders) > 1 and not recovered:
+        raise Refused(
+            f"{' and '.join(leaders)} each lead a cluster, and no record of a recovery shows which is the old one. "
+            "Stop all servers of the side that you give up, and run the playbook status"
+        )
+    # If the old cluster leads next to a recovered one, the old leader is the one to report.
+    return decide(hosts, min(leaders, key=lambda name: name in recovered, default=""), despite_quorum)
+
+
+def _left_out(hosts: t.Sequence[Host], survivor: Host) -> list[Host]:
+    """Return the hosts that this survivor's finished recovery has left out, and that have not joined since."""
+    if survivor.lost or not survivor.members or survivor.recovery is None or not survivor.recovery["finished"]:
+        return []
+    node_ids = set(survivor.recovery["absent"])
+    for host in hosts:
+        if host.node_id in survivor.membership:  # The survivor's own log may be behind.
+            node_ids -= set(host.membership)
+    return [host for host in hosts if host.node_id in node_ids]
+
+
+def _former_members(hosts: t.Sequence[Host]) -> list[Host]:
+    """Return the hosts that any finished recovery has left out."""
+    names = {host.name for survivor in hosts for host in _left_out(hosts, survivor)}
+    return [host for host in hosts if host.name in names]
+
+
+def _rejoin(hosts: t.Sequence[Host], leaders: t.Sequence[str]) -> Decision | None:
+    """Decide to take back the members that a finished recovery has left out. Return None if that does not apply."""
+    former = _former_members(hosts)
+    survivors = [host for host in hosts if _left_out(hosts, host) and host not in former]
+    if not leaders or not survivors or any(host.unfinished for host in hosts if host not in former):
+        return None
+    survivor = max(survivors, key=lambda host: host.position)
+    old_leaders = [host for host in former if host.name in leaders]
+    current_leaders = [host for host in hosts if host.name in leaders and survivor.node_id in host.membership]
+    current_leaders = [host for host in current_leaders if host not in former]
+    if old_leaders and not (current_leaders and old_leaders[0].reached):
+        raise Refused(
+            f"{old_leaders[0].name} leads the cluster from before the recovery of {survivor.name}. Stop the old "
+            "members, and run the playbook status"
+        )
+    if len(current_leaders) != 1 or len(leaders) != 1 + len(old_leaders):
+        return None
+
+    emptied = tuple(host for host in former if host.members or host.damage)
+    joining = [host for host in former if host.installed and not host.lost]
+    if not emptied and not joining:
+        return None
+    if unreached := [host.name for host in hosts if not host.reached and not host.lost]:
+        raise Refused(
+            f"{', '.join(unreached)} cannot be reached. To take the other old members back, name the hosts that are "
+            f"still lost: holdfast_remove={','.join(unreached)}"
+        )
+    _check_one_cluster([survivor, *(host for host in emptied if host.members)])
+    _check_empty_servers(joining)
+    _check_space(joining, survivor)
+    absent = tuple(node_id for node_id in _absent(hosts, survivor) if node_id not in survivor.membership)
+    return Decision("rejoin", survivor, emptied, absent)
 
 
 def decide(hosts: t.Sequence[Host], leader: str, despite_quorum: bool) -> Decision:
@@ -97,6 +163,8 @@ def decide(hosts: t.Sequence[Host], leader: str, despite_quorum: bool) -> Decisi
             raise Refused(_leader_advice(leader, earlier_survivor))
     _check_readable(wanted)
     hosts_with_data = [host for host in hosts if host.members and host not in returned]
+    former = [host for host in _former_members(hosts) if host in hosts_with_data and host != earlier_survivor]
+    hosts_with_data = [host for host in hosts_with_data if host not in former] or hosts_with_data
     survivor = _best(hosts_with_data)
     available = _available_voters(hosts, hosts_with_data, survivor)
     voter_count = sum(survivor.membership.values())
@@ -109,6 +177,11 @@ def decide(hosts: t.Sequence[Host], leader: str, despite_quorum: bool) -> Decisi
             "The cluster needs no recovery, because a quorum of its voters has data or is running: "
             f"{', '.join(available)}. Start and unseal them; the playbook status shows how. If they cannot elect a "
             "leader because their addresses have changed, set holdfast_recover_despite_quorum=true"
+        )
+    if longer := [host.name for host in former if not host.lost and host.position >= survivor.position]:
+        raise Refused(
+            f"An earlier recovery has left out {', '.join(longer)}, so that log lacks the writes since then, although "
+            "it looks newer. Add the hosts whose data you give up to holdfast_remove; their files are kept"
         )
     _check_identity(wanted, survivor)
     _check_empty_servers([host for host in wanted if host != survivor])
@@ -187,13 +260,17 @@ def _best(hosts_with_data: t.Sequence[Host]) -> Host:
             "its content back and run again. Otherwise restore a snapshot; see Rebuild a lost cluster in "
             "docs/backup-and-restore.md"
         )
-    if len({host.cluster_id for host in hosts_with_data}) > 1:
-        clusters = ", ".join(f"{host.name} of {host.cluster_id or 'OpenBao or Vault'}" for host in hosts_with_data)
-        raise Refused(f"The hosts have data of different clusters: {clusters}. Correct the inventory")
+    _check_one_cluster(hosts_with_data)
     best = max(hosts_with_data, key=lambda host: (host.position, not host.lost, not host.non_voter, not host.removed))
     if best.lost:
         raise Refused(f"{best.name} can be reached and has the newest writes. Take it out of holdfast_remove")
     return best
+
+
+def _check_one_cluster(hosts_with_data: t.Sequence[Host]) -> None:
+    if len({host.cluster_id for host in hosts_with_data}) > 1:
+        clusters = ", ".join(f"{host.name} of {host.cluster_id or 'OpenBao or Vault'}" for host in hosts_with_data)
+        raise Refused(f"The hosts have data of different clusters: {clusters}. Correct the inventory")
 
 
 def _available_voters(hosts: t.Sequence[Host], hosts_with_data: t.Sequence[Host], survivor: Host) -> list[str]:
@@ -283,6 +360,8 @@ def _action(host: Host, decision: Decision) -> str:
         return "becomes the only voter" if decision.stage == "recover" else "was recovered by an earlier run"
     if not host.reached:
         return "cannot be reached, and is removed"
+    if decision.stage == "rejoin" and host.members and host not in decision.emptied:
+        return "stays"
     if host.lost:
         action = "is removed"
     elif host.installed:

@@ -153,6 +153,9 @@ class PlanResult(t.TypedDict, total=False):
     joins_at_once: bool
     installing: list[str]  # the wanted hosts on which something may have to change
     voters: list[str]  # node IDs
+    non_voters: list[str]  # node IDs
+    switchover: str  # the description of the votes that move to the active zone, or empty
+    checks_switchover: bool  # The roles can be read only after the servers are unsealed.
     new_cluster: Options
     join_keys: Options  # shares_file and shares_command, which are empty if the key holders unseal
     unseal_ignores: list[str]  # the states of servers that raft_unseal skips
@@ -176,6 +179,7 @@ class PlanResult(t.TypedDict, total=False):
 
     # status
     inspecting: list[str]
+    retired_leaders: list[str]  # the retired or removed hosts that lead a copy of the cluster
     cluster_urls: list[str]  # the addresses that each of those hosts connects to
     wrong_keys: list[str]  # descriptions of the stored keys that the cluster does not accept
     unproven_keys: list[str]  # those that could not be tried, each with the reason
@@ -207,6 +211,8 @@ class PlanResult(t.TypedDict, total=False):
     recovering: list[str]  # the survivor, unless an earlier run has recovered it
     emptied: list[str]
     starting: list[str]
+    former_members: list[str]  # the old members that are back with their data
+    fencing: list[str]  # the hosts whose firewall must keep the lost members out before a server starts
     recovery_warnings: list[str]
 
     # steps/rejoin.yml, which also reads `emptied`, `leaving` and the keys for joining

@@ -12,7 +12,9 @@ import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.evidence import Evidence
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.finding import Finding, Shell
+from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.rules import SPLIT_BRAIN
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.tolerance import failure_tolerance, is_healthy
+from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.zones import lag_lines
 from ansible_collections.holdfast.raft.plugins.module_utils._results import ClusterInfo
 from ansible_collections.holdfast.raft.plugins.module_utils._text import aligned
 
@@ -119,7 +121,9 @@ def lines(info: ClusterInfo, run: Run, evidence: Evidence, findings: t.Sequence[
     tolerance = failure_tolerance(evidence, findings)
     health = "" if problems(findings) else " is healthy"
     tolerance_text = str(tolerance) if tolerance >= 0 else "unknown"
-    summary = [f"cluster {run.name}{health}, failure tolerance: {tolerance_text}", *table(evidence, findings)]
+    summary = [f"cluster {run.name}{health}, failure tolerance: {tolerance_text}"]
+    if not any(finding.rule in SPLIT_BRAIN for finding in findings):
+        summary += [*table(evidence, findings), *lag_lines(evidence)]
     if versions := upgraded(info, run):
         summary.append(f"version: {versions}")
     reachable_urls = [server.node.url for server in evidence.servers if server.node.reachable]

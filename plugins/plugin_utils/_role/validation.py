@@ -106,7 +106,10 @@ def release_error(release: Release, storage: str, non_voter: bool) -> str:
     if storage != "raft":
         return f"holdfast_storage: {release.server} keeps its data in raft here; leave it out"
     if non_voter and not KINDS[release.server].has_non_voters and "+ent" not in release.version:
-        return f"holdfast_node_non_voter: {release.server} has non-voters only in its Enterprise edition; leave it out"
+        return (
+            f"holdfast_node_non_voter: {release.server} has non-voters only in its Enterprise edition; leave it out, "
+            "and also holdfast_active_zone (docs/sites.md)"
+        )
     return ""
 
 

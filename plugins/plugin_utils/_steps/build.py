@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import json
 import os
+import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, KINDS
@@ -18,7 +19,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._results import Pref
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.hosts import preflight_host
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.unmanaged import unit_error
 from ansible_collections.holdfast.raft.plugins.plugin_utils._lock import holder
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import addresses
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import addresses, leaders, zones
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule, raft_preflight
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import (
     REBOOT_LOCK_S,
@@ -32,6 +33,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import (
     ports,
     restarts,
     seal_check,
+    switchover,
     version_change,
 )
 
@@ -56,6 +58,8 @@ def build(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResult
         **_options(plan),
         **_closed_ports(plan, hosts),
     )
+    leaders.check_former_members(plan, preflight)
+    switchover_plan = switchover.plan_switchover(plan, run_module, preflight)
     seal_key_due = _seal_key_due(plan, preflight)
     # These restart immediately, because the new configuration may have the seal key that they lack.
     stuck = [] if plan.leave_sealed else preflight["stuck"]
@@ -74,7 +78,8 @@ def build(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResult
         "fresh": fresh,
         "restarting": restarting,
         **_membership(plan, preflight),
-        **_network(plan, preflight),
+        **switchover_plan,
+        **_network(plan, preflight, switches_over=bool(switchover_plan["switchover"])),
         "installing": installing,
         # Otherwise the summary would show the servers as they were before the run.
         "settled": preflight["settled"] and not installing,
@@ -113,23 +118,44 @@ def _closed_ports(plan: Plan, hosts: list[Options]) -> Options:
     }
 
 
-def _network(plan: Plan, preflight: Preflight) -> PlanResult:
+def _network(plan: Plan, preflight: Preflight, switches_over: bool) -> PlanResult:
     """Return the plan entries for the firewall rules and the port check."""
     play_hosts = [host for host in plan.wanted if host in plan.play_hosts]
     opening = firewall.managed(plan, play_hosts, new=not preflight["initialized"])
-    joining = preflight["joining"] if preflight["initialized"] else play_hosts[1:]
+    if switches_over:  # The new voters have not needed each other so far.
+        joining = [host for host in play_hosts if not plan.members[host].non_voter]
+    elif preflight["initialized"]:
+        joining = preflight["joining"]
+    else:
+        joining = _voters_first(plan, play_hosts)[1:]
     checks = ports.checks(plan, play_hosts, joining)
     members = []
     if "info" in preflight:
         members = [member["node_id"] for member in preflight["info"].get("members", ())]
+
+    # Lost members of holdfast stop once they reach the cluster. Those of OpenBao and Vault would take it back.
+    lost = leaders.lost_members(plan, preflight)
+    kept_out = []
+    if _servers(plan) != [HOLDFAST.name]:
+        for host, member in plan.members.items():
+            may_be_lost = plan.active_zone and member.node_id not in preflight["roles"]
+            if host not in play_hosts and (may_be_lost or member.node_id in lost):
+                kept_out.append(host)
+    elif members:
+        members += sorted(lost)
     return {
-        "firewall": firewall.rules(plan, opening, members),
+        "firewall": firewall.rules(plan, opening, members, kept_out),
         "port_checks": checks,
         "connecting": [host for host in play_hosts if host in opening or host in checks],
         # A server that this run leaves out or does not restart may still use its old address.
         "pruning": opening if play_hosts == plan.wanted and not preflight["waiting"] else [],
         "warnings": [*preflight.get("warnings", ()), *firewall.warnings(plan, play_hosts, opening)],
     }
+
+
+def _voters_first(plan: Plan, hosts: t.Iterable[str]) -> list[str]:
+    """Return the hosts with the voters first, because the first server of a new cluster must vote."""
+    return sorted(hosts, key=lambda host: plan.members[host].non_voter)
 
 
 def _is_up_to_date(plan: Plan, host: str) -> bool:
@@ -207,6 +233,8 @@ def rolling_restart(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> 
         _check_addresses(plan, issues=False)
     audit = installs and bool(plan.variables.value("holdfast_audit"))
     preflight = raft_preflight(run_module, **_options(plan), hosts=hosts, restart=True, installs=installs, audit=audit)
+    if not service:
+        leaders.check_former_members(plan, preflight)
     sealed_hosts = preflight["unsealing"]
     if sealed_hosts and service and not plan.leave_sealed:
         units = ", ".join(dict.fromkeys(map(plan.service_of, sealed_hosts)))
@@ -256,6 +284,8 @@ def check_recovery(plan: Plan, run_module: RunModule, hosts: list[Options], keyl
     }
     options.update(_closed_ports(plan, hosts))
     preflight = raft_preflight(run_module, **options, hosts=hosts, recovery=True)
+    if plan.active_zone and (error := zones.product_error(plan, preflight["product"], preflight["versions"])):
+        raise RaftError(error)
     return {"pki": pki, "certificates_due": preflight["certificates_due"]}
 
 
@@ -398,7 +428,8 @@ def _membership(plan: Plan, preflight: Preflight) -> PlanResult:
     first_url = ""
     if responding_urls and has_keys and not preflight["settled"]:
         unsettled = list(play_members)
-        first_url = next((member.url for member in play_members.values() if member.url in responding_urls), "")
+        urls = [plan.members[host].url for host in _voters_first(plan, play_members)]
+        first_url = next((url for url in urls if url in responding_urls), "")
 
     predicted = []
     unseal_ignores = ["uninitialized"]
@@ -408,6 +439,7 @@ def _membership(plan: Plan, preflight: Preflight) -> PlanResult:
 
     joining = []
     voters = []
+    non_voters = []
     if has_token:
         for host, member in play_members.items():
             is_new_member = host in preflight["joining"]
@@ -415,7 +447,11 @@ def _membership(plan: Plan, preflight: Preflight) -> PlanResult:
             if responds and (is_new_member or not plan.leave_sealed):
                 joining.append(host)
             waits_for_key_holders = plan.leave_sealed and (is_new_member or host in preflight["unsealing"])
-            if not member.non_voter and not waits_for_key_holders:
+            if waits_for_key_holders:
+                continue
+            if member.non_voter:
+                non_voters.append(member.node_id)
+            else:
                 voters.append(member.node_id)
 
     return {
@@ -426,6 +462,7 @@ def _membership(plan: Plan, preflight: Preflight) -> PlanResult:
         "joining": joining,
         "joins_at_once": _joins_at_once(plan, plan.api()),
         "voters": voters,
+        "non_voters": non_voters,
         "new_cluster": new_cluster(plan),
         "join_keys": join_keys(plan, keyless=plan.leave_sealed),
         "unseal_ignores": unseal_ignores,

@@ -60,8 +60,8 @@ def warnings(plan: Plan, hosts: t.Sequence[str], opening: t.Collection[str]) -> 
     return messages
 
 
-def rules(plan: Plan, hosts: t.Sequence[str], keep: t.Iterable[str]) -> FirewallPlan:
-    """Plan the rules on `hosts` for the inventory's members.
+def rules(plan: Plan, hosts: t.Sequence[str], keep: t.Iterable[str], without: t.Collection[str] = ()) -> FirewallPlan:
+    """Plan the rules on `hosts` for the inventory's members. The hosts in `without` get no new access.
 
     `keep` has the node IDs of the actual members, if they are known.
     """
@@ -72,6 +72,8 @@ def rules(plan: Plan, hosts: t.Sequence[str], keep: t.Iterable[str]) -> Firewall
         firewall["node_ids"][host] = plan.members[host].node_id
         firewall["ports"][host] = [endpoint(address)[1] for address in facts(plan, host)["listen"]]
     for host, member in plan.members.items():
+        if host in without:
+            continue
         addresses = {endpoint(member.url)[0], endpoint(member.cluster_addr)[0], facts(plan, host).get("source", "")}
         firewall["members"][member.node_id] = sorted(addresses - {""})
     return firewall

@@ -109,6 +109,8 @@ def _is_needed(plan: Plan, checked: t.Mapping[str, PortCheck], failure: Failure)
     """
     if failure.kind == API:
         return not (failure.target in checked and checked[failure.target]["joins"])
+    if plan.active_zone:  # Any zone may become the active one.
+        return True
     return not (plan.members[failure.origin].non_voter and plan.members[failure.target].non_voter)
 
 

@@ -17,7 +17,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._recovery.log import
 from ansible_collections.holdfast.raft.plugins.module_utils._results import NodeStatus
 from ansible_collections.holdfast.raft.plugins.module_utils._seal import blocks
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.hosts import Member, preflight_host
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import recovery
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import leaders, recovery
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule, raft_info
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import (
@@ -26,7 +26,13 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import 
     PlanResult,
     kept,
 )
-from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import build, firewall, ports, version_change
+from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import (
+    build,
+    failover,
+    firewall,
+    ports,
+    version_change,
+)
 
 FIRST_WITH_COMMAND = (0, 3)  # the first holdfast version with `operator raft recover`
 CLUSTER_PORT = 8201
@@ -42,14 +48,6 @@ REPORTED = (
     "recovery",
     "peers_pending",
 )
-# The requests that find a leader carry no secret. They accept any certificate, because the addresses may have changed.
-ANONYMOUS: dict[str, t.Any] = {
-    "ca_cert": "",
-    "validate_certs": False,
-    "token": "",
-    "token_file": "",
-    "token_command": [],
-}
 
 
 def all_hosts(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> PlanResult:
@@ -98,7 +96,7 @@ def plan_joins(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanRe
     run_module(
         "raft_peer",
         url=urls,
-        node_ids=[survivor["node_id"]],
+        node_ids=[],
         wait_timeout=plan.variables.number("holdfast_wait_timeout", 120),
     )
     info = raft_info(run_module, url=urls, probe=False)
@@ -106,7 +104,8 @@ def plan_joins(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanRe
     ids = {host: _current_id(plan, member, addresses) for host, member in members.items()}
     survivor_address = addresses.get(survivor["node_id"], "")
     moved = earlier["stage"] == "recover" and endpoint(survivor_address) != endpoint(survivor["address"])
-    if moved or not addresses or set(addresses) - set(ids.values()):
+    has_unplanned_members = earlier["stage"] != "rejoin" and set(addresses) - set(ids.values())
+    if moved or not survivor_address or has_unplanned_members:
         listed = (
             ", ".join(f"{node_id} at {address}" for node_id, address in addresses.items()) or info["membership_error"]
         )
@@ -115,13 +114,20 @@ def plan_joins(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanRe
             f"servers of the inventory. The leader reports: {listed}. Make sure that all old members are stopped, and "
             "see docs/quorum-loss.md"
         )
-    # The survivor stays a voter. A server that the key holders must unseal cannot vote before the next run.
-    voters = []
-    for host, member in members.items():
-        can_vote = ids[host] in addresses or not earlier["leave_sealed"]
-        if can_vote and not member["non_voter"]:
-            voters.append(ids[host])
-    return {**kept(earlier), **plan.named(ids), "first": info["leader"], "voters": voters}
+    # A server that the key holders must unseal gets its role in the next run.
+    ready = [host for host in members if ids[host] in addresses or not earlier["leave_sealed"]]
+    if earlier["stage"] == "rejoin":  # The members keep their roles.
+        ready = [host for host in ready if host in earlier["emptied"] or ids[host] not in addresses]
+        voting = [host for host in ready if not members[host]["non_voter"]]
+    else:
+        voting = failover.voters(plan, ready, earlier["host_of"][survivor["node_id"]])
+    return {
+        **kept(earlier),
+        **plan.named(ids),
+        "first": info["leader"],
+        "voters": [ids[host] for host in voting],
+        "non_voters": [ids[host] for host in ready if host not in voting],
+    }
 
 
 def check_members(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
@@ -187,8 +193,8 @@ def _host_names(plan: Plan) -> list[str]:
 
 def _first_plan(plan: Plan, run_module: RunModule) -> PlanResult:
     hosts = _hosts(plan)
-    leader = _find_leader(plan, run_module, hosts)
-    decision = recovery.decide(hosts, leader, plan.variables.flag("holdfast_recover_despite_quorum"))
+    leading = _find_leaders(plan, run_module, hosts)
+    decision = recovery.decide_among(hosts, leading, plan.variables.flag("holdfast_recover_despite_quorum"))
     work: PlanResult = {
         "all_hosts": _host_names(plan),
         **_work(plan, hosts, decision),
@@ -197,10 +203,13 @@ def _first_plan(plan: Plan, run_module: RunModule) -> PlanResult:
     if decision.stage == "finished":
         return work
     _check_survivor(plan, decision)
+    failover.check_return(plan, hosts, decision, leading)
+    addresses = {host.name: _address(plan, host) for host in hosts if host.installed and not host.lost}
+    work["fencing"] = failover.hosts_to_fence(plan, hosts, decision, addresses, firewalled=work["pruning"])
     auto_unseals = _report(plan, decision.survivor.name)["auto_unseal"]
     starting = [host for host in hosts if host.installed and not host.lost]
     preflight_hosts = []
-    for host in starting:
+    for host in sorted(starting, key=lambda host: host.name in _former_members(decision)):  # The old side may lead too.
         entry = preflight_host(plan.members[host.name], plan.hostvars[host.name], present=True)
         preflight_hosts.append({**entry, "state": bool(host.members), "restart": False})
     keyless = auto_unseals or plan.leave_sealed
@@ -219,8 +228,14 @@ def _network(plan: Plan, hosts: t.Sequence[recovery.Host], decision: recovery.De
     staying = {host.name: host.node_id for host in hosts if not host.lost and decision.stage != "finished"}
     opening = firewall.managed(plan, list(staying), new=False)
     checks = ports.checks(plan, list(staying), [host for host in staying if host != decision.survivor.name])
+    keep = list(staying.values())
+    if decision.stage == "rejoin":
+        keep += decision.survivor.membership
+    if decision.survivor.cluster_id:  # The lost members of holdfast stop serving only once they can connect.
+        keep += decision.absent
     return {
-        "firewall": firewall.rules(plan, opening, staying.values()),
+        "fencing": [],
+        "firewall": firewall.rules(plan, opening, dict.fromkeys(keep)),
         "port_checks": checks,
         "connecting": list({**dict.fromkeys(opening), **checks}),
         "pruning": opening,
@@ -295,13 +310,13 @@ def _node_id(plan: Plan, member: Member, report: ModuleResult, peers: t.Sequence
     return member.node_id
 
 
-def _find_leader(plan: Plan, run_module: RunModule, hosts: t.Sequence[recovery.Host]) -> str:
-    """Return the host that leads, its address if it is not in the inventory, or "".
+def _find_leaders(plan: Plan, run_module: RunModule, hosts: t.Sequence[recovery.Host]) -> list[str]:
+    """Return the hosts that lead, or the address of a leader that is not in the inventory.
 
     Only a server's own claim counts, because OpenBao and Vault keep naming the old leader after quorum loss.
     """
     urls = {member.url: host for host, member in plan.servers(host.name for host in hosts).items()}
-    nodes = raft_info(run_module, url=list(urls), probe=False, timeout=STATUS_TIMEOUT_S, **ANONYMOUS)["nodes"]
+    nodes = leaders.statuses(run_module, urls, STATUS_TIMEOUT_S)
     for host, node in zip(hosts, nodes):
         if node["reachable"] and node["storage_type"] not in ("", "raft"):
             raise Refused(
@@ -317,12 +332,8 @@ def _find_leader(plan: Plan, run_module: RunModule, hosts: t.Sequence[recovery.H
             )
     unknown_leaders = sorted({url(node["leader_address"]) for node in nodes if node["leader_address"]} - set(urls))
     if unknown_leaders and not any(node["is_leader"] for node in nodes):
-        nodes = raft_info(run_module, url=unknown_leaders, probe=False, timeout=STATUS_TIMEOUT_S, **ANONYMOUS)["nodes"]
-    # If the old cluster leads next to a recovered one, the old leader is the one to report.
-    leaders = [urls.get(node["url"], node["url"]) for node in nodes if node["is_leader"]]
-    recovered = {name for host in hosts if host.unfinished for name in host.membership}
-    recovered_hosts = {host.name for host in hosts if host.node_id in recovered}
-    return min(leaders, key=lambda name: name in recovered_hosts, default="")
+        nodes = leaders.statuses(run_module, unknown_leaders, STATUS_TIMEOUT_S)
+    return [urls.get(node["url"], node["url"]) for node in nodes if node["is_leader"]]
 
 
 def _check_survivor(plan: Plan, decision: recovery.Decision) -> None:
@@ -357,7 +368,7 @@ def _check_survivor(plan: Plan, decision: recovery.Decision) -> None:
 
 
 def _address(plan: Plan, survivor: recovery.Host) -> str:
-    """Return the survivor's cluster address as HOST:PORT.
+    """Return a surviving server's cluster address as HOST:PORT.
 
     For an unmanaged server, the inventory's default is only a guess.
     """
@@ -367,6 +378,11 @@ def _address(plan: Plan, survivor: recovery.Host) -> str:
     if plan.service and not plan.hostvars[survivor.name].get("holdfast_node_cluster_addr"):
         address = configured or stored or address
     return hostport(url(address, CLUSTER_PORT))
+
+
+def _former_members(decision: recovery.Decision) -> list[str]:
+    """Return the old members that have come back since an earlier run recovered the cluster."""
+    return [] if decision.stage == "recover" else [host.name for host in decision.emptied]
 
 
 def _work(plan: Plan, hosts: t.Sequence[recovery.Host], decision: recovery.Decision) -> PlanResult:
@@ -395,6 +411,7 @@ def _work(plan: Plan, hosts: t.Sequence[recovery.Host], decision: recovery.Decis
         "survivor": {"node_id": survivor.node_id, "address": _address(plan, survivor), "absent": list(decision.absent)},
         "survivors": summary,
         "stopping": [*recovering, *emptied],
+        "former_members": [] if plan.check_mode else _former_members(decision),
         "recovering": recovering,
         "emptied": emptied,
         "starting": starting,
@@ -409,17 +426,21 @@ def _warnings(plan: Plan, hosts: t.Sequence[recovery.Host], decision: recovery.D
     names = {host.node_id: host.name for host in hosts}
     absent = [names.get(node_id, f"the host of {node_id}") for node_id in decision.absent]
     absent += [host.name for host in hosts if not host.reached and host.name not in absent]
-    warnings = []
-    if absent:
+    warnings = failover.role_warnings(plan, hosts, decision)
+    if absent and plan.active_zone:
+        warnings.append(
+            f"Keep clients away from {', '.join(absent)}, which may still serve the old data. When they are back, run "
+            "this playbook again without holdfast_remove. Until then, give other playbooks the same holdfast_remove."
+        )
+    elif absent:
         # The log does not say which version a member ran, because 0.2 and 0.3 have the same data format.
         exception = " Only a server of holdfast 0.3 or later leaves by itself, once it reaches the recovered cluster."
-        if firewall.managed(plan, plan.wanted, new=False):  # The recovered cluster's port is closed to old members.
-            exception = ""
         warnings.append(
             f"Wipe the data directory of {', '.join(absent)} before a server starts there again. Old members can elect "
             f"their own leader, and writes would then be lost.{exception if decision.survivor.cluster_id else ''}"
         )
-    if listed := [host for host in plan.removed if host in plan.groups[plan.group]]:
+    listed = [host for host in plan.removed if host in plan.groups[plan.group]]
+    if listed and not plan.active_zone:
         join_method = "raft_join" if plan.service else "the playbook build"
         warnings.append(
             f"Take {', '.join(listed)} out of the inventory group {plan.group}, or let a wiped or new host join with "

@@ -195,6 +195,7 @@ def rejoin(plan: Plan, ids: dict[str, str], hosts: list[str], leader: str, api: 
         "first": leader,
         "join_keys": {name: api[name] for name in ("shares_file", "shares_command")},
         "voters": [ids[host] for host in hosts if not plan.members[host].non_voter],
+        "non_voters": [ids[host] for host in hosts if plan.members[host].non_voter],
     }
 
 

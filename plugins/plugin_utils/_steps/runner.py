@@ -12,7 +12,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._ephemeral import in
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.plugin_utils import _lock
 from ansible_collections.holdfast.raft.plugins.plugin_utils._migration.clusters import old_plan
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import installed, jobs, written_paths
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import installed, jobs, leaders, written_paths
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.playbook import Lock, Playbook, Step
@@ -129,6 +129,10 @@ def run_step(
             installed.check(plan, playbook.written_paths(plan))
     if name == "plan" and playbook.creates_cluster:
         _check_new_cluster(plan, run_module, unseen_settings)
+    if playbook.needs_one_leader and name == ("plan" if "plan" in playbook.steps else "read"):
+        # With holdfast_remove, a playbook that only reads can still use one of the sides.
+        leavers = plan.leavers if playbook.lock is Lock.ALWAYS else []
+        leaders.check_one_leader(plan, run_module, [*plan.wanted, *leavers])
     result = dict(step(plan, run_module, earlier))
     if name == "plan" and result.get("seal_key_due"):
         installed.check(plan, [plan.seal_key])

@@ -29,7 +29,13 @@ from ansible_collections.holdfast.raft.plugins.module_utils._results import Clus
 from ansible_collections.holdfast.raft.plugins.module_utils._seal import pgp
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import from_file
 from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import with_api_defaults
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import command_line, key_summary, shell_file, summary
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import (
+    command_line,
+    key_summary,
+    leaders,
+    shell_file,
+    summary,
+)
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.evidence import (
     gather,
     missing_files,
@@ -58,6 +64,11 @@ def status(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResul
         plan, run_module, status_timeout=None if has_own_timeout else STATUS_TIMEOUT_S, read_snapshot=True, **keys
     )
     entries: PlanResult = {"info": info, "settled": True}
+    if retired := [host for host in plan.leavers if host not in plan.wanted]:
+        leader_urls = [node["url"] for node in info["nodes"] if node["is_leader"]]
+        leading = [host for host, member in plan.members.items() if member.url in leader_urls]
+        rivals = leaders.rivals(plan, run_module, [*leading, *retired])
+        entries["retired_leaders"] = [host for host in rivals if host in retired]
     if proofs := info.get("stored_keys"):
         entries["wrong_keys"] = key_summary.wrong_keys(stored, proofs, plan.leave_sealed)
         entries["unproven_keys"] = key_summary.unproven(stored, proofs)

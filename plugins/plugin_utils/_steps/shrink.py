@@ -13,6 +13,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftE
 from ansible_collections.holdfast.raft.plugins.module_utils._raft import removal
 from ansible_collections.holdfast.raft.plugins.module_utils._results import ClusterInfo
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import Variables
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import leaders
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.evidence import from_mapping
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule, raft_info
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
@@ -31,10 +32,17 @@ def shrink(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResul
     """Plan the removal. Raise RaftError if it might remove a different member than intended."""
     leavers = plan.servers(host for host in plan.leavers if host not in plan.wanted)
     urls = [member.url for member in plan.servers(plan.groups[plan.group]).values()]
+    rivals = leaders.rivals(plan, run_module, [*plan.wanted, *leavers])
+    if rivals:
+        urls = [plan.members[host].url for host in rivals if host in plan.wanted]
+        if len(urls) != 1:
+            raise leaders.two_leaders_error(rivals)
     info = raft_info(run_module, probe=False, url=urls)
     if not info["members"]:
         raise RaftError(f"The membership cannot be read: {info['membership_error']}")
     removals = leaving(info, map(vars, plan.members.values()), map(vars, leavers.values()), only=bool(plan.removed))
+    if rivals and removals.leave:  # The old side still lists the recovered servers, but not the other way round.
+        raise leaders.two_leaders_error(rivals)
     if removals.problem:
         raise RaftError(
             f"{removals.problem}. Nothing was removed. Set holdfast_node_id to the name that the server has in the "

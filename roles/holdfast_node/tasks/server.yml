@@ -20,7 +20,7 @@
       | default(omit, true) }}
     cluster_name: "{{ holdfast_node_cluster_name | default(omit, true) }}"
     remove_only: "{{ holdfast_node_remove_only | default(omit, true) }}"
-    non_voter: "{{ holdfast_node_non_voter }}"
+    non_voter: "{{ _hf_non_voter | default(false) or holdfast_node_non_voter }}"
     archive: >-
       {{ [holdfast_node_archive, holdfast_release | default('', true)] | reject('in', ['', 'auto']) | first
       | default(omit, true) }}

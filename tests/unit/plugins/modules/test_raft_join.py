@@ -519,3 +519,10 @@ def test_too_few_shares_leave_the_join_pending_but_say_so(joiner: FakeNode, para
     with pytest.raises(ModuleFailed, match="2 were given"):
         run({**params, "shares": ["share a", "share b"]})
     assert run(params)["state"]["role"] == "voter"
+
+
+def test_keep_role_applies_only_to_a_member(cluster: FakeCluster, params: dict[str, t.Any]) -> None:
+    assert run({**params, "keep_role": True})["state"]["role"] == "voter"
+    for check in (True, False):
+        assert not run({**params, "keep_role": True, "non_voter": True}, check)["changed"]
+    assert cluster.members["n2"].voter

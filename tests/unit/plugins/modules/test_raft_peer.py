@@ -288,3 +288,23 @@ def test_bad_input_is_refused_before_any_request(
         run({**lab.params(cluster, node_ids=["n4"], state="absent"), **extra}, check)
     assert "planted-secret" not in str(caught.value.result)
     assert [node.requests for node in lab.nodes.values()] == [[]] * 5
+
+
+def test_votes_move_with_promotions_first_and_the_leader_last(lab: Lab, cluster: FakeCluster) -> None:
+    run(lab.params(cluster, node_ids=["n4", "n5"], role="non_voter"))
+    result = run(lab.params(cluster, node_ids=["n3", "n4", "n5"], non_voters=["n1", "n2"]))
+    changes = [step for step in result["steps"] if not step.startswith("wait")]
+    assert changes == ["promote n4", "promote n5", "demote n2", "transfer n1", "demote n1"]
+    with pytest.raises(ModuleFailed, match="both node_ids and non_voters name n1"):
+        run(lab.params(cluster, node_ids=["n1"], non_voters=["n1"]))
+
+
+def test_a_pending_demotion_is_cancelled(lab: Lab, cluster: FakeCluster) -> None:
+    cluster.members["n1"].permanent = True
+    assert run(lab.params(cluster, node_ids=["n1"]))["changed"]
+    assert not cluster.members["n1"].permanent
+
+
+def test_a_new_member_with_an_old_mark_is_promoted(lab: Lab, cluster: FakeCluster) -> None:
+    cluster.members["n5"] = Member(lab.nodes["n5"].address, permanent=True, hidden=2)
+    assert run(lab.params(cluster, node_ids=["n5"]))["members"]["n5"] == "voter"

@@ -24,6 +24,8 @@ JUDGED: ModuleResult = {
     "stuck": [],
     "settled": False,
     "has_leader": True,
+    "leader": "",
+    "roles": {},
     "versions": [],
     "certificates_due": False,
     "restarting": [],
@@ -90,12 +92,18 @@ def members(*names: str) -> ModuleResult:
 
 
 class Servers:
-    """A fake module runner that returns preset results and records its calls."""
+    """A fake module runner that returns preset results and records its calls.
+
+    `statuses` is the result of raft_info with `nodes_only`. By default no server leads, and the call is not recorded.
+    """
 
     def __init__(self, **answers: t.Any) -> None:
         self.answers, self.asked = answers, list[tuple[str, ModuleResult]]()
 
     def __call__(self, module: str, tolerate: bool = False, **options: t.Any) -> ModuleResult:
+        name = "statuses" if options.get("nodes_only") else module
+        if name == "statuses" and name not in self.answers:
+            return {"nodes": []}
         self.asked.append((module, options))
-        found = self.answers[module]
+        found = self.answers[name]
         return t.cast("ModuleResult", found.pop(0) if isinstance(found, list) else found)

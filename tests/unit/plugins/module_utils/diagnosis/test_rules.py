@@ -104,10 +104,77 @@ def edited(node_id: str = "n3", **changes: object) -> dict[str, object]:
 
 NO_RESTART = ["restart_would_fail n3"]
 OLD_KEY = edited("n1", edited=False, seal_keys=["old"])
+SECOND_LEADER = {"node": {"is_leader": True, "leader_address": URL["n3"]}}
+SURVIVOR = {"report": {"lost_members": ["n1", "n2"]}}
+WITHOUT_N3 = {"n1": {"report": {"lost_members": ["n3"]}}}
+EAST = {"expected": {"zone": "east"}}
+WEST = {"expected": {"zone": "west", "non_voter": True}}
+SITES = {"n1": EAST, "n2": WEST | NON_VOTER, "n3": WEST | NON_VOTER, "controller": {"active_zone": "east"}}
+CUT_OFF = WEST | {"member": NON_VOTER["member"] | BEHIND["member"]}
+
+
+def zones(*names: str) -> dict[str, object]:
+    return {host: {"expected": {"zone": name}} for host, name in zip(URL, names)}
+
 
 # The facts, the findings as "rule server", and the beginning of each command.
 CASES = {
     "healthy": ({}, [], []),
+    "two leaders, and the old one is asked": (
+        {"n3": SECOND_LEADER | SURVIVOR | MOVED},
+        ["two_leaders "],
+        [RECOVER],
+    ),
+    "two leaders, and an old member is still lost": (
+        {"n2": LOST, "n3": SECOND_LEADER | SURVIVOR},
+        ["two_leaders "],
+        [f"{RECOVER} -e holdfast_remove=n2"],
+    ),
+    "two leaders without a record": ({"n3": SECOND_LEADER | MOVED}, ["two_leaders "], []),
+    "two leaders without an inventory": ({"inventory": False, "n3": SECOND_LEADER}, ["two_leaders "], []),
+    "two leaders that were both recovered": ({**WITHOUT_N3, "n3": SECOND_LEADER | SURVIVOR}, ["two_leaders "], []),
+    "one leader at two addresses": ({"n3": {"node": {"is_leader": True}}}, [], []),
+    "a retired host leads": (
+        {"n1": {"report": {"lost_members": ["n4"]}}, "controller": {"retired_leaders": {"n4": "n4"}}},
+        ["two_leaders "],
+        [f"{RECOVER} -e holdfast_remove=n4"],
+    ),
+    "only the old side leads": (
+        {"n3": SEALED | SURVIVOR},
+        ["old_leader "],
+        ["systemctl stop holdfast   # on n1", "systemctl stop holdfast   # on n2"],
+    ),
+    "an old member is never unsealed": (
+        {**WITHOUT_N3, "n2": SEALED, "n3": SEALED | {"member": None}},
+        ["former_member n3", "sealed n2", "two_voters "],
+        [RECOVER, "unseal --limit n1,n2"],
+    ),
+    "an old member was wiped": ({**WITHOUT_N3, "n3": EMPTY | {"member": None}}, ["not_joined n3"], ["build"]),
+    "an old member has joined again": (WITHOUT_N3, [], []),
+    "a voter that is marked as a non-voter": (
+        {"n1": {"member": {"permanent_non_voter": True}}},
+        ["no_vote n1"],
+        ["build"],
+    ),
+    "three zones": (zones("a", "b", "c"), [], []),
+    "two zones": (zones("a", "a", "b"), ["zone_has_quorum "], []),
+    "a standby site": (SITES, [], []),
+    "one standby is cut off": (SITES | {"n3": CUT_OFF}, ["no_log n3"], []),
+    "the standby site is cut off": (
+        SITES | {"n2": CUT_OFF, "n3": CUT_OFF},
+        ["no_log n2", "no_log n3", "no_standby "],
+        [],
+    ),
+    "an interrupted switchover": (
+        SITES | {"n2": WEST, "n3": WEST},
+        ["unwanted_vote "],
+        ["build -e holdfast_confirm=prod   # only if"],
+    ),
+    "the active site is lost": (
+        SITES | {"n1": EAST | LOST, "observed": NO_LEADER},
+        ["quorum_lost "],
+        [f"{RECOVER} -e holdfast_remove=n1 -e holdfast_active_zone=west"],
+    ),
     "healthy, without an inventory": ({"inventory": False}, [], []),
     "healthy, asked at one address": ({"inventory": False, "hosts": ["n2"]}, [], []),
     "healthy, with a planned non-voter": ({"n3": {**NON_VOTER, "expected": {"non_voter": True}}}, ["two_voters "], []),

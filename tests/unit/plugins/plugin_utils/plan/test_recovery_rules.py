@@ -9,7 +9,7 @@ import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import Refused
 from ansible_collections.holdfast.raft.plugins.module_utils._recovery.log import Peer, Position
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.recovery import Host, decide, table
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.recovery import Host, decide, decide_among, table
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import first_error
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import plan
 
@@ -184,3 +184,48 @@ def test_the_table_says_what_happens_to_each_host() -> None:
 def test_the_run_is_validated(given: dict[str, t.Any], message: str) -> None:
     found = first_error(plan("recover_quorum", holdfast_ca_cert=__file__, **given))
     assert (message in found, bool(found)) == (True, bool(message))
+
+
+# c and d were recovered without a and b, whose log has grown since.
+RECOVERED = [log("c", 3, 110, "cd", **record("ab", finished=True)), log("d", 3, 110, "cd")]
+
+
+def old(name: str, **more: t.Any) -> Host:
+    return log(name, 9, 500, "abCD", **more)
+
+
+@pytest.mark.parametrize(
+    ("hosts", "leaders", "stage", "emptied", "absent"),
+    [
+        pytest.param([old("a"), old("b"), *RECOVERED], "ad", "rejoin", "ab", "", id="both sides lead"),
+        pytest.param([old("a"), old("b"), *RECOVERED], "c", "rejoin", "ab", "", id="the old side is sealed"),
+        pytest.param([old("a"), lost("b"), *RECOVERED], "c", "rejoin", "a", "b", id="one is still lost"),
+        pytest.param([empty("a"), old("b"), *RECOVERED], "c", "rejoin", "b", "", id="an interrupted return"),
+        pytest.param([old("a", lost=True), *RECOVERED], "ac", "rejoin", "a", "b", id="a retired host leads"),
+        pytest.param([lost("a"), lost("b"), *RECOVERED], "c", "finished", "", "ab", id="none is back"),
+        pytest.param([old("a", lost=True), RECOVERED[0], lost("d")], "", "recover", "a", "bd", id="a second recovery"),
+    ],
+)
+def test_the_recovered_side_survives_the_old_members(hosts, leaders, stage, emptied, absent):
+    decision = decide_among(hosts, list(leaders), despite_quorum=False)
+    assert (decision.stage, decision.survivor.name) == (stage, "c")
+    assert "".join(host.name for host in decision.emptied) == emptied
+    assert "".join(decision.absent) == absent
+
+
+@pytest.mark.parametrize(
+    ("hosts", "leaders", "error"),
+    [
+        ([old("a"), old("b"), *RECOVERED], "a", "a leads the cluster from before the recovery of c"),
+        ([lost("a"), lost("b"), *RECOVERED], "ac", "a leads the cluster from before the recovery of c"),
+        ([old("a"), empty("b", reached=False), *RECOVERED], "c", "holdfast_remove=b"),
+        ([old("a"), log("c", members="c")], "ac", "no record of a recovery shows"),
+        ([log("a", members="a", **record("cd", finished=True)), *RECOVERED], "ac", "no record of a recovery shows"),
+        ([old("a"), old("b"), RECOVERED[0], lost("d")], "", "An earlier recovery has left out a, b"),
+        ([old("a", cluster_id="other"), *RECOVERED], "c", "data of different clusters"),
+        ([log("a", members="acd"), RECOVERED[0], log("d", members="acd")], "d", "needs no recovery"),
+    ],
+)
+def test_no_data_is_moved_unless_the_old_side_is_certain(hosts, leaders, error):
+    with pytest.raises(Refused, match=error):
+        decide_among(hosts, list(leaders), despite_quorum=False)
