@@ -21,6 +21,8 @@ from ansible_collections.holdfast.raft.plugins.module_utils._adoption.setup impo
 from ansible_collections.holdfast.raft.plugins.module_utils._host import access, config
 
 FIRST_UNPRIVILEGED_PORT = 1024
+# Root's files may belong to another account. The server sets the mode of an audit log, and the owner of a socket.
+ROOT_CAPABILITIES = ("CAP_CHOWN", "CAP_DAC_OVERRIDE", "CAP_FOWNER")
 VISIBLE_DEVICES = ("/dev/log", "/dev/null", "/dev/random", "/dev/shm", "/dev/stderr", "/dev/stdout", "/dev/urandom")
 # The server does not open these, or tolerates that they are missing.
 HARMLESS_VARIABLES = ("environment.HOME", "environment.PATH")
@@ -40,9 +42,9 @@ def unit_settings(setup: Setup, directives: unit.Directives) -> dict[str, str]:
         settings.pop("LimitMEMLOCK", None)
     if any(0 < port < FIRST_UNPRIVILEGED_PORT for port in _ports(setup)):
         capabilities.append("CAP_NET_BIND_SERVICE")
-    bounds = " ".join(directives.get("CapabilityBoundingSet", ["CAP_DAC_OVERRIDE"]))
-    if unit.last(directives, "User") in ("", "0", "root") and "CAP_DAC_OVERRIDE" in bounds:
-        capabilities.append("CAP_DAC_OVERRIDE")  # Its files may belong to another account.
+    bounds = " ".join(directives.get("CapabilityBoundingSet", ROOT_CAPABILITIES))
+    if unit.last(directives, "User") in ("", "0", "root"):
+        capabilities += [name for name in ROOT_CAPABILITIES if name in bounds]
     if capabilities:
         settings["AmbientCapabilities"] = " ".join(capabilities)
         settings["CapabilityBoundingSet"] = " ".join(capabilities)

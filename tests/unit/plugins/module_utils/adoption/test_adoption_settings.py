@@ -171,7 +171,7 @@ def test_a_line_of_a_long_secret_does_not_become_the_name_of_a_variable(host):
 
 def test_root_keeps_its_access_to_the_files_of_other_accounts():
     setup = Setup.of(OPENBAO, (), {})
-    assert needs.unit_settings(setup, {})["CapabilityBoundingSet"] == "CAP_DAC_OVERRIDE"
+    assert needs.unit_settings(setup, {})["CapabilityBoundingSet"] == "CAP_CHOWN CAP_DAC_OVERRIDE CAP_FOWNER"
     assert needs.unit_settings(setup, {"User": ["openbao"]}) == {"LimitNOFILE": "524288"}
     assert needs.unit_settings(setup, {"CapabilityBoundingSet": ["CAP_SYSLOG"]}) == {"LimitNOFILE": "524288"}
 
