@@ -107,6 +107,28 @@ groups:
           summary: "{{ $labels.peer_id }} is more than 1000 entries behind its leader"
           description: Look at its disk and at its network.
 
+      - alert: HoldfastNoStandby
+        # A standby is outside the leader's zone, has the leader's log of two minutes ago, and is not unhealthy.
+        expr: >-
+          vault_core_active{job=~"holdfast.*", holdfast_zone!=""} == 1
+          unless on (job) (
+            vault_raft_storage_stats_applied_index{job=~"holdfast.*"} >= on (job) group_left () max by (job) (
+              min_over_time(vault_raft_storage_stats_applied_index{job=~"holdfast.*"}[2m])
+              and on (job, instance) vault_core_active{job=~"holdfast.*"} == 1
+            )
+            unless on (job, holdfast_zone) vault_core_active{job=~"holdfast.*"} == 1
+            unless on (job, peer_id) label_replace(
+              vault_autopilot_node_healthy{job=~"holdfast.*"} == 0
+              and on (job, instance) vault_core_active{job=~"holdfast.*"} == 1,
+              "peer_id", "$1", "node_id", "(.*)"
+            )
+          )
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "No server outside the zone {{ $labels.holdfast_zone }} is seen to receive the log"
+          description: The loss of that zone would lose data. Run the playbook status.
+
       - alert: HoldfastLeaderChanges
         # A leader that is killed counts no loss, and without Raft nobody counts a gain.
         expr: >-

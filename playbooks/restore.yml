@@ -170,6 +170,24 @@
       holdfast.raft.cluster_plan: *plan
       register: holdfast_plan
 
+    - name: Give the members the roles that they had before
+      holdfast.raft.raft_peer:
+        node_ids: "{{ holdfast_plan.roles_before.voter }}"
+        non_voters: "{{ holdfast_plan.roles_before.non_voter }}"
+        wait_timeout: "{{ _hf_wait_timeout }}"
+      register: _hf_roles
+      failed_when: false  # The data is restored, and the remaining tasks must run.
+      when:
+        - holdfast_plan.roles_before | length > 0
+        - holdfast_plan.has_token
+
+    - name: Warn that the members may have the snapshot's roles
+      ansible.builtin.debug:
+        msg: >-
+          WARNING: the snapshot may have other non-voters than this cluster. Run the playbook status, because the roles
+          were not set: {{ _hf_roles.msg }}
+      when: _hf_roles.msg is defined
+
     - name: Report the result
       ansible.builtin.import_tasks: tasks/restore/report.yml
 

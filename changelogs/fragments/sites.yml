@@ -13,6 +13,7 @@ bugfixes:
   - recover_quorum, build, raft_peer - a recovered non-voter of OpenBao keeps its vote after the next election.
   - recover_quorum - warn if the survivors are non-voters, and say how to promote them.
   - recover_quorum - the firewall rules let the lost members of holdfast connect, so that they stop serving.
+  - restore - the members of OpenBao keep their roles, also if the snapshot has other non-voters.
 breaking_changes:
   - status, raft_info - two leaders of one cluster are a problem, also among retired hosts, and the playbooks refuse
     changes until one is left. Before, ``status`` could advise removing the recovered servers. Run ``recover_quorum``

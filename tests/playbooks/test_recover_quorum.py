@@ -12,7 +12,7 @@ import shutil
 import typing as t
 
 import pytest
-from framework import quorum_loss
+from framework import quorum_loss, sites
 from framework.interruptions import killed_at
 from framework.prepared import fill
 from framework.quorum_loss import CONFIRMED, copies, destroy, write
@@ -109,3 +109,9 @@ def test_key_holders_finish_a_recovery(built_cluster: LocalCluster) -> None:
         cluster.play("unseal", "--limit", sealed, "-e", "holdfast_partial=true")
     cluster.play("recover_quorum", *arguments)
     check_whole(cluster)
+
+
+@pytest.mark.gate
+def test_a_standby_site_takes_over(cluster: LocalCluster) -> None:
+    sites.switch_over(cluster)
+    sites.fail_over_and_return(cluster)

@@ -112,7 +112,12 @@ def test_dashboard_and_alerts_use_only_existing_metrics(cluster: ServerGroup, tm
         assert all(line.startswith("vault_") for line in done.stdout.splitlines()), done.stdout
         for name in ("up", *series(text)):
             name, _, labels = name.removesuffix("}").partition("{")
-            given.append({"series": f'{name}{{job="holdfast",instance="{server.node_id}",{labels}}}', "values": "1"})
+            given.append(
+                {
+                    "series": f'{name}{{job="holdfast",holdfast_zone="a",instance="{server.node_id}",{labels}}}',
+                    "values": "1",
+                }
+            )
     named = {one for query in (*queries(), *(rule["expr"] for rule in rules())) for one in selectors(query)}
     there = [{"expr": f"group({one})", "eval_time": "0m", "exp_samples": [{"value": 1}]} for one in sorted(named)]
     tests = [{"interval": "1m", "input_series": given, "promql_expr_test": there}]

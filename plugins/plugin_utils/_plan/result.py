@@ -245,6 +245,7 @@ class PlanResult(t.TypedDict, total=False):
     directories: list[str]  # the directories that the run needs on the controller
     can_save: bool  # False in check mode, if the directory for the snapshot does not exist yet.
     restored_file: str
+    roles_before: dict[str, list[str]]  # the node IDs by role, or nothing if a restore keeps the roles
     source: SnapshotSource
     restore_token: Options  # token_file and token_command
     dump_api: Options  # ca_cert, shares_file and shares_command for raft_dump

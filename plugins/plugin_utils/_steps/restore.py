@@ -10,8 +10,10 @@ import os
 import time
 import typing as t
 
+from ansible_collections.holdfast.raft.plugins.module_utils._api.models import NON_VOTER, VOTER
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.choice import LATEST
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._products import OPENBAO
 from ansible_collections.holdfast.raft.plugins.module_utils._results import ClusterInfo
 from ansible_collections.holdfast.raft.plugins.module_utils._secret_files import same_content
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.registered import Registered
@@ -65,6 +67,7 @@ def restore(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResul
     return {
         "api": api,
         "source": source,
+        "roles_before": earlier["roles_before"] if "roles_before" in earlier else _replaced_roles(info),
         "kept_token": uses_root_token,
         "has_token": has_token,
         "own_token": has_token and keys.has_separate_token and not uses_root_token,
@@ -85,6 +88,17 @@ def restore(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResul
         "dump_backup_dir": plan.paths.snapshots if can_save else "",
         "dump_api": _dump_options(api, snapshot_keys),
     }
+
+
+def _replaced_roles(info: ClusterInfo) -> dict[str, list[str]]:
+    """Return the node IDs by role, if a restore replaces the roles. OpenBao lists its non-voters in its data."""
+    if not any(node["product"] == OPENBAO.name for node in info.get("nodes", ())) or not info["members"]:
+        return {}
+    roles: dict[str, list[str]] = {VOTER: [], NON_VOTER: []}
+    for member in info["members"]:
+        if member["role"] in roles:
+            roles[member["role"]].append(member["node_id"])
+    return roles
 
 
 def _dump_options(api: Options, snapshot_keys: str) -> Options:

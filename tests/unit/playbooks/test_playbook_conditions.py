@@ -313,6 +313,7 @@ def test_a_dangerous_option_follows_the_operators_choice(playbook, name, option,
             "Save the old key; Keep the current key; Write the new key; Wait until; Keep the old key; Remove the old "
             "key",
         ),
+        ("recover_quorum", "Stop the old members; Open and check the ports; Keep the lost hosts; Start the managed"),
         ("shrink", "Determine the members; Remove, one safe step; Remove the node"),
         ("snapshot", "Save the snapshot; Save both tables; Read the outcome; Remove the snapshots"),
     ],

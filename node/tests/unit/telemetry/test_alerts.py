@@ -43,6 +43,19 @@ WELL = {
     "holdfast_storage_free_bytes{}": f"{2**30}x120",
     "holdfast_storage_size_bytes{}": "1000000x120",
 }
+
+
+def _sites(leader: str, standby: str) -> dict[str, str]:
+    """Return the applied indexes of the leader and of a standby in another zone."""
+    return {
+        "vault_core_active{}": "",
+        'vault_core_active{holdfast_zone="east"}': "1x120",
+        'vault_raft_storage_stats_applied_index{holdfast_zone="east",peer_id="a"}': leader,
+        'vault_raft_storage_stats_applied_index{holdfast_zone="west",peer_id="w",instance="w"}': standby,
+    }
+
+
+_W_UNHEALTHY = {'vault_autopilot_node_healthy{node_id="w"}': "1x80 0x40", "vault_autopilot_healthy{}": "1x80 0x40"}
 # The series that differ from the healthy cluster, and the alerts that fire after 90 minutes.
 CASES: dict[str, tuple[dict[str, str], set[str]]] = {
     "well": ({}, set()),
@@ -73,6 +86,11 @@ CASES: dict[str, tuple[dict[str, str], set[str]]] = {
     ),
     "the seal of a standby is dead": ({'vault_seal_unreachable_time{instance="b"}': "0x80 1+60000x40"}, {"SealFails"}),
     "behind": ({'vault_raft_storage_follower_applied_index_delta{peer_id="b"}': "0+20x120"}, {"FollowerBehind"}),
+    "a standby site": (_sites("100+100x120", "90+100x120"), set()),
+    "an idle standby site": (_sites("7x120", "7x120"), set()),
+    "the standby site gets no log": (_sites("0+1x120", "0+1x70 70x50"), {"NoStandby"}),
+    "the standby site is gone": (_sites("7x120", "7x70 stale"), {"NoStandby"}),
+    "an idle site is cut off": (_sites("7x120", "7x120") | _W_UNHEALTHY, {"NoStandby", "MemberUnhealthy"}),
     "elections": ({"vault_core_leadership_lost_count{}": "0+1x120"}, {"LeaderChanges"}),
     "leaders are killed": ({"vault_raft_state_leader{}": "0+1x120"}, {"LeaderChanges"}),
     "errors": ({'holdfast_responses_total{code="500"}': "0+200x120"}, {"Errors"}),
@@ -113,7 +131,14 @@ _B_STOPS = {
     "vault_autopilot_failure_tolerance{}": "1x80 0x40",
     'vault_autopilot_node_healthy{node_id="b"}': "1x80 0x40",
 }
-_NOT_SHARED = ("a standby is down", "a standby is sealed", "the seal of a standby is dead", "unhealthy", "all are down")
+_NOT_SHARED = (
+    "an idle site is cut off",
+    "a standby is down",
+    "a standby is sealed",
+    "the seal of a standby is dead",
+    "unhealthy",
+    "all are down",
+)
 SHARED_CASES = {
     name: case
     for name, case in CASES.items()
@@ -133,6 +158,7 @@ OTHERS_CASES = SHARED_CASES | {
     "a standby is down": CASES["a standby is down"],
     "a standby is sealed": CASES["a standby is sealed"],
     "unhealthy": CASES["unhealthy"],
+    "an idle site is cut off": CASES["an idle site is cut off"],
     "sealed for longer than the retention time": ({'vault_core_unsealed{instance="b"}': "0x60 stale"}, {"Sealed"}),
     "an old value with another cluster label": ({'vault_core_unsealed{cluster="old"}': "0x120"}, set()),
 }
@@ -239,7 +265,9 @@ def test_every_series_is_named_with_its_job() -> None:
     """Otherwise a query would mix clusters, and the test with real servers would not see the series."""
     for query in (*queries(), *(rule["expr"] for rule in rules())):
         assert all("job=" in selector for selector in selectors(query))
-        assert not re.search(r"(vault|holdfast|process)_|\bup\b", re.sub(r'\w*\{[^}]*\}|"[^"]*"', "", query)), query
+        assert not re.search(
+            r"(vault|holdfast|process)_|\bup\b", re.sub(r'\w*\{[^}]*\}|"[^"]*"|on \([\w, ]*\)', "", query)
+        ), query
 
 
 def test_the_manual_has_every_alert() -> None:

@@ -1,0 +1,46 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""A test of a standby site of OpenBao with unseal keys."""
+
+from __future__ import annotations
+
+import os
+import subprocess
+
+import pytest
+from framework import sites
+from framework.processes import FAST
+
+from tools.live_server import release
+from tools.local_cluster import LocalCluster
+
+if not os.environ.get("BAO_BIN"):
+    pytest.skip(
+        "no BAO_BIN names the program of an OpenBao or a Vault: no cluster of it is built", allow_module_level=True
+    )
+
+pytestmark = pytest.mark.gate
+
+
+@pytest.fixture
+def cluster(tmp_path):
+    local = LocalCluster(tmp_path, str(release(os.environ["BAO_BIN"], tmp_path)))
+    local.variables = {"holdfast_node_storage_settings": FAST}
+    yield local
+    local.stop_all()
+
+
+def test_a_standby_site_takes_over_or_is_refused(cluster):
+    if subprocess.check_output([os.environ["BAO_BIN"], "version"]).startswith(b"Vault"):
+        sites.use_zones(cluster, "west")
+        assert "non-voters only in its Enterprise edition" in sites.play(cluster, "build", fails=True)
+        return
+    sites.switch_over(cluster)
+    metrics = cluster.session().get(f"{cluster.url('n2')}/v1/sys/metrics?format=prometheus", timeout=20).text
+    indexes = [line for line in metrics.splitlines() if line.startswith("vault_raft_storage_stats_applied_index")]
+    assert 'peer_id="n2"' in indexes[0], "the alert HoldfastNoStandby needs this series"
+
+    # OpenBao keeps its list of non-voters in the data, so this snapshot has the roles from before the switchover.
+    cluster.play("restore", "-e", f"holdfast_snapshot_file={cluster.state}/west.snap")
+    states = cluster.get("sys/storage/raft/autopilot/state")["data"]["servers"]
+    assert {name: state["node_type"] == "voter" for name, state in states.items()} == sites.EAST_VOTES
+    sites.fail_over_and_return(cluster)
