@@ -152,5 +152,8 @@ def run(
         ended = subprocess.run(
             command, env=environment, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False
         )
-        events = "".join(path.read_text() for path in private.glob("artifacts/job/job_events/*"))
-        return ended.returncode, ended.stdout + ended.stderr, events
+        texts = [path.read_text() for path in private.glob("artifacts/job/job_events/*")]
+        # AWX shows the events. The runner's own output may have only the last line of a warning.
+        events = sorted(map(json.loads, texts), key=lambda event: event.get("counter", 0))
+        output = "\n".join(event.get("stdout", "") for event in events) or ended.stdout
+        return ended.returncode, output + ended.stderr, "".join(texts)
