@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A test of a standby site of OpenBao with unseal keys."""
+"""Tests of a second site of OpenBao or Vault, with unseal keys."""
 
 from __future__ import annotations
 
@@ -7,8 +7,9 @@ import os
 import subprocess
 
 import pytest
-from framework import sites
+from framework import quorum_loss, sites
 from framework.processes import FAST
+from framework.waiting import until
 
 from tools.live_server import release
 from tools.local_cluster import LocalCluster
@@ -44,3 +45,26 @@ def test_a_standby_site_takes_over_or_is_refused(cluster):
     states = cluster.get("sys/storage/raft/autopilot/state")["data"]["servers"]
     assert {name: state["node_type"] == "voter" for name, state in states.items()} == sites.EAST_VOTES
     sites.fail_over_and_return(cluster)
+
+
+def test_a_minority_of_the_voters_takes_over(cluster):
+    sites.use_zones(cluster, "")
+    assert "the loss of the zone west would end the quorum" in sites.play(cluster, "build")
+    quorum_loss.write(cluster, "n1", "sys/step-down", {})  # The site that will be lost leads.
+    until(lambda: any(cluster.get("sys/leader", name).get("is_self") for name in ("n2", "n3")))
+    quorum_loss.write(cluster, "n1", "sys/mounts/before", {"type": "kv"})
+    for name in ("n2", "n3"):
+        cluster.stop(name)
+    quorum_loss.disconnect(cluster, "n2", "n3")
+    quorum_loss.wait_for_no_leader(cluster, "n1")
+    cluster.variables["holdfast_node_cluster_addr"] = f"{{{{ '' if node_number else '{cluster.url('n4')}' }}}}"
+    cluster.play("recover_quorum", *quorum_loss.CONFIRMED, "-e", "holdfast_remove=n2,n3")
+    quorum_loss.write(cluster, "n1", "sys/mounts/after", {"type": "kv"})
+
+    cluster.use_hosts("n2", "n3")  # The old site starts again, and knows nothing of the recovery.
+    cluster.play("build")
+    sites.use_zones(cluster, "")
+    assert "n1 leads the recovered side" in sites.play(cluster, "status", "-e", "holdfast_remove=n2,n3", fails=True)
+    cluster.play("recover_quorum", *quorum_loss.CONFIRMED)
+    assert cluster.members() == {"n1": True, "n2": True, "n3": True}
+    assert "after/" in cluster.get("sys/mounts", "n3")["data"]

@@ -115,3 +115,20 @@ def test_key_holders_finish_a_recovery(built_cluster: LocalCluster) -> None:
 def test_a_standby_site_takes_over(cluster: LocalCluster) -> None:
     sites.switch_over(cluster)
     sites.fail_over_and_return(cluster)
+
+
+def test_roles_change_together_and_recovered_non_voters_can_be_promoted(built_cluster: LocalCluster) -> None:
+    cluster = built_cluster
+    cluster.use_hosts("n1", "n2", "n3")
+    # Host by host, the second build would begin by demoting the only voter.
+    for voter in ("n1", "n3"):
+        cluster.variables["holdfast_node_non_voter"] = f"{{{{ inventory_hostname != '{voter}' }}}}"
+        cluster.play("build")
+        assert [name for name, votes in cluster.members().items() if votes] == [voter]
+    cluster.stop("n3")
+    quorum_loss.disconnect(cluster, "n3")
+    output = sites.play(cluster, "recover_quorum", *CONFIRMED, "-e", "holdfast_remove=n3")
+    assert "remove holdfast_node_non_voter from n1, n2 in the inventory, and run the playbook build" in output
+    del cluster.variables["holdfast_node_non_voter"]
+    cluster.play("build", "-e", "holdfast_remove=n3")
+    assert cluster.members() == {"n1": True, "n2": True}
