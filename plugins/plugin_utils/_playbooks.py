@@ -17,6 +17,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import (
     build,
     clean,
     drill,
+    failover,
     migrate,
     recover_quorum,
     rekey,
@@ -106,7 +107,7 @@ UNSEAL = Playbook[Plan](
     home=Home.OWN_OR_EMPTY,
     variables=("holdfast_partial",),
     rules=(validation.check_in_service,),
-    steps={"wait_for_leader": show.wait_for_leader},
+    steps={"read": failover.without_lost_site, "wait_for_leader": show.wait_for_leader},
     sends_secrets=False,
     needs_one_leader=False,
 )

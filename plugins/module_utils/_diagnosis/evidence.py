@@ -166,7 +166,8 @@ class Controller:
     - `server_name`: the name that is expected in every certificate, instead of the server's address.
     - `missing_files`: the CA and token files that are needed and do not exist.
     - `wrong_keys`: the stored keys that the cluster does not accept. `old_keys`: the directory of earlier keys.
-    - `retired_leaders`: the node IDs of the retired or removed hosts that lead a copy of the cluster, by host.
+    - `retired_leaders`: the retired or removed hosts that lead a copy of the cluster. If there is one, `retired` has
+      the node ID of every retired or removed host.
     """
 
     cluster_name: str = "NAME"
@@ -182,7 +183,8 @@ class Controller:
     wrong_keys: t.Sequence[str] = ()
     old_keys: str = ""
     active_zone: str = ""
-    retired_leaders: t.Mapping[str, str] = dataclasses.field(default_factory=dict, hash=False)
+    retired_leaders: t.Sequence[str] = ()
+    retired: t.Mapping[str, str] = dataclasses.field(default_factory=dict, hash=False)
 
 
 @dataclasses.dataclass(frozen=True)

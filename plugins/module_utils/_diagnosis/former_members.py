@@ -26,14 +26,17 @@ def _leaders(evidence: Evidence) -> dict[str, str]:
     servers = [server for server in evidence.servers if server.node.is_leader and not evidence.is_foreign(server)]
     if not rival_leaders(server.node for server in servers):
         servers = servers[:1]
-    return {**{server.name: server.node_id for server in servers}, **evidence.controller.retired_leaders}
+    leaders = {server.name: server.node_id for server in servers}
+    for host in evidence.controller.retired_leaders:
+        leaders[host] = evidence.controller.retired[host]
+    return leaders
 
 
 def _take_back(evidence: Evidence) -> Command:
     """Return the command that stops the old members which can be reached."""
     former = [server for server in evidence.servers if evidence.is_former_member(server)]
     left_out = [server.name for server in former if server.probe.port == "silent"]
-    left_out += evidence.controller.retired_leaders
+    left_out += [host for host, node_id in evidence.controller.retired.items() if node_id in evidence.lost_members]
     variables = {"remove": ",".join(left_out)} if left_out else {}
     return playbook("recover_quorum", confirm=evidence.controller.cluster_name, **variables)
 

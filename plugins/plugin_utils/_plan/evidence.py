@@ -45,10 +45,12 @@ def gather(plan: Plan, info: ClusterInfo, earlier: PlanResult) -> Evidence:
     snapshot_target = ""
     if plan.playbook.diagnoses and plan.schedule:
         snapshot_target = plan.schedule.to
-    retired_leaders = plan.servers(earlier.get("retired_leaders", ()))
+    retired_leaders = earlier.get("retired_leaders", ())
+    retired = plan.servers(plan.leavers) if retired_leaders else {}
     controller = Controller(
         active_zone=plan.active_zone,
-        retired_leaders={host: member.node_id for host, member in retired_leaders.items()},
+        retired_leaders=retired_leaders,
+        retired={host: member.node_id for host, member in retired.items()},
         cluster_name=plan.name,
         issues_certificates=plan.paths.certificates.issued_by_us,
         key_holders=plan.leave_sealed,

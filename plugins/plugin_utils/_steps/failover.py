@@ -11,8 +11,10 @@ import typing as t
 from ansible_collections.holdfast.raft.plugins.module_utils._address import endpoint
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.membership import SAFE_VOTERS
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import Refused
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.recovery import Decision, Host
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import PlanResult
 
 
 def voters(plan: Plan, hosts: t.Sequence[str], survivor: str) -> list[str]:
@@ -85,3 +87,10 @@ def hosts_to_fence(
             "(docs/sites.md). If the lost servers can never reach them again, set holdfast_force=true"
         )
     return [] if plan.check_mode else list(firewalled)
+
+
+def without_lost_site(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> PlanResult:
+    """Keep the playbook unseal from the hosts in holdfast_remove, if there is an active zone."""
+    if not plan.active_zone:
+        return {}
+    return {"play_urls": [member.url for host, member in plan.members.items() if host in plan.play_hosts]}

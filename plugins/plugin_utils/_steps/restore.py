@@ -92,11 +92,11 @@ def restore(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResul
 
 def _replaced_roles(info: ClusterInfo) -> dict[str, list[str]]:
     """Return the node IDs by role, if a restore replaces the roles. OpenBao lists its non-voters in its data."""
-    if not any(node["product"] == OPENBAO.name for node in info.get("nodes", ())) or not info["members"]:
+    if not any(node.get("product") == OPENBAO.name for node in info.get("nodes", ())) or not info["members"]:
         return {}
     roles: dict[str, list[str]] = {VOTER: [], NON_VOTER: []}
     for member in info["members"]:
-        if member["role"] in roles:
+        if member.get("role") in roles:
             roles[member["role"]].append(member["node_id"])
     return roles
 

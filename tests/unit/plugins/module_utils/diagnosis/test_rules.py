@@ -135,9 +135,12 @@ CASES = {
     "two leaders that were both recovered": ({**WITHOUT_N3, "n3": SECOND_LEADER | SURVIVOR}, ["two_leaders "], []),
     "one leader at two addresses": ({"n3": {"node": {"is_leader": True}}}, [], []),
     "a retired host leads": (
-        {"n1": {"report": {"lost_members": ["n4"]}}, "controller": {"retired_leaders": {"n4": "n4"}}},
+        {
+            "n1": {"report": {"lost_members": ["a", "b"]}},
+            "controller": {"retired_leaders": ["n4"], "retired": {"n4": "a", "n5": "b", "n6": "c"}},
+        },
         ["two_leaders "],
-        [f"{RECOVER} -e holdfast_remove=n4"],
+        [f"{RECOVER} -e holdfast_remove=n4,n5"],
     ),
     "only the old side leads": (
         {"n3": SEALED | SURVIVOR},

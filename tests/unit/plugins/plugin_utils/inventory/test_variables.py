@@ -118,5 +118,5 @@ def test_every_variable_of_the_playbooks_is_documented() -> None:
         "holdfast_release_checksum",
     }
     of_hosts = {"holdfast_before_host", "holdfast_after_host", "holdfast_tls_cert", "holdfast_tls_key"}
-    of_hosts.add(routes.VARIABLE)
+    of_hosts.update((routes.VARIABLE, "holdfast_zone"))
     assert set(SETTINGS) - used - OWN <= {*roles, *of_hosts}

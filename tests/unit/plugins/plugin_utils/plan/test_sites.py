@@ -215,3 +215,8 @@ def test_the_lag_of_each_standby_is_shown():
         n3={"expected": {"zone": "west"}, **clusters.LOST},
     )
     assert lag_lines(evidence) == ["active zone: east; standby lag in log entries: n2 3, n3 unknown"]
+
+
+def test_the_lost_site_is_not_unsealed():
+    result = run_step(plan("unseal", hosts=sites(), holdfast_remove="n1"), "read", {}, Servers())
+    assert result["play_urls"] == [clusters.URL["n2"], clusters.URL["n3"]]
