@@ -248,7 +248,7 @@ class FakeCluster:
         others = [cluster for cluster in self.world.candidates() if cluster is not self]
         self.world.elect(others[0] if others else None)
 
-    reads = format = 5
+    reads = format = 6
 
     async def finish_upgrade(self) -> None:
         assert self.is_leader()

@@ -10,6 +10,7 @@ from typing import Final
 
 from holdfast.auth.token.records import ROLE_PREFIX
 from holdfast.barrier.barrier import Barrier
+from holdfast.framework.backend import CERTIFICATES_FORMAT
 from holdfast.identity import records as identity
 from holdfast.logical.response import ApiError
 from holdfast.storage.types import ABSENT, RaftMembership
@@ -26,6 +27,7 @@ FORMAT_MARKERS = {
     SAFEGUARDS_FORMAT: FORMAT_MARKER_KEY,
     IDENTITY_FORMAT: "core/format-4",
     TEMPLATE_SLASHES_FORMAT: "core/format-5",
+    CERTIFICATES_FORMAT: "core/format-6",
 }
 MOVING_PREFIX = "core/moving/"  # Followed by the ID of a move of a mount whose old tokens are still being revoked.
 # For each format, the prefixes of the storage keys that exist only if its features are in use.
@@ -33,6 +35,7 @@ _PREFIXES = {
     SAFEGUARDS_FORMAT: (FORMAT_MARKER_KEY, "audit/"),
     IDENTITY_FORMAT: (ROLE_PREFIX, MOVING_PREFIX, identity.PREFIX, FORMAT_MARKERS[IDENTITY_FORMAT]),
     TEMPLATE_SLASHES_FORMAT: (FORMAT_MARKERS[TEMPLATE_SLASHES_FORMAT],),
+    CERTIFICATES_FORMAT: (FORMAT_MARKERS[CERTIFICATES_FORMAT],),
 }
 
 

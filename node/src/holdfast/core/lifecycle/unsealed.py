@@ -143,7 +143,14 @@ class UnsealedState:
         self.barrier = Barrier(storage)
         self.policies = PolicyStore(self.barrier, paths, cluster)
         built_in = {"auth/token/": self._token_paths, "identity/": self._identity_paths}
-        self.mounts = MountTable(self.barrier, self._retire, limits or TtlLimits(), self._interrupted, built_in)
+        self.mounts = MountTable(
+            self.barrier,
+            self._retire,
+            limits or TtlLimits(),
+            self._interrupted,
+            built_in,
+            require_format=partial(require_format, cluster),
+        )
         self.tokens = TokenStore(self.barrier, self.mounts)
         self.identities = IdentityStore(self.barrier.view(identity.PREFIX), self.tokens.salted)
         self.access = Access(self.policies, self.identities, paths)

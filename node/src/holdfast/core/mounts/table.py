@@ -85,13 +85,17 @@ class MountTable:
         limits: TtlLimits,
         interrupted: Callable[[], None],
         built_in: Mapping[str, Callable[[Mount], BackendType]],
+        *,
+        require_format: Callable[[int, str], None],
     ) -> None:
         """Create an empty table.
 
         - `retire(entry)` cleans up what a disabled mount has left elsewhere, such as its tokens.
         - `interrupted()` is called when an unmount is interrupted. `finish` must be run later.
         - `built_in` creates the backends that need parts of the core, by API path.
+        - `require_format(number, what)` raises ApiError if the cluster does not write that data format yet.
         """
+        self._require_format = require_format
         self._interrupted = interrupted
         self.limits = limits
         self._built_in = built_in
@@ -186,6 +190,7 @@ class MountTable:
             mount.engine = Upgrading(view, mount.limits)
         elif (kind := (AUTH if entry.table == "auth" else ENGINES).get(entry.type)) is not None:
             mount.engine = kind.open(entry.options or {}, view, mount.limits)
+            mount.engine.use_format = self._use_format
         return mount
 
     def renew_leases(self) -> None:
@@ -344,6 +349,13 @@ class MountTable:
             since = max(SAFEGUARDS_FORMAT, AUTH.get(entry.type, BackendType).since)
         elif (since := ENGINES.get(entry.type, BackendType).since) not in FORMAT_MARKERS:
             return {}
+        return await self._store_marker(since)
+
+    async def _use_format(self, number: int, what: str) -> None:
+        self._require_format(number, what)
+        await self._store_marker(number)
+
+    async def _store_marker(self, since: int) -> dict[str, Version]:
         version = await self._barrier.version(FORMAT_MARKERS[since])
         if version == ABSENT:
             version = await self._barrier.transaction({}, {FORMAT_MARKERS[since]: b"%d" % since})
