@@ -6,6 +6,7 @@ from __future__ import annotations
 import ipaddress
 import os
 import re
+import runpy
 
 import pytest
 from cryptography import x509
@@ -15,6 +16,7 @@ from cryptography.hazmat.primitives.asymmetric import ec
 if not os.environ.get("BAO_BIN"):
     pytest.skip("no BAO_BIN names the program of an OpenBao or a Vault: PKI is not compared", allow_module_level=True)
 
+from framework import ROOT
 from framework.products import IS_VAULT
 
 from ansible_collections.holdfast.raft.tests.live.engines import both, shared
@@ -216,3 +218,14 @@ def test_a_role_gives_the_same_verdicts_and_certificates(servers, role):
 def test_paths_without_a_role_give_the_same_certificates(servers, path, body):
     assert servers[0].write(f"pki/{path}", ttl="1h", **body)
     assert not differences(servers, f"pki/{path}", {"ttl": "1h", **body})
+
+
+def test_unusual_csrs_and_cas_are_accepted_alike(servers):
+    samples = runpy.run_path(str(ROOT / "node" / "tests" / "unusual_der.py"))
+    for server in servers:
+        server.write("pki/roles/devices", key_type="ec", ttl="1h", **ROLES["below"])
+        server.write("sys/mounts/unusual", type="pki")
+    for case, csr in samples["CSRS"].items():
+        assert not differences(servers, "pki/sign/devices", {"csr": csr}), case
+    for case, ca in samples["CAS"].items():
+        assert all(server.write("unusual/issuers/import/cert", pem_bundle=ca) for server in servers), case

@@ -11,8 +11,9 @@ from holdfast.convert.key_mounts import Draft, refuse
 from holdfast.convert.products import OPENBAO, VAULT, Product
 from holdfast.convert.report import listed
 from holdfast.engines import asymmetric
-from holdfast.engines.pki import crl, schemas
+from holdfast.engines.pki import crl, parsing, schemas
 from holdfast.engines.pki.authority import ISSUER_PREFIX, ISSUERS_KEY, KEY_PREFIX, KEYS_KEY, USAGES, Authority, Issuer
+from holdfast.framework.backend import CERTIFICATES_FORMAT
 from holdfast.framework.records import SECOND, Record
 
 _BUNDLE = "config/ca_bundle"
@@ -110,6 +111,8 @@ def _authority(draft: Draft) -> Authority:
 def _issuer(draft: Draft, authority: Authority, issuer: Issuer) -> None:
     record = issuer.record
     can_sign_crls = issuer.can_sign_crls
+    if parsing.is_loose(issuer.certificate):
+        draft.move.formats.add(CERTIFICATES_FORMAT)
     if record["key_id"] and authority.keys[record["key_id"]].private.public_key() != issuer.certificate.public_key():
         refuse("its key does not match its certificate")
     if issuer.behavior == "always_enforce_err" and draft.move.target is OPENBAO:

@@ -24,7 +24,7 @@ CURVES = {256: ec.SECP256R1(), 224: ec.SECP224R1(), 384: ec.SECP384R1(), 521: ec
 SIZES = {"rsa": (2048, 3072, 4096, 8192), "ec": tuple(CURVES), "ed25519": (0,)}  # The first is the default.
 _MAX_EXPONENT = 2**31
 _MAX_WAITING = 256
-_MALFORMED = (
+MALFORMED = (
     ValueError,
     TypeError,
     LookupError,
@@ -78,7 +78,7 @@ def reading(field: str, expected: str) -> Iterator[None]:
     """Turn the errors of a parser into ApiError 400. Their own text is left out, because it may quote a key."""
     try:
         yield
-    except _MALFORMED:
+    except MALFORMED:
         raise ApiError(400, f"invalid {field}: expected {expected}") from None
 
 

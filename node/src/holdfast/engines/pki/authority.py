@@ -16,6 +16,7 @@ from cryptography.hazmat.primitives.serialization import Encoding
 
 from holdfast.engines import asymmetric
 from holdfast.engines.asymmetric import PrivateKey
+from holdfast.engines.pki import parsing
 from holdfast.engines.pki.encoding import serial_text
 from holdfast.framework.records import Record
 from holdfast.logical import fields
@@ -62,7 +63,7 @@ class Issuer:
     @cached_property
     def certificate(self) -> x509.Certificate:
         """Return the parsed certificate."""
-        return x509.load_pem_x509_certificate(self.record["certificate"].encode())
+        return parsing.load_pem(self.record["certificate"])
 
     @cached_property
     def subject(self) -> x509.Name:
@@ -113,12 +114,7 @@ class Issuer:
 
     def has_signed(self, certificate: x509.Certificate) -> bool:
         """Return whether this CA has issued a certificate."""
-        try:
-            with asymmetric.reading("certificate", "a signature"):
-                certificate.verify_directly_issued_by(self.certificate)
-        except ApiError:
-            return False
-        return True
+        return parsing.is_issued_by(certificate, self.certificate)
 
 
 class Authority:

@@ -16,12 +16,14 @@ from cryptography.hazmat.primitives.serialization import Encoding
 
 from holdfast.engines import asymmetric
 from holdfast.engines.asymmetric import PrivateKey, PublicKey
-from holdfast.engines.pki import encoding
+from holdfast.engines.pki import encoding, parsing
 from holdfast.engines.pki.authority import Issuer, extension
 from holdfast.engines.pki.extensions import Extension
-from holdfast.engines.pki.names import Csr, Names, checked_name
+from holdfast.engines.pki.names import Names
+from holdfast.engines.pki.parsing import Csr
 from holdfast.engines.pki.rules import Validity
 from holdfast.engines.pki.schemas import Role
+from holdfast.engines.pki.strict_der import join
 from holdfast.framework.records import Record
 from holdfast.logical import fields
 from holdfast.logical.response import ApiError
@@ -45,19 +47,39 @@ def scheme(key: PrivateKey, bits: int = 0, pss: bool = False) -> dict[str, Any]:
 def parse_ca(der: bytes, field: str) -> x509.Certificate:
     """Parse a client's certificate of a CA. Raises ApiError 400."""
     encoding.refuse_pkcs7(der, field)
-    with asymmetric.reading(field, "well-formed certificates"):
-        certificate = x509.load_der_x509_certificate(der)
-        constraints = extension(certificate, x509.BasicConstraints)
-        if constraints is None or not constraints.ca:
-            raise ApiError(400, f"invalid {field}: {certificate.subject.rfc4514_string()[:200]} is not a CA")
+    certificate = parsing.load(der, field)
+    constraints = extension(certificate, x509.BasicConstraints)
+    if constraints is None or not constraints.ca:
+        raise ApiError(400, f"invalid {field}: {certificate.subject.rfc4514_string()[:200]} is not a CA")
+    with asymmetric.reading(field, "a CA with an RSA, ECDSA or Ed25519 key"):
         asymmetric.checked_public(certificate.public_key(), field)
-        # Clients compare names byte by byte, so the library must be able to write them as they are.
-        for name in (certificate.subject, certificate.issuer):
-            if checked_name(name, field).public_bytes() not in der:
-                raise ValueError
+    with asymmetric.reading(field, "a CA whose lifetime begins before it ends"):
         if certificate.not_valid_after_utc < certificate.not_valid_before_utc:
             raise ValueError
     return certificate
+
+
+def signed_like(model: x509.Certificate | x509.CertificateRevocationList, body: bytes, key: PrivateKey) -> bytes:
+    """Return a certificate or a CRL in DER that has `body` as its signed part, and the algorithm of `model`."""
+    digest: Any = model.signature_hash_algorithm
+    if isinstance(key, rsa.RSAPrivateKey):
+        rsa_padding: Any = model.signature_algorithm_parameters
+        signature = key.sign(body, rsa_padding, digest)
+    elif isinstance(key, ec.EllipticCurvePrivateKey):  # All servers then return the same bytes.
+        signature = key.sign(body, ec.ECDSA(digest, deterministic_signing=True))
+    else:
+        signature = key.sign(body)
+    algorithm = encoding.children(model.public_bytes(Encoding.DER))[1]
+    return join([body, algorithm, encoding.element(encoding.BIT_STRING, b"\0" + signature)])
+
+
+def _with_exact_issuer(certificate: x509.Certificate, issuer: Issuer | None, key: PrivateKey) -> x509.Certificate:
+    """Return the certificate with the issuer's name as the CA encodes it. The library writes only strict DER."""
+    if issuer is None or not parsing.is_loose(issuer.certificate):
+        return certificate
+    version, serial, algorithm, _name, *rest = encoding.children(certificate.tbs_certificate_bytes)
+    body = join([version, serial, algorithm, issuer.subject.public_bytes(), *rest])
+    return parsing.load_leaf(signed_like(certificate, body, key))
 
 
 class Draft:
@@ -81,7 +103,8 @@ class Draft:
         self.subject = csr.subject
         self.extensions.pop(x509.SubjectAlternativeName.oid, None)
         for requested in csr.extensions:
-            if requested.oid != x509.BasicConstraints.oid:
+            is_empty = requested.oid == x509.SubjectAlternativeName.oid and not csr.alternatives
+            if requested.oid != x509.BasicConstraints.oid and not is_empty:
                 self.extensions[requested.oid] = requested
 
     async def sign(
@@ -107,7 +130,9 @@ class Draft:
             extensions=list(self.extensions.values()),
         )
         with asymmetric.reading("csr", "names and extensions that a certificate can have"):
-            certificate = await asymmetric.using(key, lambda: builder.sign(key, **self._scheme(key)))
+            certificate = await asymmetric.using(
+                key, lambda: _with_exact_issuer(builder.sign(key, **self._scheme(key)), issuer, key)
+            )
         if len(certificate.public_bytes(Encoding.DER)) > _MAX_BYTES:
             raise ApiError(
                 400, "the certificate is too large; ask for fewer alt_names, uri_sans, other_sans or user_ids"

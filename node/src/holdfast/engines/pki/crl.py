@@ -10,15 +10,14 @@ import base64
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from datetime import UTC, datetime
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 from cryptography import x509
-from cryptography.hazmat.primitives.asymmetric import ec, rsa
 from cryptography.hazmat.primitives.serialization import Encoding
 
 from holdfast.engines.asymmetric import PrivateKey
 from holdfast.engines.pki.authority import Authority, Issuer
-from holdfast.engines.pki.certificates import scheme
+from holdfast.engines.pki.certificates import scheme, signed_like
 from holdfast.engines.pki.encoding import INTEGER, SEQUENCE, children, der_time, element
 from holdfast.framework.records import Record
 from holdfast.logical import fields
@@ -38,7 +37,6 @@ ALGORITHMS = {
     15: ("SHA512WithRSAPSS", "rsa", 512),
     16: ("Ed25519", "ed25519", 0),
 }
-_BIT_STRING = 0x03
 
 
 @dataclass(frozen=True, slots=True)
@@ -146,16 +144,8 @@ def sign(issuer: Issuer, key: PrivateKey, edition: Edition, entries: Iterable[by
         .add_extension(x509.CRLNumber(edition.number), critical=False)
         .sign(key, **scheme(key, bits, name.endswith("PSS")))
     )
-    *head, extensions = children(empty.tbs_certlist_bytes)
+    version, algorithm, _name, *times, extensions = children(empty.tbs_certlist_bytes)
     listed = b"".join(entries)
     revoked_list = element(SEQUENCE, listed) if listed else b""
-    body = element(SEQUENCE, b"".join([*head, revoked_list, extensions]))
-    digest: Any = empty.signature_hash_algorithm
-    if isinstance(key, rsa.RSAPrivateKey):
-        padding: Any = empty.signature_algorithm_parameters
-        signature = key.sign(body, padding, digest)
-    elif isinstance(key, ec.EllipticCurvePrivateKey):  # All servers then return the same bytes.
-        signature = key.sign(body, ec.ECDSA(digest, deterministic_signing=True))
-    else:
-        signature = key.sign(body)
-    return element(SEQUENCE, body + head[1] + element(_BIT_STRING, b"\0" + signature))
+    parts = [version, algorithm, issuer.subject.public_bytes(), *times, revoked_list, extensions]
+    return signed_like(empty, element(SEQUENCE, b"".join(parts)), key)

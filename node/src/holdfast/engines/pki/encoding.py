@@ -10,9 +10,10 @@ from datetime import UTC, datetime
 from holdfast.logical.response import ApiError
 
 INTEGER = 0x02
+BIT_STRING = 0x03
 UTF8 = 0x0C
 SEQUENCE = 0x30
-_UTC_TIME = 0x17
+UTC_TIME = 0x17
 _GENERALIZED_TIME = 0x18
 _PEM = re.compile(r"-----BEGIN ([A-Z0-9 ]{1,40})-----([A-Za-z0-9+/=\s]*+)-----END \1-----", re.ASCII)
 _SERIAL = re.compile(r"(?:[0-9a-f]{2}){1,32}")
@@ -64,7 +65,7 @@ def der_time(seconds: float) -> bytes:
     moment = datetime.fromtimestamp(seconds, UTC)
     digits = moment.strftime("%Y%m%d%H%M%SZ").encode()
     if moment.year <= _LAST_SHORT_YEAR:
-        return element(_UTC_TIME, digits[2:])
+        return element(UTC_TIME, digits[2:])
     return element(_GENERALIZED_TIME, digits)
 
 

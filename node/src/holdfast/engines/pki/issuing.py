@@ -6,14 +6,13 @@ from __future__ import annotations
 import time
 from collections.abc import Iterator, Mapping
 
-from cryptography import x509
-
 from holdfast.engines import asymmetric
 from holdfast.engines.key_engine import list_route
 from holdfast.engines.pki import extensions, rules
 from holdfast.engines.pki.authority import Authority
 from holdfast.engines.pki.certificates import Draft, Output
-from holdfast.engines.pki.names import Csr, Names, address_text
+from holdfast.engines.pki.names import Names, address_text
+from holdfast.engines.pki.parsing import Csr, load_pem
 from holdfast.engines.pki.schemas import ROLE, ROLE_PREFIX, Role
 from holdfast.engines.pki.store import Store, stored_certificate
 from holdfast.framework.records import encode, load
@@ -168,7 +167,7 @@ async def _certify(
 
 
 def _is_root(pem: str) -> bool:
-    certificate = x509.load_pem_x509_certificate(pem.encode())
+    certificate = load_pem(pem)
     return certificate.issuer == certificate.subject
 
 

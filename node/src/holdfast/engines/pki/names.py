@@ -14,8 +14,10 @@ from cryptography import x509
 from cryptography.x509.name import _ASN1Type
 from cryptography.x509.oid import NameOID
 
-from holdfast.engines.asymmetric import PublicKey, checked_public, reading
+from holdfast.engines.asymmetric import reading
 from holdfast.engines.pki import encoding
+from holdfast.engines.pki.parsing import Csr
+from holdfast.engines.pki.strict_der import MAX_ELEMENTS, PRINTABLE
 from holdfast.framework.records import Record, texts
 from holdfast.logical import fields
 from holdfast.logical.response import ApiError
@@ -31,7 +33,8 @@ SUBJECT = {
     "organization": NameOID.ORGANIZATION_NAME,
     "ou": NameOID.ORGANIZATIONAL_UNIT_NAME,
 }
-_PRINTABLE = re.compile(r"[A-Za-z0-9 '()+,./:=?-]*")
+_WIDE_SPACES = re.compile("[\u00a0\u2000-\u200a\u202f\u3000]")
+_NAME_AND_ADDRESS = re.compile(r"[^@]+[(<][^@(<]+@[^@]+[)>]")  # Such a common name is no email address.
 _OTHER = re.compile(r"([0-9.]+);UTF-?8:(.*)", re.IGNORECASE)
 _MAX_NAMES = 1000
 _MAX_CHARS = 2048
@@ -39,39 +42,10 @@ _MAX_DNS_CHARS = 253
 _MAX_LABEL_CHARS = 63
 _MAX_TOTAL_CHARS = 65_536
 _MAX_NON_ASCII_CHARS = 2048  # Punycode is slow.
-MAX_SUBJECT_VALUES = 100
+MAX_SUBJECT_VALUES = MAX_ELEMENTS
 
 # OpenBao issues a common name of more than 64 characters, which many host names in Kubernetes have.
 warnings.filterwarnings("ignore", "Attribute's length must be")
-
-
-@dataclass(frozen=True, slots=True)
-class Csr:
-    """A certificate signing request with a valid signature."""
-
-    key: PublicKey
-    subject: x509.Name
-    extensions: x509.Extensions
-    alternatives: list[x509.GeneralName]
-
-    @classmethod
-    def parse(cls, text: str) -> Csr:
-        """Parse the field `csr`. Raises ApiError 400."""
-        with reading("csr", "a certificate signing request in PEM"):
-            request = x509.load_der_x509_csr(encoding.first_public_block(text, "csr", encoding.MAX_IMPORT_BYTES))
-            key = checked_public(request.public_key(), "csr")
-            if not request.is_signature_valid:
-                raise ApiError(400, "invalid csr: its signature is wrong, or uses a weaker hash than SHA-256")
-            extensions = request.extensions
-            names: list[x509.GeneralName] = []
-            for extension in extensions:
-                if extension.oid == x509.SubjectAlternativeName.oid:
-                    names.extend(extension.value)
-            return cls(key, checked_name(request.subject, "csr"), extensions, names)
-
-    def alternative(self, kind: type[x509.GeneralName]) -> list[Any]:
-        """Return the subject alternative names of one type."""
-        return [name for name in self.alternatives if type(name) is kind]
 
 
 @dataclass(slots=True)
@@ -100,7 +74,8 @@ class Names:
         from_csr = csr if role["use_csr_sans"] else None
         if from_csr is not None and from_csr.alternatives:
             names._take_alternatives(from_csr)
-        if names.common and not fields.boolean(data, "exclude_cn_from_sans"):
+        is_alternative = names.common and not _NAME_AND_ADDRESS.fullmatch(names.common)
+        if is_alternative and not fields.boolean(data, "exclude_cn_from_sans"):
             names._add(names.common, "common_name")
         if from_csr is None:
             alt_names = _listed(data, "alt_names")
@@ -208,13 +183,6 @@ def other_name(text: str, field: str) -> tuple[str, str]:
         return x509.ObjectIdentifier(match[1]).dotted_string, match[2]
 
 
-def checked_name(name: x509.Name, field: str) -> x509.Name:
-    """Return a subject or an issuer's name. Raises ApiError 400 if it has too many values."""
-    if len(name) > MAX_SUBJECT_VALUES:
-        raise ApiError(400, f"invalid {field}: a subject has more than {MAX_SUBJECT_VALUES} values")
-    return name
-
-
 def address_text(text: str) -> str:
     """Return the one spelling of an IP address that policies compare. Any other text stays as it is."""
     try:
@@ -234,7 +202,7 @@ def _attributes(oid: x509.ObjectIdentifier, values: Iterable[str]) -> x509.Relat
     attributes = []
     for value in dict.fromkeys(values):
         if value:
-            string_type = _ASN1Type.PrintableString if _PRINTABLE.fullmatch(value) else _ASN1Type.UTF8String
+            string_type = _ASN1Type.PrintableString if PRINTABLE.fullmatch(value) else _ASN1Type.UTF8String
             attributes.append(x509.NameAttribute(oid, value, string_type, _validate=False))
     return x509.RelativeDistinguishedName(attributes)
 
@@ -252,7 +220,8 @@ def _bounded(names: list[str], field: str, *, ascii_only: bool = False) -> list[
     if sum(map(len, names)) > _MAX_TOTAL_CHARS:
         raise ApiError(400, f"invalid {field}: its names have more than {_MAX_TOTAL_CHARS} characters in all")
     for name in names:
-        if len(name) > _MAX_CHARS or not name.isprintable() or (ascii_only and not name.isascii()):
+        is_printable = name.isprintable() or _WIDE_SPACES.sub("", name).isprintable()
+        if len(name) > _MAX_CHARS or not is_printable or (ascii_only and not name.isascii()):
             kind = "ASCII characters" if ascii_only else "characters"
             raise ApiError(400, f"invalid {field}: a name must have at most {_MAX_CHARS} printable {kind}")
     return names

@@ -8,7 +8,7 @@ import time
 from cryptography import x509
 
 from holdfast.engines import asymmetric
-from holdfast.engines.pki import crl, schemas
+from holdfast.engines.pki import crl, parsing, schemas
 from holdfast.engines.pki.encoding import first_public_block, refuse_pkcs7, serial_key, serial_text
 from holdfast.engines.pki.schemas import CERTS, REVOKED
 from holdfast.engines.pki.store import Store, stored_certificate
@@ -44,7 +44,7 @@ async def _named(store: Store, request: MountRequest) -> tuple[x509.Certificate,
         with asymmetric.reading("certificate", "a certificate in PEM"):
             der = first_public_block(text, "certificate")
             refuse_pkcs7(der, "certificate")
-            submitted = x509.load_der_x509_certificate(der)
+            submitted = parsing.load_leaf(der)
             serial = serial_text(submitted.serial_number)
     if not serial_key(serial):
         raise ApiError(400, "invalid serial_number: expected pairs of hexadecimal digits, such as 3f:a0:5c")
@@ -55,7 +55,7 @@ async def _named(store: Store, request: MountRequest) -> tuple[x509.Certificate,
                 400, f"certificate with serial {serial} not found. With no_store, send the certificate itself"
             )
         return submitted, False
-    stored = x509.load_der_x509_certificate(item.value)
+    stored = parsing.load_leaf(item.value)
     if submitted not in (None, stored):
         raise ApiError(400, "invalid certificate: another one with its serial number is stored")
     return stored, True

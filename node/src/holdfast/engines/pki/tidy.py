@@ -8,10 +8,9 @@ import time
 from collections.abc import AsyncIterator
 from functools import partial
 
-from cryptography import x509
-
 from holdfast.engines import stored
 from holdfast.engines.key_engine import settings_route
+from holdfast.engines.pki import parsing
 from holdfast.engines.pki.authority import Authority, Issuer
 from holdfast.engines.pki.schemas import AUTO_TIDY, CERTS, REVOKED, TIDY, TIDY_KEY
 from holdfast.engines.pki.store import Store
@@ -94,9 +93,9 @@ async def _expired(store: Store, prefix: str, before: float) -> AsyncIterator[li
                         der = item.value
                     else:
                         der = base64.b64decode(stored.decode(item.value)["certificate_bytes"])
-                    if x509.load_der_x509_certificate(der).not_valid_after_utc.timestamp() < before:
+                    if parsing.load_leaf(der).not_valid_after_utc.timestamp() < before:
                         expired_keys.append(key)
-                except (ValueError, x509.InvalidVersion):
+                except (ValueError, ApiError):
                     continue
         for batch in batches(expired_keys):
             yield batch
