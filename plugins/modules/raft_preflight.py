@@ -564,6 +564,8 @@ class PlannedRun:
     def read_membership(self) -> None:
         if not self.settings.token or not self.can_query:
             return
+        if self.params["recovery"] and not preflight_checks.leader_among(self.nodes.values()):
+            return  # The servers may still name the lost leader, and its timeout would prolong the outage.
         patient = bool(self.work.restarting and not self.work.sealed)
         try:
             self.observed = _observe_cluster(self._cluster(), self.hosts, patient)

@@ -35,6 +35,17 @@ def test_a_leader_outside_the_inventory_can_save_a_snapshot(build: Build) -> Non
     assert (result["has_leader"], result["versions"]) == (False, [])
 
 
+def test_a_recovery_does_not_wait_for_the_lost_leader(build: Build) -> None:
+    """The survivors still name it, and a request to a site that is cut off lasts until its timeout."""
+    build.options["recovery"] = True
+    assert build.run()["leader"] == "n1"
+    del build.hosts["n1"]
+    lost = build.lab.nodes["n1"]
+    lost.requests.clear()
+    build.run()
+    assert lost.requests == []
+
+
 def test_audit_devices_wait_until_the_upgrade_is_finished(build: Build) -> None:
     """Otherwise the first server would restart and stay sealed."""
     build.options["audit"] = True
