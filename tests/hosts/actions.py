@@ -15,20 +15,25 @@ import threading
 import time
 import typing as t
 
+import requests
 from framework import layouts, used_vault
 from framework.release_mirror import Mirror
+from framework.waiting import until
 from health.cases import of_seed
 from health.cluster import Cluster
 from health.trial import Trials
 
-from . import jobs, speed
+from . import jobs, speed, voters
 from .bucket import Bucket
 from .detector import Detector
 from .lab import NETWORK, OURS, Lab
 from .ledger import Span
+from .link import Link
 from .packages import THEIRS, publish
 from .unmanaged import Unmanaged
 from .waits import Waits
+
+RATE_WINDOW = 5  # The seconds before a cut in which no playbook runs, and the writes are counted.
 
 
 class Unexpected(Exception):
@@ -65,6 +70,10 @@ class Actions:
         self._bucket: Bucket | None = None
         self._mirrors: list[Mirror] = []
         self._every = 0
+        self._link: Link | None = None
+        self._cut = math.inf  # When the link between the sites was cut.
+        self._cut_off: list[str] = []  # The members that the clients avoid until they are taken back.
+        self._roles_changed = 0.0  # The Unix time when the last switchover, failover or return ended.
         self.longest = Outage(0, 0)
 
     @functools.cached_property
@@ -247,8 +256,7 @@ class Actions:
         """
         assert self._bucket is not None
         if failover:
-            leader = self._detector.leader(self._lab.url(self._lab.members[0]))
-            name = next(name for name in self._lab.members if self._lab.url(name) == leader)
+            name = self._leader(self._lab.members[0])
             self._lab.machines[name].shell("systemctl kill --signal KILL holdfast openbao vault", check=False)
         intervals = self._bucket.intervals(count, timeout=(count + 2) * self._every)
         if not all(0.9 * self._every <= seconds < 2 * self._every for seconds in intervals):
@@ -287,6 +295,106 @@ class Actions:
         self._lab.machines[name].lose()
         if not any(machine.running for machine in self._lab.machines.values()):
             self._detector.follow({})
+
+    def sites(self, zones: dict[str, list[str]], round_trip: float, rate: float) -> None:
+        """Put the hosts into zones that are `round_trip` seconds apart, and aim at `rate` writes per second."""
+        machines = {zone: [self._lab.machines[name] for name in names] for zone, names in zones.items()}
+        self._link = Link(machines, round_trip)
+        self._lab.zones, self._detector.rate = zones, rate
+
+    def active(self, zone: str) -> None:
+        """Check that exactly the hosts of this zone vote, and that one of them leads."""
+        names = self._lab.zones[zone]
+        voting = voters.listed(self._lab.request("GET", names[0], voters.CONFIGURATION))
+        leader = self._leader(names[0])
+        if voting != set(names) or leader not in names:
+            raise Unexpected(f"{zone} should be active, but {sorted(voting)} vote and {leader or 'no server'} leads")
+
+    def switch_over(self, zone: str) -> None:
+        """Make this zone the active one with `build`. There must never be fewer voters than it has hosts."""
+        names = self._lab.zones[zone]
+        self._lab.variables["holdfast_active_zone"] = zone
+        began = time.monotonic()
+        with voters.counted(self._lab, names[0]) as counts:
+            self.play("build", {"holdfast_confirm": self._lab.cluster})
+        pause = max(gap.ended - gap.began for gap in self._detector.ledger.gaps(began))
+        print(f"           numbers of voters: {counts}; longest pause with waits for a CPU {pause:.2f} s", flush=True)
+        if min(counts, default=0) < len(names):
+            raise Unexpected(f"the switchover did not keep {len(names)} voters")
+        self._finish_role_change()
+
+    def cut_off(self, zone: str, loss: float) -> None:
+        """Cut a running zone off from the others and, once it has accepted more writes, from the controller.
+
+        Those writes must never appear in the other zones. Those of the last `loss` seconds before may be missing.
+        A scenario can have only one cut.
+        """
+        assert self._link is not None
+        time.sleep(RATE_WINDOW)
+        self._cut, self._cut_off = self._link.cut(), self._lab.zones[zone]
+        self._detector.wait(self._cut_off)
+        self._detector.follow(self._servers())
+        self._link.hide(zone)
+        self._lab.disconnect()
+        self._origin = (Span(self._cut - loss, self._cut), Span(time.monotonic(), time.monotonic()))
+
+    def fail_over(self, zone: str) -> None:
+        """Recover the cluster in this zone after `cut_off`. Print what was lost, and how soon writes succeeded."""
+        self._lab.variables["holdfast_active_zone"] = zone
+        began, ledger = time.monotonic(), self._detector.ledger
+        variables = {"holdfast_confirm": self._lab.cluster, "holdfast_remove": ",".join(self._cut_off)}
+        self.play("recover_quorum", variables, outage=math.inf)
+        first = min(write.ended for write in ledger.writes(Span(began, math.inf)) if write.began > began)
+        stored = self._detector.stored(self._lab.url(self._lab.zones[zone][0]))
+        recent = ledger.writes(Span(self._cut - RATE_WINDOW, self._cut))
+        ages = [self._cut - write.ended for write in recent if write.key not in stored]
+        print(
+            f"           at {len(recent) / RATE_WINDOW:.0f} writes/s, {len(ages)} were lost in the last "
+            f"{max(ages, default=0):.3f} s before the cut; first write {first - began:.0f} s after the command",
+            flush=True,
+        )
+        self._finish_role_change()
+
+    def reconnect(self, zone: str, serves: bool) -> None:
+        """Repair the link, and wait until all servers of the old zone accept writes or, without `serves`, none."""
+        assert self._link is not None
+        self._link.connect()
+
+        def accepts(name: str) -> bool:
+            try:
+                return self._lab.request("POST", name, "cubbyhole/returned", {"host": name}).ok
+            except requests.ConnectionError:
+                return False
+
+        until(lambda: all(accepts(name) == serves for name in self._lab.zones[zone]))
+
+    def take_back(self, zone: str) -> None:
+        """Join the zone that was cut off with `recover_quorum`. Each of its hosts must keep its old data."""
+        self.play("recover_quorum", {"holdfast_confirm": self._lab.cluster}, away=0)
+        self._cut_off = []
+        self._judge(self._bound, unsealed=False, without=())
+        for name in self._lab.zones[zone]:
+            self.shell("find /var/lib/*/default/before-recovery-* -type f -size +100k", name, prints="before-recovery")
+        self._finish_role_change()
+
+    def _finish_role_change(self) -> None:
+        self._roles_changed = time.time()
+        self.active(self._lab.variables["holdfast_active_zone"])
+
+    def step_down(self, times: int, settle: float) -> None:
+        """Make the leader step down repeatedly, and give each new leader's autopilot `settle` seconds."""
+        asked = next(iter(self._servers()))
+        for _ in range(times):
+            leader = self._leader(asked)
+            self._write(leader, "sys/step-down")
+            until(lambda old=leader: self._leader(asked) not in ("", old))
+            time.sleep(settle)
+            self._judge(self._bound, unsealed=False, without=())
+
+    def new_snapshot(self, timeout: float) -> None:
+        """Wait for a scheduled snapshot that began after the last switchover, failover or return."""
+        assert self._bucket is not None
+        self._bucket.wait_for_newer(self._roles_changed, timeout)
 
     def play(
         self,
@@ -408,13 +516,22 @@ class Actions:
         while not (away := self._detector.ledger.away(began)):
             time.sleep(0.1)
         there = next(name for name in self._lab.members if name not in away)
-        leader = self._detector.leader(self._lab.url(there))
-        name = next(name for name in self._lab.members if self._lab.url(name) == leader)
+        name = self._leader(there)
         self._lab.machines[name].shell(f"systemctl kill --signal KILL {self._lab.service}")
         killed.append(name)
 
+    def _leader(self, asked: str) -> str:
+        """Return the member that the host `asked` takes for the leader, or "" if there is none."""
+        leader = self._detector.leader(self._lab.url(asked))
+        return next((name for name in self._lab.members if self._lab.url(name) == leader), "")
+
+    def _servers(self) -> dict[str, str]:
+        """Return the URL of each member that the clients use."""
+        running = [name for name in self._lab.members if self._lab.machines[name].running]
+        return {name: self._lab.url(name) for name in running if name not in self._cut_off}
+
     def _judge(self, bound: float, unsealed: bool, without: t.Collection[str]) -> None:
-        servers = {name: self._lab.url(name) for name in self._lab.members if self._lab.machines[name].running}
+        servers = self._servers()
         if self._lab.keys.exists():
             self._detector.login(self._lab.keys, self._lab.ca)
             self._detector.follow(servers)

@@ -65,6 +65,14 @@ class Bucket:
         copy.write_bytes(content)
         self.rclone("copyto", "--no-check-dest", str(copy), newest)
 
+    def wait_for_newer(self, moment: float, timeout: float) -> None:
+        """Wait for a snapshot that began after this Unix time. Raise TimeoutError if none arrives."""
+        deadline = time.monotonic() + timeout
+        while max(self.times(), default=0) <= moment:
+            if time.monotonic() > deadline:
+                raise TimeoutError(f"no snapshot arrived in {timeout:g} s")
+            time.sleep(2)
+
     def intervals(self, count: int, timeout: float) -> list[int]:
         """Wait for `count` more snapshots, and return the seconds before each.
 

@@ -19,6 +19,7 @@ from .ledger import Ledger, Write
 
 MOUNT = "detector"
 PAUSE = 0.1  # Seconds between a client's writes.
+SLOW_POLL = 2.0  # Seconds between polls if the clients need the CPU for their rate. Each poll makes TLS handshakes.
 
 
 class Detector:
@@ -31,6 +32,7 @@ class Detector:
     def __init__(self, fresh: bool = True) -> None:
         self.ledger = Ledger()
         self.fresh = fresh
+        self.rate = 0.0  # The writes per second that all clients together aim at. With 0, each pauses for PAUSE.
         self._urls: dict[str, str] = {}
         self._numbers = itertools.count()
         self._clients: dict[str, threading.Event] = {}
@@ -87,8 +89,8 @@ class Detector:
             time.sleep(PAUSE)
 
     def leader(self, url: str) -> str:
-        """Return the leader's address, as reported by the server at `url`."""
-        return str(self._session().get(f"{url}/v1/sys/leader", timeout=30).json()["leader_address"])
+        """Return the leader's address, as reported by the server at `url`, or "" during an election."""
+        return str(self._session().get(f"{url}/v1/sys/leader", timeout=30).json().get("leader_address", ""))
 
     def stored(self, url: str) -> set[str]:
         """Return the keys that are stored in the cluster of the server at `url`, as listed by its leader."""
@@ -120,7 +122,7 @@ class Detector:
     def _look(self) -> None:
         while urls := self._urls:
             self.ledger.looked([name for name, url in urls.items() if self._is_away(url)])
-            time.sleep(PAUSE)
+            time.sleep(SLOW_POLL if self.rate else PAUSE)
 
     def _is_away(self, url: str) -> bool:
         """Return whether the server is sealed or down. A server that is only slow does not count."""
@@ -131,9 +133,14 @@ class Detector:
         except (requests.RequestException, KeyError):
             return False
 
+    def _pause(self, began: float) -> float:
+        """Return the seconds until the next write of a client whose last one began at this time."""
+        return began + len(self._urls) / self.rate - time.monotonic() if self.rate else PAUSE
+
     def _client(self, name: str, url: str, stopped: threading.Event) -> None:
         session, refused = self._session(), 0
-        while not stopped.wait(PAUSE):
+        began = time.monotonic()
+        while not stopped.wait(self._pause(began)):
             key, began = f"{name}-{next(self._numbers)}", time.monotonic()
             path = f"{url}/v1/{MOUNT}/data/{key}"
             try:
@@ -153,3 +160,4 @@ class Detector:
             session.close()
             refused += 1
             session = self._session(refused)
+            began = time.monotonic()

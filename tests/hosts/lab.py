@@ -66,6 +66,7 @@ class Lab:
         self.members: list[str] = []  # The hosts in the inventory group.
         self.retired: list[str] = []
         self.variables: dict[str, t.Any] = {}  # Inventory variables.
+        self.zones: dict[str, list[str]] = {}  # The hosts of each zone.
         self.cluster = CLUSTER
         self.former: dict[str, t.Any] = {}  # The inventory group of the cluster that a migration leaves.
         self.controller = "first"
@@ -148,10 +149,16 @@ class Lab:
 
     def request(self, method: str, name: str, path: str, body: t.Any = None) -> requests.Response:
         """Send a request to a server's API, with the root token if there is one yet."""
-        headers = {"X-Vault-Token": json.loads(self.keys.read_text())["root_token"]} if self.keys.exists() else {}
-        with requests.Session() as session:
-            session.trust_env, session.verify = False, str(self.ca)
-            return session.request(method, f"{self.url(name)}/v1/{path}", json=body, headers=headers, timeout=60)
+        with self.session() as session:
+            return session.request(method, f"{self.url(name)}/v1/{path}", json=body, timeout=60)
+
+    def session(self) -> requests.Session:
+        """Return a session with the cluster's CA, and with the root token if there is one yet."""
+        session = requests.Session()
+        session.trust_env, session.verify = False, str(self.ca)
+        if self.keys.exists():
+            session.headers["X-Vault-Token"] = json.loads(self.keys.read_text())["root_token"]
+        return session
 
     def _address(self, name: str) -> str:
         return f"{name}.{DOMAIN}" if self.bastion else self.machines[name].address
@@ -309,6 +316,8 @@ class Lab:
                 self.packages.archives[self.release]
             )
             children["holdfast_retired"] = group(self.retired)
+        for zone, names in self.zones.items():
+            children[zone] = {**group(names), "vars": {"holdfast_zone": zone}}
         variables = {**common, **self.variables}
         if self.offline:
             variables.pop("holdfast_node_archive", None)

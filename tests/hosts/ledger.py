@@ -70,6 +70,11 @@ class Ledger:
         with self._lock:
             return next((write.began for write in reversed(self._writes) if write.server == server), 0.0)
 
+    def writes(self, span: Span) -> list[Write]:
+        """Return the writes that were acknowledged during `span`."""
+        with self._lock:
+            return [write for write in self._writes if span.began <= write.ended <= span.ended]
+
     def last_answer(self, server: str) -> str:
         with self._lock:
             return self._said.get(server, "it was never asked")

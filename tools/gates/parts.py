@@ -210,7 +210,9 @@ def hosts() -> list[Part]:
         scenario = yaml.safe_load(path.read_text())
         if not scenario.get("ci"):
             releases = {step.get(action) for step in scenario["steps"] for action in ("release", "mirror")}
-            needs_program = "service" in scenario or "layout" in scenario or bool(releases & {"live", "older"})
+            needs_program = (
+                "service" in scenario or "layout" in scenario or bool(releases & {"live", "older", "openbao"})
+            )
             against = version_of(live_server.program()) if needs_program else ""
             command = (sys.executable, "-m", "hosts", path.stem)
             limits = [entry["outage"] for entry in (scenario, *scenario["steps"]) if "outage" in entry]
