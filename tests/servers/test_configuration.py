@@ -326,6 +326,12 @@ if LIVE:
             settles(server, entry("transit/keys/app/config", auto_rotate_period="48h", deletion_allowed=True))
 
 
+def test_a_changed_setting_of_a_transit_key_names_its_path(server: SingleServer) -> None:
+    settles(server, entry("sys/mounts/rotating", type="transit"), entry("rotating/keys/a", auto_rotate_period="24h"))
+    with pytest.raises(ModuleFailed, match="declare it at rotating/keys/a/config"):
+        apply(server, entry("rotating/keys/a", auto_rotate_period="48h"))
+
+
 @pytest.mark.slow
 def test_the_playbook_applies_the_example_of_the_manual(server: SingleServer) -> None:
     example = yaml.safe_load(re.findall(r"(?ms)^```yaml\n(.*?)^```", (ROOT / "docs" / "configure.md").read_text())[0])

@@ -423,6 +423,9 @@ def mismatches(change: Change) -> list[str]:
             messages.append(f"{path} has no field {name}; check its spelling")
         elif change.secret:
             messages.append(f"{path}: {name} differs, so another entry or client may write it too")
+        elif name in actual and "min_decryption_version" in actual and path.split("/")[-2] == "keys":
+            remedy = "a key keeps its type" if name == "type" else f"declare it at {path}/config"
+            messages.append(f"{path}: {name} is {excerpt(actual[name])} in the existing transit key; {remedy}")
         elif name in actual:
             messages.append(f"{path}: {name} is {excerpt(actual[name])} on the server; write it that way")
         else:

@@ -113,7 +113,7 @@ class Extractor:
             saved_mount: SavedMount = {"path": mount, "entry": fields, "settings": settings}
             yield {"mount": saved_mount, "secrets": {}, "deleted": deleted, "unreadable": unreadable}
         elif deleted:
-            yield {"absent": "it was already deleted; try `bao kv undelete`", "deleted": deleted}
+            yield {"absent": "it was already deleted, or has expired since; try `bao kv undelete`", "deleted": deleted}
         else:
             yield {"absent": self._similar_secrets(mount, versioned, relative_path)}
 

@@ -52,7 +52,8 @@ def item_lines(objects: t.Sequence[Recoverable], deleted: t.Collection[str], ove
             lines.append(f"  {state}: {omitted_count} more")
     if deleted:
         lines.append(
-            f"  left out, because they were already deleted in this snapshot: {shortened(sorted(deleted), MAX_LINES)}"
+            "  left out, because they were already deleted in this snapshot, or have expired since: "
+            f"{shortened(sorted(deleted), MAX_LINES)}"
         )
     return [line if line.isprintable() else repr(line)[1:-1] for line in lines]
 

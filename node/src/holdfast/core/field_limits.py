@@ -44,7 +44,8 @@ async def check(route: PathSpec[Any], data: dict[str, Any], value_limit: int) ->
         if item.name in others:
             longest = _max_chars(item, value_limit)
             if await exceeds(others.pop(item.name), longest):
-                raise ApiError(400, f"{item.name} is too long: it may have {longest} characters")
+                advice = "; send fewer entries at a time" if item.kind == "[]map" else ""
+                raise ApiError(400, f"{item.name} is too long: it may have {longest} characters{advice}")
     if others and await exceeds(others, MAX_COLLECTION_CHARS):
         raise ApiError(
             400,

@@ -7,6 +7,7 @@ import asyncio
 import contextlib
 import heapq
 import time
+from collections.abc import Iterator
 from itertools import islice
 from types import TracebackType
 from typing import Any
@@ -67,3 +68,15 @@ def free_in_slices(items: list[Any] | set[Any] | dict[Any, Any]) -> None:
             pop()
         with contextlib.suppress(RuntimeError):  # without an event loop there is nothing to block
             asyncio.get_running_loop().call_soon(free_in_slices, items)
+
+
+async def run_in_slices(work: Iterator[None]) -> Any:
+    """Run the generator `work` and return its result, yielding to the event loop every few milliseconds."""
+    await asyncio.sleep(0)  # Preparing the input has just taken some time.
+    with TimeSlicer() as rest:
+        while True:
+            try:
+                next(work)
+            except StopIteration as end:
+                return end.value
+            await rest()

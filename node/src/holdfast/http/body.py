@@ -5,19 +5,18 @@ from __future__ import annotations
 
 import asyncio
 import json
-from collections.abc import AsyncIterator, Iterator
+from collections.abc import AsyncIterator
 from typing import Any
 from urllib.parse import parse_qsl
 
 from holdfast.core.request import MAX_FIELDS
-from holdfast.eventloop.time_slice import TimeSlicer
-from holdfast.http import stepwise
+from holdfast.eventloop.time_slice import run_in_slices
 from holdfast.http.complexity import JsonLimits, TooComplex, TooDeep, check, is_clearly_within_limits
 from holdfast.http.message import Receive
-from holdfast.http.stepwise import MAX_SPACE, JsonSyntaxError
-from holdfast.logical import numbers
+from holdfast.logical import numbers, stepwise
 from holdfast.logical.numbers import Number
 from holdfast.logical.response import ApiError
+from holdfast.logical.stepwise import MAX_SPACE, JsonSyntaxError
 
 _DIRECT_DECODE_BYTES = 64 * 1024  # Bodies up to this size go to Python's decoder in one call.
 _DIRECT_DECODE_VALUES = 10_000  # So do somewhat larger bodies with fewer values than this.
@@ -83,13 +82,13 @@ async def decode_object(body: bytes, limits: JsonLimits) -> dict[str, Any]:
         return {}
     try:
         if not is_clearly_within_limits(body, limits):
-            await _run_in_slices(check(body, limits))
+            await run_in_slices(check(body, limits))
         if len(body) <= _DIRECT_DECODE_BYTES or (
             len(body) <= 4 * _DIRECT_DECODE_BYTES and body.count(b",") + body.count(b"[") < _DIRECT_DECODE_VALUES
         ):
             value = numbers.decode(body)
         else:
-            value = await _run_in_slices(stepwise.decode(body))
+            value = await run_in_slices(stepwise.decode(body))
     except TooComplex as error:
         raise ApiError(400, f"refused JSON input due to high complexity: {error}") from None
     except (ValueError, RecursionError) as error:
@@ -101,18 +100,6 @@ async def decode_object(body: bytes, limits: JsonLimits) -> dict[str, Any]:
         target = "Go value of type map[string]interface {}"
         raise ApiError(400, f"failed to decode JSON input: json: cannot unmarshal {kind} into {target}")
     return value
-
-
-async def _run_in_slices(work: Iterator[None]) -> Any:
-    """Run the generator `work` and return its result, yielding to the event loop every few milliseconds."""
-    await asyncio.sleep(0)  # Joining the body has just taken some time.
-    with TimeSlicer() as rest:
-        while True:
-            try:
-                next(work)
-            except StopIteration as end:
-                return end.value
-            await rest()
 
 
 def json_kind(value: Any) -> str:

@@ -12,14 +12,11 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from itertools import accumulate
 
+from holdfast.logical.stepwise import STRING, STRING_CHUNK_BYTES
+
 MAX_DEPTH = 100
 _ARRAY, _OBJECT, _NUMBER, _WORD, _STRING = 40, 88, 24, 17, 32  # estimated bytes for each value
 _CHUNK_BYTES = 32 * 1024  # bytes between strings that are counted at once
-STRING_CHUNK_BYTES = 256 * 1024  # bytes of a string that are counted at once
-# Matches the next part of a string's content, and never ends within an escape. Each repetition of the group costs
-# memory, so their number is limited. The group must not be possessive: Python 3.11.2 then keeps the start of an
-# incomplete escape.
-STRING = re.compile(rb'[^"\\]*(?:\\(?:u[0-9a-fA-F]{4}|[^u])[^"\\]*){0,4096}')
 _TO_SPACE = bytes.maketrans(b",:[]{}\t\n\r", b"         ")
 _NOT_BRACKETS = bytes(set(range(256)) - set(b"[]{}"))
 _DELTA = {ord("["): 1, ord("{"): 1, ord("]"): -1, ord("}"): -1}
@@ -108,7 +105,9 @@ class _Counter:
         self._check()
         self.strings += 1
         if 0 <= self.limits.strings < self.strings:
-            raise TooComplex("exceeded maximum number of strings")
+            raise TooComplex(
+                "exceeded maximum number of strings; send fewer, or raise the listener's max_request_json_strings"
+            )
 
     def structure(self, piece: bytes) -> None:
         """Count the brackets and scalar values in the text between two strings."""
@@ -130,4 +129,6 @@ class _Counter:
 
     def _check(self) -> None:
         if 0 <= self.limits.memory < self.memory:
-            raise TooComplex("exceeded maximum estimated memory limits")
+            raise TooComplex(
+                "exceeded maximum estimated memory limits; send less, or raise the listener's max_request_json_memory"
+            )

@@ -9,10 +9,9 @@ from __future__ import annotations
 import asyncio
 from typing import Any
 
-from holdfast.http import stepwise
 from holdfast.http.body import decode_form, decode_object
 from holdfast.http.complexity import JsonLimits, TooComplex, TooDeep, check, is_clearly_within_limits
-from holdfast.logical import numbers
+from holdfast.logical import numbers, stepwise
 from holdfast.logical.response import ApiError
 
 LIMITS = JsonLimits(memory=40_000, strings=50)

@@ -4,10 +4,13 @@
 from __future__ import annotations
 
 import base64
+import hashlib
+import json
 from typing import Any
 
 import pytest
 
+from holdfast.storage.types import EntryTooLarge
 from tests.mounts import Mounted
 
 pytestmark = pytest.mark.usefixtures("frozen_clocks")
@@ -253,3 +256,47 @@ async def test_a_signature_without_a_hash(transit: Mounted) -> None:
     assert not (await transit.write("verify/app", signature=signature, **body | {"input": zeros(6)}))["valid"]
     for field, value in {"prehashed": False, "signature_algorithm": "pss", "input": zeros(246)}.items():
         assert field in await transit.refusal("sign/app", **body | {field: value})
+
+
+async def test_the_backup_of_a_key_with_many_versions_is_restored(transit: Mounted) -> None:
+    await transit.write("keys/app", exportable=True, allow_plaintext_backup=True)
+    key = json.loads(base64.b64decode((await transit.read("backup/app"))["backup"]))
+    key["policy"].update(keys=dict.fromkeys(range(1, 5001), key["policy"]["keys"]["1"]), latest_version=5000)
+    await transit.write("restore/many", backup=base64.encodebytes(json.dumps(key).encode()).decode())
+    backup = await transit.read("backup/many")
+    assert len(backup["backup"]) > 2 * MIB
+    await transit.write("restore/copy", **backup)
+    ciphertext = (await transit.write("encrypt/many", plaintext=DATA))["ciphertext"]
+    assert (await transit.write("decrypt/copy", ciphertext=ciphertext))["plaintext"] == DATA
+
+
+async def test_a_key_never_gets_more_versions_than_a_restore_takes(transit: Mounted, monkeypatch) -> None:
+    monkeypatch.setattr("holdfast.engines.transit.management._MAX_VERSIONS", 5)
+    await create_four_versions(transit)
+    status, answer = await transit.node.call("POST", "transit/keys/app/rotate")
+    assert (status, "keys/app/trim" in answer["errors"][0]) == (413, True)
+
+
+async def test_a_key_that_outgrows_the_storage_is_told_to_trim(transit: Mounted, monkeypatch) -> None:
+    def refuse(*_arguments: Any) -> None:
+        raise EntryTooLarge("too large")
+
+    await transit.write("keys/app")
+    monkeypatch.setattr("holdfast.engines.transit.keys.Key.entries", refuse)
+    _, answer = await transit.node.call("POST", "transit/keys/app/rotate")
+    assert answer["errors"] == ["too large; remove old versions with keys/app/trim, or raise max_entry_size"]
+
+
+async def test_the_largest_batch_can_be_decrypted(transit: Mounted) -> None:
+    batch = [{"plaintext": zeros(MIB * 3 // 4 - 12)}] * 8
+    results = (await transit.write("encrypt/app", batch_input=batch))["batch_results"]
+    opened = (await transit.write("decrypt/app", batch_input=results))["batch_results"]
+    assert [{"plaintext": result["plaintext"]} for result in opened] == batch
+    assert "send fewer entries" in await transit.refusal("encrypt/app", batch_input=[*batch, {"plaintext": zeros(99)}])
+
+
+async def test_ecdsa_signs_a_hash_without_its_name(transit: Mounted) -> None:
+    await transit.write("keys/app", type="ecdsa-p384")
+    digest = base64.b64encode(hashlib.sha384(b"secret").digest()).decode()
+    signature = (await transit.write("sign/app", input=digest, prehashed=True))["signature"]
+    assert (await transit.write("verify/app/sha2-384", input=DATA, signature=signature))["valid"]

@@ -12,16 +12,17 @@ import msgpack
 import pytest
 
 from holdfast.core.request import Request
-from holdfast.http import complexity, stepwise
+from holdfast.http import complexity
 from holdfast.http.body import decode_object
 from holdfast.http.budget import LARGE_BODY_BYTES
 from holdfast.http.complexity import JsonLimits
-from holdfast.logical import numbers
+from holdfast.logical import numbers, stepwise
 from holdfast.logical.response import ApiError, Response
 from holdfast.storage.types import BufferedBody
 
-STRINGS = "refused JSON input due to high complexity: exceeded maximum number of strings"
-MEMORY = "refused JSON input due to high complexity: exceeded maximum estimated memory limits"
+COMPLEX = "refused JSON input due to high complexity: exceeded maximum"
+STRINGS = f"{COMPLEX} number of strings; send fewer, or raise the listener's max_request_json_strings"
+MEMORY = f"{COMPLEX} estimated memory limits; send less, or raise the listener's max_request_json_memory"
 DEEP = "failed to decode JSON input: the document is nested too deeply"
 DEFAULT = JsonLimits()
 

@@ -12,10 +12,10 @@ import pytest
 from hypothesis import example, given
 from hypothesis import strategies as st
 
-from holdfast.http import complexity, stepwise
+from holdfast.http import complexity
 from holdfast.http.body import decode_object
 from holdfast.http.complexity import JsonLimits, TooComplex
-from holdfast.logical import numbers
+from holdfast.logical import numbers, stepwise
 from tests.unit.http.test_body import finish
 
 INVALID = object()

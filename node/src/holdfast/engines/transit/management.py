@@ -5,28 +5,31 @@ from __future__ import annotations
 
 import asyncio
 import base64
-import json
 import re
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Mapping
 from datetime import datetime
+from typing import Any
 
 from holdfast.engines import asymmetric
 from holdfast.engines.key_engine import KeyEngine, list_route
 from holdfast.engines.transit import keys, versions
 from holdfast.engines.transit.keys import ARCHIVE_PREFIX, POLICY_PREFIX, SETTINGS, Key
-from holdfast.engines.transit.operations import MAX_INPUT_BYTES, binary
 from holdfast.engines.transit.versions import Version
-from holdfast.eventloop.time_slice import TimeSlicer
+from holdfast.eventloop.time_slice import TimeSlicer, run_in_slices
 from holdfast.framework.records import Record, encode, load
 from holdfast.framework.routes import DELETE, NAME, READ, UPDATE, MountRequest, MountRoute
-from holdfast.logical import fields
+from holdfast.logical import fields, stepwise
 from holdfast.logical.path_spec import MAX_STRING_CHARS, Parameter
 from holdfast.logical.response import ApiError, Response
 from holdfast.storage import types
-from holdfast.storage.types import ABSENT, PreconditionFailed
+from holdfast.storage.types import ABSENT, EntryTooLarge, PreconditionFailed
 
 _NOT_FOUND = "encryption key not found"
-_MAX_VERSIONS = 10_000  # More real versions than this do not fit into a backup.
+_MAX_VERSIONS = 100_000
+_MAX_BACKUP_CHARS = 1 << 30  # A key's size depends on the storage, so only the listener's limits apply.
+_CHUNK_CHARS = 262_144
+_MIN_BYTES_PER_VALUE = 6  # Denser JSON is no key, and could take far more memory than the request.
+_TRIM = "remove old versions with keys/{name}/trim"
 
 
 async def find(engine: KeyEngine, name: str) -> Key | None:
@@ -74,7 +77,10 @@ async def _change(engine: KeyEngine, name: str, change: Callable[[Key], None]) -
     async def attempt() -> Key:
         key, version = await _with_archive(engine, name)
         change(key)
-        await engine.view.transaction({POLICY_PREFIX + name: version}, key.entries(name))
+        try:
+            await engine.view.transaction({POLICY_PREFIX + name: version}, key.entries(name))
+        except EntryTooLarge as error:
+            raise EntryTooLarge(f"{error}; {_TRIM.format(name=name)}, or raise max_entry_size") from None
         return key
 
     return await engine.exclusively(attempt)
@@ -84,7 +90,13 @@ async def rotate(engine: KeyEngine, name: str) -> Key:
     """Add a version to a key."""
     kind = (await existing(engine, name)).kind
     version = await versions.generate(kind)
-    return await _change(engine, name, lambda key: key.add(kind, version))
+
+    def add_version(key: Key) -> None:
+        if len(key.versions) + 1 >= _MAX_VERSIONS:  # The archive also has a version 0.
+            raise EntryTooLarge(f"a key must have fewer than {_MAX_VERSIONS} versions; {_TRIM.format(name=name)}")
+        key.add(kind, version)
+
+    return await _change(engine, name, add_version)
 
 
 async def _by_number(key_versions: Iterable[Version], show: Callable[[Version], object]) -> Record:
@@ -185,7 +197,7 @@ async def _backup(engine: KeyEngine, request: MountRequest) -> Response:
 async def _restore(engine: KeyEngine, request: MountRequest) -> None:
     with asymmetric.reading("backup", "the result of the path backup"):
         try:
-            key = await _from_backup(json.loads(binary(request.data, "backup")), request.params.get("name"))
+            key = await _from_backup(await _decode_backup(request.data), request.params.get("name"))
         except AttributeError:
             raise ValueError from None
         entries = key.entries(key.record["name"])
@@ -193,6 +205,29 @@ async def _restore(engine: KeyEngine, request: MountRequest) -> None:
         await engine.view.transaction({}, entries)
     elif not await add(engine, key):  # Clients expect OpenBao's status.
         raise ApiError(500, f'key "{key.record["name"]}" already exists; choose another name, or set force')
+
+
+async def _decode_backup(data: Mapping[str, Any]) -> Record:
+    """Decode the field `backup` in steps, because it may have many megabytes."""
+    text = fields.string(data, "backup").removeprefix("\N{BYTE ORDER MARK}")
+    if not text:
+        raise ApiError(400, "missing backup")
+    chunks = []
+    pending = ""
+    value_count = 0
+    with TimeSlicer() as rest:
+        for start in range(0, len(text), _CHUNK_CHARS):
+            pending += text[start : start + _CHUNK_CHARS].replace("\n", "").replace("\r", "")
+            end = len(pending) // 4 * 4
+            chunks.append(base64.b64decode(pending[:end], validate=True))
+            pending = pending[end:]
+            value_count += sum(map(chunks[-1].count, b",[{"))
+            await rest()
+    content = b"".join(chunks)
+    if pending.strip("=") or value_count * _MIN_BYTES_PER_VALUE > len(content):
+        raise ValueError
+    backup: Record = await run_in_slices(stepwise.decode(content))
+    return backup
 
 
 async def _from_backup(backup: Record, name: str | None) -> Key:
@@ -235,7 +270,7 @@ _CREATION = (
     Parameter("key_size", "int", "Not supported."),
 )
 _RESTORE = (
-    Parameter("backup", help="The backup.", longest=2 * MAX_INPUT_BYTES),
+    Parameter("backup", help="The backup.", longest=_MAX_BACKUP_CHARS),
     Parameter("force", "bool", "Replace a key that exists."),
 )
 

@@ -40,8 +40,15 @@ _HASHES: dict[str, hashes.HashAlgorithm] = {
 Item = Mapping[str, Any]
 
 
+def _too_long(field: str) -> ApiError:
+    return ApiError(400, f"{field} is too long: it may have {MAX_INPUT_BYTES} bytes; use a data key or a hash")
+
+
 def _text(item: Item, field: str) -> str:
-    return fields.string(item, field).removeprefix("\N{BYTE ORDER MARK}")
+    text = fields.string(item, field)
+    if len(text) > 4 * MAX_INPUT_BYTES:  # One entry of a batch could otherwise block the event loop.
+        raise _too_long(field)
+    return text.removeprefix("\N{BYTE ORDER MARK}")
 
 
 def _decoded(text: str, field: str) -> bytes:
@@ -59,7 +66,7 @@ def binary(item: Item, field: str, *, required: bool = True) -> bytes:
         return b""
     value = _decoded(_text(item, field), field)
     if len(value) > MAX_INPUT_BYTES:
-        raise ApiError(400, f"{field} is too long: it may have {MAX_INPUT_BYTES} bytes; use a data key or a hash")
+        raise _too_long(field)
     return value
 
 
@@ -189,7 +196,11 @@ def _scheme(version: Version, item: Item, *, verifies: bool) -> tuple[Any, ...]:
             raise ApiError(400, "hash_algorithm=none needs prehashed=true and signature_algorithm=pkcs1v15")
         return padding.PKCS1v15(), utils.NoDigestInfo()
     algorithm = _hash(item)
-    hashed = utils.Prehashed(algorithm) if fields.boolean(item, "prehashed") else algorithm
+    is_hashed = fields.boolean(item, "prehashed")
+    if is_hashed and version.kind.family == "ec" and not item.get(_hash_field(item)):
+        # An ECDSA signature does not name its hash, so only the size matters.
+        algorithm = _HASHES.get(f"sha2-{8 * len(binary(item, 'input'))}", algorithm)
+    hashed = utils.Prehashed(algorithm) if is_hashed else algorithm
     if version.kind.family == "ec":
         return (ec.ECDSA(hashed),)
     name = fields.string(item, "signature_algorithm") or "pss"

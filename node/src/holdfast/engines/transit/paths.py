@@ -125,10 +125,17 @@ def _binary(name: str, about: str) -> Parameter:
     return Parameter(name, help=about, longest=2 * MAX_INPUT_BYTES)
 
 
-_BATCH = (
-    Parameter("batch_input", "[]map", "Several inputs, each with an optional reference.", longest=4 * MAX_INPUT_BYTES),
-    Parameter("partial_failure_response_code", "int", "The status if some of them cannot be encrypted or decrypted."),
-)
+def _batch(mebibytes: int) -> tuple[Parameter, Parameter]:
+    return (
+        Parameter("batch_input", "[]map", "Several inputs, each with an optional reference.", longest=mebibytes << 20),
+        Parameter(
+            "partial_failure_response_code", "int", "The status if some of them cannot be encrypted or decrypted."
+        ),
+    )
+
+
+_BATCH = _batch(8)
+_RESULTS = _batch(10)  # Ciphertexts and signatures make a batch longer, and it must still be accepted.
 _VERSION = Parameter("key_version", "int", "The version of the key; the newest by default.")
 _CONTEXT = Parameter("context", help="Has no effect, because no key is derived.")
 _CIPHER = (
@@ -138,7 +145,7 @@ _CIPHER = (
     Parameter("nonce", help="Not supported."),
     Parameter("padding_scheme", help="For RSA, only oaep."),
 )
-_CIPHERTEXT = (_binary("ciphertext", "The result of encrypt."), *_CIPHER, *_BATCH)
+_CIPHERTEXT = (_binary("ciphertext", "The result of encrypt."), *_CIPHER, *_RESULTS)
 _INPUT = (_binary("input", "The data in base64."), Parameter("algorithm", help="The hash; sha2-256 by default."))
 _SIGNATURE = (
     _INPUT[0],
@@ -149,7 +156,6 @@ _SIGNATURE = (
     Parameter("salt_length", help="For PSS: auto, hash, or a number of bytes."),
     Parameter("marshaling_algorithm", help="asn1, the default, or jws."),
     _CONTEXT,
-    *_BATCH,
 )
 _PROOFS = (Parameter("signature", help="The result of sign."), Parameter("hmac", help="The result of hmac."))
 _USES = (
@@ -162,12 +168,12 @@ _USES = (
         (*_CIPHER, Parameter("bits", "int", "Its size: 128, 256 or 512.")),
     ),
     ("hmac/:name hmac/:name/:urlalgorithm", operations.mac, "Compute an HMAC.", (*_INPUT, _VERSION, *_BATCH)),
-    ("sign/:name sign/:name/:urlalgorithm", operations.sign, "Sign data.", (*_SIGNATURE, _VERSION)),
+    ("sign/:name sign/:name/:urlalgorithm", operations.sign, "Sign data.", (*_SIGNATURE, *_BATCH, _VERSION)),
     (
         "verify/:name verify/:name/:urlalgorithm",
         operations.verify,
         "Check a signature or HMAC.",
-        (*_SIGNATURE, *_PROOFS),
+        (*_SIGNATURE, *_RESULTS, *_PROOFS),
     ),
 )
 
@@ -215,6 +221,7 @@ class Transit(KeyEngine):
         ),
         *_stateless_routes(),
         settings_route(CONFIG_KEY, CONFIG_KEY, _CONFIG, "Read or change the settings for all keys."),
+        *left_out("holdfast sizes its cache of keys by itself", "cache-config"),
         *left_out(
             "holdfast cannot import keys",
             "wrapping_key",

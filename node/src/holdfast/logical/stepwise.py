@@ -13,10 +13,14 @@ from itertools import accumulate
 from json import JSONDecodeError
 from typing import Any
 
-from holdfast.http.complexity import STRING, STRING_CHUNK_BYTES
 from holdfast.logical import numbers
 
 _CHUNK_BYTES = 16 * 1024
+STRING_CHUNK_BYTES = 256 * 1024  # bytes of a string that are counted at once
+# Matches the next part of a string's content, and never ends within an escape. Each repetition of the group costs
+# memory, so their number is limited. The group must not be possessive: Python 3.11.2 then keeps the start of an
+# incomplete escape.
+STRING = re.compile(rb'[^"\\]*(?:\\(?:u[0-9a-fA-F]{4}|[^u])[^"\\]*){0,4096}')
 _MAX_DIGITS = 4_300  # Python's own limit for integers
 MAX_SPACE = 1_048_576  # bytes of consecutive whitespace
 _SPACE = re.compile(rb"[ \t\n\r]*+")
