@@ -99,6 +99,7 @@ LISTENER = Block(
         "tls_cipher_suites": ("OpenSSL's defaults", "The cipher suites for TLS 1.2"),
         "tls_client_ca_file": "The CA for client certificates",
         "tls_require_and_verify_client_cert": "Rejects clients without a certificate from that CA",
+        "tls_cert_logins": "Lets clients [log in](auth-methods.md#certificates) with a certificate from that CA",
         "tls_disable_client_certs": "Does not request client certificates",
         "max_request_size": "The maximum body size in bytes, for requests with a valid token",
         "max_request_json_memory": (

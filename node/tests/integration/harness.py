@@ -229,6 +229,7 @@ class ServerGroup:
     ) -> None:
         self.folder = folder
         self.settings = settings or {}  # added to the top level of each server's configuration
+        self.listener: dict[str, Any] = {}  # added to its listener
         self.tls = tls
         self.servers: dict[str, Server] = {}
         self.keys: list[str] = []
@@ -237,7 +238,9 @@ class ServerGroup:
 
     def add(self, node_id: str, data: Path | None = None) -> Server:
         server = self.servers[node_id] = Server(self.folder / node_id, node_id, data, self.tls)
-        server.config.write_text(json.dumps(json.loads(server.config.read_text()) | self.settings))
+        configuration = json.loads(server.config.read_text())
+        configuration["listener"]["tcp"] |= self.listener
+        server.config.write_text(json.dumps(configuration | self.settings))
         server.token = self.token
         server.start()
         return server

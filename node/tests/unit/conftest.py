@@ -75,11 +75,13 @@ class Node:
         *,
         wrap: float = 0,
         address: str = "",
+        chain: list[bytes] | None = None,
     ) -> tuple[int, Any]:
         body, token = body or {}, self.token if token is None else token
         request = Request(
             _VERBS[method], path, body, token, body=json.dumps(body).encode(), remote_addr=address, wrap_ttl=wrap
         )
+        request.client_chain = lambda: chain or []
         try:
             return await self._call(request)
         except ApiError as error:

@@ -145,7 +145,8 @@ _MOUNT = (
     Parameter(
         "type",
         help=(
-            "kv, kv-v2, pki, ssh or transit for a secrets engine; approle, userpass, jwt, oidc or kubernetes for auth."
+            "kv, kv-v2, pki, ssh or transit for a secrets engine; "
+            "approle, userpass, cert, jwt, oidc or kubernetes for auth."
         ),
     ),
     Parameter("description", help="A human-readable description."),

@@ -174,7 +174,7 @@ class Kubernetes(RoleMethod):
         role = await self.role(name)
         if role is None:
             raise ApiError(400, f'invalid role name "{name}"', cause="invalid credentials")
-        self.check_address(role, request.address)
+        SETTINGS.check_address(role, request.address)
         config, _ = await self.config()
         try:
             claims = await asyncio.to_thread(_local_checks, token, config)

@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 from holdfast.auth.approle.paths import AppRole
+from holdfast.auth.cert.paths import Cert
 from holdfast.auth.jwt.paths import Jwt, Oidc
 from holdfast.auth.kubernetes import Kubernetes
 from holdfast.auth.token.paths import TokenPaths
@@ -12,6 +13,7 @@ from holdfast.framework.backend import BackendType
 
 AUTH: dict[str, type[BackendType]] = {
     "approle": AppRole,
+    "cert": Cert,
     "jwt": Jwt,
     "kubernetes": Kubernetes,
     "oidc": Oidc,

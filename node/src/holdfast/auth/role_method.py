@@ -6,7 +6,6 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, ClassVar
 
-from holdfast.auth import networks
 from holdfast.auth.settings import TokenSettings
 from holdfast.auth.token.entry import TokenEntry
 from holdfast.auth.types import AuthMethod, AuthRequest, TokenLifetime
@@ -16,7 +15,7 @@ from holdfast.framework.routes import DELETE, LIST, READ, UPDATE, MountRoute
 from holdfast.framework.schema import Schema
 from holdfast.framework.view import repeated
 from holdfast.logical.path_spec import Grants
-from holdfast.logical.response import ApiError, Response, denied
+from holdfast.logical.response import ApiError, Response
 from holdfast.storage.types import Version
 
 CONFIG, ROLES = "config", "role/"
@@ -55,14 +54,7 @@ class RoleMethod(AuthMethod):
         stored = (await load(self._view, ROLES + name.lower()))[0] if name else None
         return None if stored is None else self.role_schema.new() | stored
 
-    @staticmethod
-    def check_address(role: Record, address: str) -> None:
-        """Raise ApiError 403 if the role's tokens could not be used from `address`."""
-        bound = SETTINGS.shown(role)["token_bound_cidrs"]
-        if bound and not networks.holds(bound, address):
-            raise denied()
-
-    async def renewal(self, token: TokenEntry) -> TokenLifetime:
+    async def renewal(self, token: TokenEntry, request: AuthRequest) -> TokenLifetime:
         """Return the current token lifetime of the token's role. Raises ApiError 400 if the role no longer exists."""
         name = (token.meta or {}).get("role", "")
         role = await self.role(name)

@@ -16,7 +16,7 @@ from holdfast.auth.types import Authentication, TokenLifetime
 from holdfast.framework.records import Record, given, nanoseconds, seconds, texts
 from holdfast.logical import fields
 from holdfast.logical.path_spec import Parameter
-from holdfast.logical.response import ApiError
+from holdfast.logical.response import ApiError, denied
 
 PARAMETERS = (
     Parameter(
@@ -104,6 +104,12 @@ class TokenSettings:
     def lifetime(self, record: Record) -> TokenLifetime:
         """Return the TTL, maximum TTL and period for the tokens of the role or user `record`."""
         return TokenLifetime(*(self._value(record, name) for name in ("token_ttl", "token_max_ttl", "token_period")))
+
+    def check_address(self, role: Record, address: str) -> None:
+        """Raise ApiError 403 if the role's tokens could not be used from `address`."""
+        bound = self.shown(role)["token_bound_cidrs"]
+        if bound and not networks.holds(bound, address):
+            raise denied()
 
     def authentication(
         self, record: Record, address: str, name: str, metadata: Mapping[str, str], alias: str = ""

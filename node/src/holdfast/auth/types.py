@@ -3,7 +3,7 @@
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator, Awaitable, Callable, Collection, Mapping
+from collections.abc import AsyncIterator, Awaitable, Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import ClassVar
 
@@ -29,6 +29,7 @@ class AuthRequest(MountRequest):
     - `client`: the authenticated caller, or None for a login.
     - `sudo`: whether the caller has the sudo capability on this path.
     - `gone`: returns whether the client has disconnected. It may be called from any thread.
+    - `client_chain`: returns the certificates of the client's TLS handshake in DER, its own first.
     """
 
     address: str
@@ -36,6 +37,7 @@ class AuthRequest(MountRequest):
     client: Client | None
     sudo: bool
     gone: Callable[[], bool]
+    client_chain: Callable[[], Sequence[bytes]] = tuple
 
 
 @dataclass(frozen=True, slots=True)
@@ -56,7 +58,8 @@ class Authentication:
 
     The token's display name is the mount's path followed by `name`. `alias` is the client's name in this auth method,
     which decides its entity, or "" for none. `groups` has the alias names of its external groups. The alias gets
-    `alias_metadata`, or the token's `metadata` if that is None.
+    `alias_metadata`, or the token's `metadata` if that is None. `internal_meta` is stored with the token for its
+    renewals, and never shown.
     """
 
     policies: tuple[str, ...]
@@ -70,6 +73,7 @@ class Authentication:
     alias: str = field(default="", repr=False)
     alias_metadata: Mapping[str, str] | None = None
     groups: tuple[str, ...] = ()
+    internal_meta: Mapping[str, str] = field(default_factory=dict)
 
 
 @dataclass(slots=True, kw_only=True)
@@ -121,9 +125,9 @@ class AuthMethod(BackendType):
         """Return the identity that a login claims, for user lockout. "" means that lockout does not apply."""
         return ""
 
-    async def renewal(self, token: TokenEntry) -> TokenLifetime:
+    async def renewal(self, token: TokenEntry, request: AuthRequest) -> TokenLifetime:
         """Return the lifetime that the current settings allow for a token of this mount.
 
-        Raises ApiError 400 to refuse renewal.
+        Raises ApiError 400 to refuse the renewal that `request` asks for.
         """
         return TokenLifetime(token.ttl, period=token.period)

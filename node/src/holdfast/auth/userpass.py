@@ -84,7 +84,7 @@ class Userpass(AuthMethod):
             raise denied()
         return LoginResponse(who=replace(who, alias_metadata={}))
 
-    async def renewal(self, token: TokenEntry) -> TokenLifetime:
+    async def renewal(self, token: TokenEntry, request: AuthRequest) -> TokenLifetime:
         """Return the user's current token lifetime.
 
         Raises ApiError 400 if the user was deleted or its policies have changed.

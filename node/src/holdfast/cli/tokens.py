@@ -151,10 +151,10 @@ def _needed(text: str) -> str:
 
 
 @click.command(cls=Command, short_help="Log in, and store the token for later commands.")
-@click.argument("words", nargs=-1, metavar="[TOKEN | username=NAME [password=-] | role=NAME]")
+@click.argument("words", nargs=-1, metavar="[TOKEN | username=NAME [password=-] | role=NAME | name=ROLE]")
 @click.option(
     "--method",
-    type=click.Choice(["token", "userpass", "oidc"]),
+    type=click.Choice(["token", "userpass", "oidc", "cert"]),
     default="token",
     help="For AppRole, JWT or Kubernetes: write auth/METHOD/login.",
 )
@@ -180,6 +180,8 @@ def login(
 
     With -method=oidc, a browser opens, and the command waits for the provider's redirect to
     `http://localhost:8250/oidc/callback`. It takes role=NAME, port=NUMBER and skip_browser=true.
+
+    With -method=cert, the certificate in -client-cert logs in. It takes name=ROLE.
     """
     if no_store and no_print:
         raise click.UsageError("-no-store and -no-print together do nothing")
@@ -187,7 +189,8 @@ def login(
     if method == "token":
         answer = _by_token(client.with_settings(wrap_ttl=""), words)
     else:  # A token that is stored must not be wrapped.
-        answer = (_by_browser if method == "oidc" else _by_password)(
+        log_in = {"userpass": _by_password, "oidc": _by_browser, "cert": _by_certificate}[method]
+        answer = log_in(
             client.with_settings(token="", wrap_ttl="" if keep else client.settings.wrap_ttl), path or method, words
         )
     if keep:
@@ -235,6 +238,17 @@ def _by_browser(client: Client, path: str, words: tuple[str, ...]) -> dict[str, 
     return oidc.log_in(client, given.get("mount", path).strip("/"), given)
 
 
+def _by_certificate(client: Client, path: str, words: tuple[str, ...]) -> dict[str, Any]:
+    """Log in with the client certificate and return the response."""
+    if not all(word.startswith(("name=", "mount=")) for word in words):
+        raise click.UsageError("cert takes only name=ROLE and mount=PATH")
+    if not client.settings.client_cert:
+        raise click.UsageError("-method=cert needs -client-cert and -client-key, or BAO_CLIENT_CERT and BAO_CLIENT_KEY")
+    arguments = dict(word.split("=", 1) for word in words)
+    mount = arguments.pop("mount", path).strip("/")
+    return _send_login(client, "cert", f"auth/{mount}/login", arguments)
+
+
 def _by_password(client: Client, path: str, words: tuple[str, ...]) -> dict[str, Any]:
     """Log in with userpass and return the response.
 
@@ -247,15 +261,20 @@ def _by_password(client: Client, path: str, words: tuple[str, ...]) -> dict[str,
     password = given.get("password") or click.prompt("Password (will be hidden)", hide_input=True, err=True)
     place = f"auth/{given.get('mount', path).strip('/')}/login/{given['username']}"
     try:
-        answer: dict[str, Any] = client.send("PUT", place, {"password": password})
+        return _send_login(client, "userpass", place, {"password": password})
     except ClientError as error:
         if error.status == 400 and password.endswith("\n"):
             raise ClientError(
                 f"{error.message}; the password ends with a line break, which counts as part of it: use printf %s"
             ) from None
         raise
+
+
+def _send_login(client: Client, method: str, path: str, body: dict[str, str]) -> dict[str, Any]:
+    """Send a login and return the response. Raise ClientError if it has no token."""
+    answer: dict[str, Any] = client.send("PUT", path, body)
     if not (answer.get("auth") or (client.settings.wrap_ttl and wrapped(answer))):
-        raise ClientError(f"the response of {place} has no token: -path must name a userpass auth method")
+        raise ClientError(f"the response of {path} has no token: -path must name a {method} auth method")
     return answer
 
 

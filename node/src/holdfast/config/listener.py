@@ -40,6 +40,7 @@ _KEYS: dict[str, Reader] = {
     "tls_client_ca_file": v.string,
     "tls_require_and_verify_client_cert": v.boolean,
     "tls_disable_client_certs": v.boolean,
+    "tls_cert_logins": v.boolean,
     "max_request_size": v.integer,
     "max_request_json_memory": lambda value: v.integer(value) or JSON_MEMORY,
     "max_request_json_strings": lambda value: v.integer(value) or JSON_STRINGS,

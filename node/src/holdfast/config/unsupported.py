@@ -108,7 +108,7 @@ LISTENER: Mapping[str, UnsupportedSetting] = {
     "tls_acme_domains": _WARNED,
     "tls_acme_disable_http_challenge": _IGNORED,
     "tls_acme_disable_alpn_challenge": _IGNORED,
-    "x_forwarded_for_client_cert_header": _warned("no auth method uses certificates"),
+    "x_forwarded_for_client_cert_header": _warned("a certificate login needs a TLS handshake with this server"),
     "x_forwarded_for_client_cert_decoders": _WARNED,
     "x_forwarded_for_client_cert_keep_not_forwarded": _WARNED,
     "x_forwarded_for_client_cert_keep_unauthorized": _WARNED,

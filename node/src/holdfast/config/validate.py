@@ -54,6 +54,12 @@ def _check_seals(config: Config, source: str) -> None:
 
 def _check_listener(listener: Listener, source: str) -> None:
     name = f'listener "tcp" {v.join_host_port(*listener.address)}'
+    if listener.tls_cert_logins:
+        for key in ("tls_disable", "tls_disable_client_certs"):
+            if getattr(listener, key):
+                raise ConfigError(f"{source}: {name}: tls_cert_logins conflicts with {key}; remove one of them")
+        if not listener.tls_client_ca_file:
+            raise ConfigError(f"{source}: {name}: tls_cert_logins needs tls_client_ca_file, with the clients' CAs")
     if listener.tls_disable:
         return
     lowest, highest = listener.tls_min_version, listener.tls_max_version

@@ -69,6 +69,7 @@ class Request:
     - `body`, `stream`: the whole body, or its chunks on a streaming route.
     - `forwarded`: whether another server of the cluster forwarded the request.
     - `encoded`: the path as it was received, or "" if that is unknown.
+    - `client_chain`: returns the client's certificates in DER, if the listener has verified them and allows logins.
 
     The pipeline sets the rest. `client` and `acl` are None if the route needs no token.
     """
@@ -87,6 +88,7 @@ class Request:
     request_id: str = ""
     forwarded: bool = False
     encoded: str = ""
+    client_chain: Callable[[], Sequence[bytes]] = tuple
     wrap_ttl: float = 0.0  # In seconds. 0 means that the response is not wrapped.
 
     route: BaseRoute[Any] | None = None

@@ -4,12 +4,16 @@
 The head of a forwarded request is the msgpack array `[method, target, [[name, value]…], remote address]`. The head of
 its response is `[status, [[name, value]…]]`. The bodies follow unchanged. The head `["gone", request id]` tells the
 leader that the client of a write has closed its connection. Earlier versions refuse it as malformed.
+
+A standby passes on only certain headers of its client, and adds its own. One has the certificates of the client's TLS
+handshake. It is read only here, from the cluster connection, and earlier versions neither send nor read it.
 """
 
 from __future__ import annotations
 
 import asyncio
 import contextlib
+from base64 import b64decode, b64encode
 from collections.abc import AsyncIterator, Awaitable, Callable
 from functools import partial
 from typing import Any, TypeVar
@@ -17,6 +21,7 @@ from urllib.parse import unquote
 
 import msgpack
 
+from holdfast.core.mounts.entry import AUTH_PATH
 from holdfast.core.request import Request
 from holdfast.http.complexity import JsonLimits
 from holdfast.http.context import Context
@@ -48,6 +53,7 @@ _FORWARDED_HEADERS = (
     b"range",
 )
 _LIMITS = b"x-holdfast-limits"  # The receiving listener's limits: body size, JSON memory, JSON strings.
+_CLIENT_CHAIN = b"x-holdfast-client-chain"  # Certificates in base64, separated by spaces.
 _READS = ("GET", "HEAD", "LIST", "SCAN")  # These can be retried if the response was lost.
 _MAX_HEADERS = 100
 _GONE = "gone"
@@ -209,6 +215,7 @@ def request_of(head: bytes) -> Request:
         request_id=carried.get(b"x-request-id", b"").decode("latin-1"),
         forwarded=True,
         abandoned=_ABANDONED in carried,
+        client_chain=lambda: [b64decode(item) for item in carried.get(_CLIENT_CHAIN, b"").split()],
     )
 
 
@@ -256,6 +263,8 @@ def _pack(context: Context, request: Request) -> bytes:
     headers.append((b"x-request-id", request.request_id.encode("latin-1")))
     if request.abandoned:
         headers.append((_ABANDONED, b"1"))
+    if request.path.startswith(AUTH_PATH) and (chain := request.client_chain()):  # for logins and renewals
+        headers.append((_CLIENT_CHAIN, b" ".join(map(b64encode, chain))))
     if context.pipeline.audit.headers:
         headers += context.pipeline.audit.carried(request)
     json = context.json_limits

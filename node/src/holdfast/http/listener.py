@@ -35,6 +35,7 @@ class Listener:
     tls_client_ca_file: str = ""
     tls_require_and_verify_client_cert: bool = False
     tls_disable_client_certs: bool = False
+    tls_cert_logins: bool = False  # Only holdfast has this (docs/decisions/0062).
     max_request_size: int = 33_554_432
     max_request_json_memory: int = JSON_MEMORY  # negative: no limit
     max_request_json_strings: int = JSON_STRINGS

@@ -11,7 +11,8 @@ from __future__ import annotations
 
 import asyncio
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
+from functools import partial
 from typing import Any
 from urllib.parse import unquote
 
@@ -26,6 +27,7 @@ from holdfast.http.cycle import ApiCycle
 from holdfast.http.exchange import DRAIN, Exchange
 from holdfast.http.listener import Listener
 from holdfast.http.request import request_id
+from holdfast.http.tls import client_chain
 from holdfast.http.upgrade import ResumedParserCallbacks, head_without_upgrade
 from holdfast.logical.response import ApiError
 
@@ -52,6 +54,7 @@ class ApiProtocol(HttpToolsProtocol):
 
     head_timeout: float = 10.0
     write_timeout: float = 0.0
+    cert_logins: bool = False
     application: Application
     released: Callable[[], None] = staticmethod(lambda: None)  # called when the connection closes
 
@@ -83,6 +86,7 @@ class ApiProtocol(HttpToolsProtocol):
         self._made = 0.0
         self._active = 0.0  # loop time of the last received data or sent response
         self._evicted = False
+        self._client_chain: Callable[[], Sequence[bytes]] = tuple
         self._idle_since: float | None = None  # loop time, or None during a request
         self._stuck_since: float | None = None  # loop time at which the client stopped reading a response
 
@@ -122,6 +126,8 @@ class ApiProtocol(HttpToolsProtocol):
 
     def connection_made(self, transport: asyncio.Transport) -> None:  # type: ignore[override]
         super().connection_made(transport)
+        if self.cert_logins:
+            self._client_chain = partial(client_chain, transport.get_extra_info("ssl_object"))
         self._made = self._active = self.loop.time()
         self._start_head_timer()
 
@@ -329,6 +335,7 @@ class ApiProtocol(HttpToolsProtocol):
             request_id=request_id(),
             encoded=encoded,
         )
+        request.client_chain = self._client_chain
         before: Any = self.cycle
         self._behind = None if before is None or before.response_complete else before
         self.cycle = self._exchange = Exchange(  # type: ignore[assignment]
@@ -534,6 +541,10 @@ def _target(url: bytes) -> tuple[str, bytes]:
 
 
 def protocol_class(listener: Listener, application: Application) -> type[ApiProtocol]:
-    """Return a subclass of `ApiProtocol` with the time limits of `listener`."""
+    """Return a subclass of `ApiProtocol` with the settings of `listener`."""
     limits = {"head_timeout": listener.http_read_header_timeout, "write_timeout": listener.http_write_timeout}
-    return type("ListenerProtocol", (ApiProtocol,), {**limits, "application": application})
+    return type(
+        "ListenerProtocol",
+        (ApiProtocol,),
+        {**limits, "cert_logins": listener.tls_cert_logins, "application": application},
+    )

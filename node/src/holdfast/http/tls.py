@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The TLS context of a listener, and explanations of certificate and handshake errors."""
+"""The TLS context of a listener, the certificates of its clients, and explanations of TLS errors."""
 
 from __future__ import annotations
 
@@ -7,7 +7,9 @@ import contextlib
 import re
 import socket
 import ssl
+import sys
 from contextvars import ContextVar
+from itertools import accumulate
 from pathlib import Path
 from typing import Any
 
@@ -19,6 +21,7 @@ from cryptography.x509.oid import NameOID
 from holdfast.http.listener import Listener
 
 _VERSIONS = {"tls12": ssl.TLSVersion.TLSv1_2, "tls13": ssl.TLSVersion.TLSv1_3}
+_MAX_CHAIN_BYTES = 32_768  # A chain must fit into the head of a forwarded request.
 
 
 _SUITE = re.compile(r"TLS_(RSA|ECDHE_RSA|ECDHE_ECDSA)_WITH_[A-Z0-9_]+")
@@ -85,7 +88,27 @@ def server_context(listener: Listener) -> ssl.SSLContext:
         context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN
         wanted = listener.tls_require_and_verify_client_cert
         context.verify_mode = ssl.CERT_REQUIRED if wanted else ssl.CERT_OPTIONAL
+    if listener.tls_cert_logins:
+        # A ticket has the client's certificate without its intermediates. The session cache of TLS 1.2 has both.
+        context.num_tickets = 0
+        context.options |= ssl.OP_NO_TICKET | ssl.OP_NO_RENEGOTIATION
     return context
+
+
+def client_chain(session: ssl.SSLObject) -> list[bytes]:
+    """Return the certificates that a client has sent, in DER, as far as they fit into 32 KiB.
+
+    The handshake has verified the first, and that the client has its key. The others may be anything.
+    """
+    if session.getpeercert(binary_form=True) is None:
+        return []
+    if sys.version_info >= (3, 13):
+        chain = session.get_unverified_chain()
+    else:
+        certificates = session._sslobj.get_unverified_chain()  # type: ignore[attr-defined]
+        chain = [ssl.PEM_cert_to_DER_cert(certificate.public_bytes()) for certificate in certificates]
+    sizes = accumulate(map(len, chain))
+    return [der for der, size in zip(chain, sizes, strict=True) if size <= _MAX_CHAIN_BYTES]
 
 
 _HINTS = {

@@ -116,7 +116,7 @@ class AppRole(AuthMethod):
 
         return LoginResponse(who=who, spend=spend)
 
-    async def renewal(self, token: TokenEntry) -> TokenLifetime:
+    async def renewal(self, token: TokenEntry, request: AuthRequest) -> TokenLifetime:
         """Return the current token lifetime of the token's role. Raises ApiError 400 if the role no longer exists."""
         name = (token.meta or {}).get("role_name", "")
         role = await self._store.role(name)

@@ -93,7 +93,7 @@ class Jwt(RoleMethod):
             raise invalid_credentials(f'role "{name}" could not be found')
         if role["role_type"] != role_type:
             raise invalid_credentials(f"role with {role['role_type']} role_type is not allowed at this path")
-        self.check_address(role, address)
+        SETTINGS.check_address(role, address)
         return role
 
     async def _response(self, name: str, role: Record, found: claims.Claims, request: AuthRequest) -> Response:

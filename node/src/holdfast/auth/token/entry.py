@@ -33,6 +33,7 @@ class TokenEntry:
     - `parent`: the salted ID of the parent, or "" for an orphan.
     - `expires`: None if the token never expires.
     - `internal_meta`: never shown to clients. For login and wrapping tokens, it holds the issuer's `mount_accessor`.
+      An auth method may add what it checks at a renewal.
     - `role`: the token role that the token was created with, or "".
     - `entity_id`: the entity whose policies the token also has, or "".
     """

@@ -69,7 +69,7 @@ class TokenPaths(BackendType):
         limits: TtlLimits,
         tokens: TokenStore,
         has_policy: Callable[[str], Awaitable[object]],
-        renewal: Callable[[TokenEntry], Awaitable[tuple[TtlLimits, TokenLifetime]]],
+        renewal: Callable[[TokenEntry, AuthRequest], Awaitable[tuple[TtlLimits, TokenLifetime]]],
         check_format: Callable[[], None],
         identities: IdentityStore,
         accessor: str,
@@ -257,7 +257,7 @@ class TokenPaths(BackendType):
         elif known.path.startswith(_MOUNT):
             limits, lifetime = self.limits, TokenLifetime(_granted(known), period=known.period)
         else:
-            limits, lifetime = await self._renewal(known)
+            limits, lifetime = await self._renewal(known, request)
 
         def change(entry: TokenEntry) -> None:
             warnings.clear()

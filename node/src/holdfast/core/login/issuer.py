@@ -123,7 +123,7 @@ class TokenIssuer:
         for mount in list(self._mounts.auth.values()):
             await self.locked.tidy(mount.entry)
 
-    async def renewal(self, token: TokenEntry) -> tuple[TtlLimits, TokenLifetime]:
+    async def renewal(self, token: TokenEntry, request: AuthRequest) -> tuple[TtlLimits, TokenLifetime]:
         """Return the current TTL limits and token lifetime from the auth method that issued `token`.
 
         Raises ApiError 400 if the token may not be renewed.
@@ -131,7 +131,7 @@ class TokenIssuer:
         mount = self._mounts.match_auth(token.path)
         if mount is None or not isinstance(mount.engine, AuthMethod) or not token.issued_by(mount.entry.accessor):
             raise ApiError(400, "the auth method of this token has been disabled; log in again")
-        return mount.limits, await mount.engine.renewal(token)
+        return mount.limits, await mount.engine.renewal(token, request)
 
 
 def _token_for(who: Authentication, mount: Mount, path: str) -> tuple[TokenEntry, list[str]]:
@@ -165,6 +165,6 @@ def _token_for(who: Authentication, mount: Mount, path: str) -> tuple[TokenEntry
         meta=dict(who.metadata) or None,
         expires=now + ttl,
         bound_cidrs=list(who.bound_cidrs) or None,
-        internal_meta={"mount_accessor": mount.entry.accessor},
+        internal_meta={**who.internal_meta, "mount_accessor": mount.entry.accessor},
     )
     return entry, warnings

@@ -35,6 +35,7 @@ def to_mount_request(request: Request, mount: Mount, client: Client | None) -> M
         client,
         sudo,
         request.gone,
+        request.client_chain,
         exists=request.exists,
     )
 

@@ -11,7 +11,7 @@ import { empty, facts, heading, links, tabs } from "../widgets.js";
 /** @import {Content} from "../dom.js" */
 
 /** @type {Record<string, string>} The folder in which each auth method lists its users or roles. */
-const ROLES = { userpass: "users", approle: "role", token: "roles", jwt: "role", oidc: "role", kubernetes: "role" };
+const ROLES = { userpass: "users", approle: "role", cert: "certs", token: "roles", jwt: "role", oidc: "role", kubernetes: "role" };
 
 /** @type {Record<string, string>} The fields whose items have a page of their own, and its section. */
 const LINKED = {

@@ -1,0 +1,144 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Certificate logins, with chains that a listener is assumed to have verified."""
+
+from __future__ import annotations
+
+import ssl
+from base64 import b64decode
+from typing import Any
+
+import pytest
+
+from holdfast.remote.service import Service
+from tests.cert_logins import CA, CRL, MIDDLE, OTHER, PLAIN, ROOT, SERVERS_ONLY, TABLE, WEB, Holder
+
+ROLE = "auth/cert/certs/web"
+CRL_PATH = "auth/cert/crls/ca"
+
+
+@pytest.fixture
+async def node(leader: Any) -> Any:
+    await leader.done("POST", "sys/auth/cert", {"type": "cert"})
+    await leader.done("POST", ROLE, {"certificate": ROOT.pem, "token_policies": "Web"})
+    return leader
+
+
+async def send(node: Any, client: Holder | None, path: str = "cert/login", token: str = "", **body: Any) -> Any:
+    """Return the `auth` of the response, or else its error."""
+    chain = [holder.der for holder in client.chain] if client else []
+    status, response = await node.call("POST", f"auth/{path}", body, token, address="127.0.0.1", chain=chain)
+    assert status in (200, 400, 403)
+    return response["auth"] if status == 200 else response["errors"][0]
+
+
+async def test_the_table_of_verdicts(node: Any) -> None:
+    await node.done("POST", CRL_PATH, {"crl": CRL})
+    for number, row in enumerate(TABLE):
+        await node.done("POST", f"auth/cert/certs/r{number}", row.role)
+        result = await send(node, row.client, name=f"R{number}")
+        assert ("client_token" in result) == row.accepted, (row.name, result)
+
+
+async def test_without_a_name_a_single_certificate_comes_before_the_first_ca(node: Any) -> None:
+    for name, trusted in {"a": OTHER, "b": ROOT, "z": WEB}.items():
+        await node.done("POST", f"auth/cert/certs/{name}", {"certificate": trusted.pem})
+    assert [(await send(node, client))["metadata"]["cert_name"] for client in (WEB, PLAIN)] == ["z", "b"]
+    for name in ("missing", "../config", "a/", "x" * 30_000):
+        assert "invalid certificate" in await send(node, WEB, name=name)
+    assert "tls_cert_logins" in await send(node, None)
+
+
+async def test_the_search_ends_among_cas_that_all_sign_each_other(node: Any) -> None:
+    issuers = [Holder("CN=other", OTHER, CA, key=OTHER.key) for _ in range(30)]
+    assert "invalid certificate" in await send(node, Holder("CN=a", OTHER).sending(*issuers))
+
+
+async def test_a_role_that_cannot_be_enforced_is_refused_by_name(node: Any) -> None:
+    before = (await node.done("GET", ROLE))["data"]
+    for field, value in (
+        ("ocsp_enabled", True),
+        ("ocsp_ca_certificates", OTHER.pem),
+        ("ocsp_servers_override", "http://127.0.0.1"),
+        ("ocsp_fail_open", True),
+        ("ocsp_query_all_servers", True),
+        ("allowed_organizations", "shop"),
+        ("required_extensions", "1.2.3"),
+        ("required_extensions", "hex:1.2.3:00"),
+        ("certificate", ""),
+        ("certificate", ROOT.pem + ssl.DER_cert_to_PEM_cert(b"broken")),
+        ("certificate", Holder("CN=a", ROOT, SERVERS_ONLY).pem),
+    ):
+        status, response = await node.call("POST", ROLE, {field: value})
+        assert status == 400
+        assert field in response["errors"][0]
+    assert (await node.done("GET", ROLE))["data"] == before
+    assert (await node.call("POST", ROLE, before))[0] == 204
+
+
+async def test_a_renewal_needs_the_same_certificate_and_a_role_that_still_accepts_it(node: Any) -> None:
+    auth = await send(node, PLAIN)
+
+    async def renew(client: Holder | None) -> Any:
+        return await send(node, client, "token/renew-self", auth["client_token"])
+
+    await node.done("POST", ROLE, {"lease": 300})
+    assert (await renew(PLAIN))["lease_duration"] == 300
+    assert "not the one of the login" in await renew(Holder("CN=plain", ROOT, key=PLAIN.key))
+    assert "no client certificate" in await renew(None)
+    assert "no client certificate" in await send(
+        node, None, "token/renew-accessor", node.token, accessor=auth["accessor"]
+    )
+    await node.done("POST", ROLE, {"allowed_names": "other"})
+    assert "no chain matching" in await renew(PLAIN)
+    await node.done("POST", "auth/cert/config", {"disable_binding": True})
+    assert "client_token" in await renew(None)
+    await node.done("POST", ROLE, {"token_policies": "other"})
+    assert "policies have changed" in await renew(PLAIN)
+    await node.done("DELETE", ROLE)
+    assert "no longer exists" in await renew(PLAIN)
+
+
+async def test_the_alias_is_the_common_name_and_gets_metadata_on_request(node: Any) -> None:
+    await node.done("POST", ROLE, {"allowed_metadata_extensions": "1.2.3.1,1.2.3.9"})
+    for enabled in (False, True):
+        await node.done("POST", "auth/cert/config", {"enable_identity_alias_metadata": enabled})
+        auth = await send(node, WEB)
+        assert {name: value for name, value in auth["metadata"].items() if "-" in name} == {"1-2-3-1": "blue:1"}
+        (alias,) = (await node.done("GET", f"identity/entity/id/{auth['entity_id']}"))["data"]["aliases"]
+        assert alias["name"] == "web.shop.test"
+        assert (alias["metadata"] or {}) == (auth["metadata"] if enabled else {})
+
+
+async def test_each_change_of_a_crl_counts_at_once(node: Any) -> None:
+    await node.done("POST", CRL_PATH, {"crl": ROOT.crl()})
+    assert "client_token" in await send(node, WEB)
+    await node.done("POST", CRL_PATH, {"crl": ROOT.crl() + MIDDLE.crl(WEB)})
+    for body in ({}, {"crl": ROOT.pem}, {"url": "ca.crl"}):
+        assert (await node.call("POST", CRL_PATH, body))[0] == 400
+    assert "a CRL names it" in await send(node, WEB)
+    await node.done("DELETE", CRL_PATH)
+    assert "client_token" in await send(node, WEB)
+
+
+async def test_an_outdated_crl_is_downloaded_again_and_survives_a_failure(
+    node: Any, monkeypatch: Any, caplog: Any
+) -> None:
+    in_der = b64decode(ROOT.crl(PLAIN, days_left=-1).split("-----")[2])
+    responses = [(200, in_der), (503, b""), (200, MIDDLE.crl(WEB).encode()), (200, in_der)]
+
+    async def fetch(*_: Any) -> tuple[int, bytes]:
+        return responses.pop(0)
+
+    monkeypatch.setattr(Service, "fetch", fetch)
+    await node.done("POST", CRL_PATH, {"url": "http://127.0.0.1/crl"})
+    for revoked in (PLAIN, WEB, WEB):
+        await (await node.core.ready()).mounts.periodic()
+        assert "a CRL names it" in await send(node, revoked)
+    assert "out of date" in caplog.text
+
+
+async def test_it_waits_for_the_end_of_an_upgrade(leader: Any) -> None:
+    leader.cluster.format = 5
+    status, response = await leader.call("POST", "sys/auth/cert", {"type": "cert"})
+    assert status == 400
+    assert "finish-upgrade" in response["errors"][0]
