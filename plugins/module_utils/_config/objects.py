@@ -137,9 +137,10 @@ def compare(client: Client, waiter: Waiter, entry: Entry, table: mounts.Table) -
     if "role_id" in entry.data and "role_id" not in actual and entry.path.startswith("auth/"):
         role_id_fields = read(client, waiter, f"{entry.path}/role-id") or {}  # AppRole returns it only there.
         actual = {**actual, **role_id_fields}
-    # A database's connection is returned one level deeper.
-    if isinstance(actual.get("connection_details"), dict):
-        actual = {**actual["connection_details"], **actual}
+    # A database's connection and the URL of a CRL are returned one level deeper.
+    for name in ("connection_details", "cdp"):
+        if isinstance(actual.get(name), dict):
+            actual = {**actual[name], **actual}
     if _names_stored_issuer(client, waiter, entry, actual, table):
         actual = {**actual, "issuer_ref": entry.data["issuer_ref"]}
     fixed: Fields = {}

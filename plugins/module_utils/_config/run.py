@@ -43,7 +43,7 @@ CONNECTIONS = 8  # Objects are read in parallel, so that a distant controller do
 BUILT_IN = ("sys/", "auth/token/")  # Every server has these paths, even if the token cannot see their mounts.
 REPLACE_ADVICE = "To replace the key, name that path in resend (in the playbooks: holdfast_config_resend_only)"
 # The mount types whose names ignore case.
-CASELESS = ("userpass", "approle", "token", "jwt", "oidc", "kubernetes", "identity")
+CASELESS = ("userpass", "approle", "token", "cert", "jwt", "oidc", "kubernetes", "identity")
 
 
 def destroys_data(entry: Entry) -> bool:

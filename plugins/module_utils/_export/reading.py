@@ -200,6 +200,10 @@ class Reading:
     def _add(self, family: str, relative_route: str, path: str, actual: Fields) -> None:
         route = f"{family}/{relative_route}"
         export = self._export
+        if route == tables.LOGIN_CRL:
+            actual = actual.get("cdp") or {}
+            if not actual:
+                export.left_out[path] = "the server keeps only its serial numbers; declare the CRL, or they can log in"
         if not actual:
             return
         if route in tables.LEFT_OUT:

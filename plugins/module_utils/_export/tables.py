@@ -46,6 +46,7 @@ SECRETS = {
 }
 # Secrets that an object may have without showing it. It is exported, and the secret is listed.
 MAY_HAVE = {"kubernetes/config": "service_account_jwt", "auth/approle/role/{}": "its role ID and secret IDs"}
+LOGIN_CRL = "auth/cert/crls/{}"  # It is exported only if it has a URL.
 # Settings that cannot be read, by the type of their mount.
 UNREADABLE = {"rabbitmq": "config/connection"}
 # A database connection returns any field that it was given. Of its texts, only these are known to be no secrets.

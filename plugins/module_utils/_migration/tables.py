@@ -109,7 +109,7 @@ AUTH_METHODS: t.Mapping[str, t.Sequence[Listing]] = {
     "jwt": (_CONFIG, _in("role")),
     "oidc": (_CONFIG, _in("role")),
     "kubernetes": (_CONFIG, _in("role")),
-    "cert": (_in("certs"),),
+    "cert": (_CONFIG, _in("certs"), _in("crls", "CRL")),
     "ldap": (_in("groups", "group"), _in("users", "user")),
     "kerberos": (_in("groups", "group"),),
     "radius": (_in("users", "user"),),

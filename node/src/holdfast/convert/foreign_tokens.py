@@ -13,6 +13,8 @@ from holdfast.logical import fields, numbers
 
 LEASES = "sys/expire/id/"
 LEASE_INDEX = "sys/expire/token/"
+# What a cert auth method stores with a token, and compares at a renewal.
+_CERTIFICATE_BINDING = ("certificate", "subject_key_id", "authority_key_id")
 # The fields of an entry that the converter knows. holdfast would ignore `inline_policy` and `no_identity_policies`.
 FIELDS = frozenset((
     "type", "id", "external_id", "accessor", "parent", "policies", "path", "meta", "internal_meta", "display_name",
@@ -40,6 +42,10 @@ def _sha1(data: bytes) -> str:
 def lease_key(path: str, name: str) -> str:
     """Return the storage key of the lease of a token that was issued at `path` and is stored under `name`."""
     return LEASES + "/".join(segment for segment in (*path.split("/"), name) if segment)
+
+
+def _binding(internal: Record | None) -> dict[str, str]:
+    return {name: value for name, value in (internal or {}).items() if name in _CERTIFICATE_BINDING}
 
 
 def decode(stored: Record, lease: Record | None) -> TokenEntry:
@@ -72,6 +78,7 @@ def decode(stored: Record, lease: Record | None) -> TokenEntry:
         last_renewal=unix_time(lease.get("last_renewal_time")),
         cubbyhole_id=stored.get("cubbyhole_id") or random_text(),
         bound_cidrs=stored.get("bound_cidrs") or None,
+        internal_meta=_binding(auth.get("internal_data")) or None,
         role=role,
         entity_id=stored.get("entity_id") or "",
     )
@@ -114,7 +121,8 @@ def encode(salt: bytes, token: str, parent: str, entry: TokenEntry) -> dict[str,
         key = lease_key(entry.path, name)
         meta = entry.meta or {}
         # At a renewal, AppRole reads `role_name`, and JWT and Kubernetes read `role`.
-        internal = {field: meta[field] for field in ("role_name", "role") if field in meta}
+        internal: Record = {field: meta[field] for field in ("role_name", "role") if field in meta}
+        internal |= _binding(entry.internal_meta)
         # The lease names no entity. A renewal sets the entity's external groups to those in the lease, and holdfast
         # does not record which groups a login has reported.
         records[key] = {

@@ -14,7 +14,19 @@ from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any
 
-from holdfast.convert import differences, encoding, key_mounts, kv, logins, losses, pki, role_methods, ssh, transit
+from holdfast.convert import (
+    cert_logins,
+    differences,
+    encoding,
+    key_mounts,
+    kv,
+    logins,
+    losses,
+    pki,
+    role_methods,
+    ssh,
+    transit,
+)
 from holdfast.convert.behaviour import rows
 from holdfast.convert.move import Move
 from holdfast.convert.products import PRODUCTS, VAULT, Product
@@ -155,7 +167,7 @@ def _only_in_openbao(move: Move, mount: MountEntry) -> str:
 
 
 _SHARED_ENGINES = ("database", "kubernetes", "ldap", "openldap", "rabbitmq", "totp")
-_SHARED_AUTH = ("cert", "kerberos", "ldap", "radius")
+_SHARED_AUTH = ("kerberos", "ldap", "radius")
 _SHARED = Kind(_carry, (VAULT,), _only_in_openbao)
 KINDS: dict[tuple[str, str], Kind] = {
     **{("mounts", name): _SHARED for name in _SHARED_ENGINES},
@@ -170,6 +182,7 @@ KINDS: dict[tuple[str, str], Kind] = {
     ("mounts", "kv"): Kind(kv.convert),
     ("auth", "token"): Kind(_elsewhere),
     ("auth", "approle"): Kind(logins.convert_approle),
+    ("auth", "cert"): _with_holdfast(cert_logins.convert, cert_logins.obstacle),
     ("auth", "userpass"): Kind(logins.convert_userpass),
 }
 """The rules by table and type."""

@@ -28,23 +28,30 @@ TYPES = tuple(_SCHEMAS)
 _FOREIGN_CIDRS = "BoundCIDRs"  # The key of `bound_cidrs` in a Kubernetes role of OpenBao or Vault.
 
 
-def obstacle(move: Move, mount: MountEntry) -> str:
-    """Return why a mount cannot move, or "" if it can."""
-    stores = move.stores
+def mount_problem(move: Move, mount: MountEntry, folders: tuple[str, ...]) -> str:
+    """Return why an auth method with a config and records in `folders` cannot move whatever they say, or ""."""
     target = move.target.title
     if not move.target.has_mfa and move.identity.any_login_needs_mfa(mount):
         return f"some of its logins may require MFA, which {target} does not have"
-    for key in stores.unclaimed(mount.data):
+    for key in move.stores.unclaimed(mount.data):
         name = key.removeprefix(mount.data)
-        if name != CONFIG and not name.startswith(ROLES):
+        if name != CONFIG and not name.startswith(folders):
             return f"{target} does not read its record {name}"
+    return ""
+
+
+def obstacle(move: Move, mount: MountEntry) -> str:
+    """Return why a mount cannot move, or "" if it can."""
+    stores = move.stores
+    if problem := mount_problem(move, mount, (ROLES,)):
+        return problem
     if mount.data + CONFIG not in stores.old:
         return ""
     config = stores.record(mount.data + CONFIG)
     schema = _SCHEMAS[mount.type][0]
     problem = schema.problem(config) if mount.type == _KUBERNETES else jwt.config_problem(config)
     if problem:
-        return f"{target} cannot use its config ({problem})"
+        return f"{move.target.title} cannot use its config ({problem})"
     return move.unknown_settings(config, schema.new())
 
 

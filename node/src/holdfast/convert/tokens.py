@@ -138,7 +138,7 @@ def _move_in(move: Move, salt: bytes, token: _Token) -> None:
     salted_parent = salted_id(salt, entry.parent) if entry.parent else ""
     internal_meta = None
     if mount is not None and mount.type != "token":
-        internal_meta = {"mount_accessor": mount.accessor}
+        internal_meta = {**(entry.internal_meta or {}), "mount_accessor": mount.accessor}
     entry = replace(
         entry,
         entity_id=entity_id,

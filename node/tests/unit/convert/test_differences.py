@@ -25,6 +25,7 @@ from holdfast.engines.kv2_model import Config
 from holdfast.framework.records import SECOND
 from holdfast.protobuf import number
 from holdfast.storage.types import ABSENT
+from tests.cert_logins import ROOT
 from tests.unit.convert.engines import pki, ssh, transit
 from tests.unit.convert.snapshots import Snapshot
 
@@ -49,6 +50,17 @@ def jwt(config: dict[str, Any], **role: Any) -> Fill:
 
 def kubernetes(**config: Any) -> Fill:
     return lambda old: old.put(old.mount("auth/m/", "kubernetes") + "config", KUBERNETES | config)
+
+
+def cert(has_token: bool = False, **config: Any) -> Fill:
+    def fill(old: Snapshot) -> None:
+        data = old.mount("auth/m/", "cert")
+        old.put(data + "config", config)
+        old.put(data + "cert/r", {"Certificate": ROOT.pem})
+        if has_token and old.product is not HOLDFAST:
+            old.put(foreign_tokens.lease_key("auth/m/login", "hash"), {"auth": {"renewable": True}})
+
+    return fill
 
 
 def approle(networks: list[str] | None = None, **settings: Any) -> Fill:
@@ -202,6 +214,10 @@ CASES = [
     Case("strict-matching", policy("identity/group/name/admins", capability="deny"), POLICY, "note", "consent"),
     Case("list-rules", nested_rules, POLICY, "consent", "consent", VAULT),
     Case("list-rules", nested_rules, POLICY, "", ""),
+    Case("cert-listener", cert(), "auth/m/", "consent", "consent"),
+    Case("cert-renewal", cert(), "auth/m/", "note", "", VAULT),
+    Case("cert-renewal", cert(has_token=True), "auth/m/", "consent", "", VAULT),
+    Case("cert-renewal", cert(has_token=True, disable_binding=True), "auth/m/", "", "", VAULT),
     Case("lease-paths", policy("sys/revoke-prefix/*"), POLICY, "", "consent"),
     Case("any-key-type", pki({"role/r": {"key_type": "any"}}), "m/roles/r", "note", "consent", VAULT),
     Case("rsa-padding", rsa_key, "m/keys/k", "consent", "", VAULT),
@@ -238,7 +254,7 @@ async def test_a_row_has_its_outcome_in_each_direction(case: Case) -> None:
 
 def test_every_row_has_a_case_and_a_usable_name() -> None:
     tested_below = {"template-values", "repeated-attribute"}
-    found_through_the_api = {"cert-renewal", "request-limits"}
+    found_through_the_api = {"request-limits"}
     assert {case.name for case in CASES} == rows.NAMES - tested_below - found_through_the_api
     assert all(re.fullmatch(r"[a-z-]+", name) for name in rows.NAMES)
 

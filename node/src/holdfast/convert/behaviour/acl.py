@@ -20,7 +20,7 @@ _SHORTHANDS = {
 }
 # A path up to a name whose case the server ignores.
 _CASELESS = re.compile(
-    r"(?:(?:sys|\+)/(?:policy|policies/(?:acl|\+))|auth/.+?/(?:role|users|login|certs|\+)"
+    r"(?:(?:sys|\+)/(?:policy|policies/(?:acl|\+))|auth/.+?/(?:role|users|login|certs|crls|\+)"
     r"|(?P<identity>(?:identity|\+)/(?:entity|group|\+)/name|identity/(?:entity|group|\+)/\+))"
     r"/(?P<name>[^+*/][^*/]*)"
 )

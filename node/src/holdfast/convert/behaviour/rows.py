@@ -83,7 +83,7 @@ APPROLE_ADDRESS = Difference(
 )
 LOGIN_ADDRESS = Difference(
     "bind-ip",
-    "a user, or a JWT, OIDC or Kubernetes role, with `token_strictly_bind_ip`",
+    "a user, or a certificate, JWT, OIDC or Kubernetes role, with `token_strictly_bind_ip`",
     APPROLE_ADDRESS.usual,
     APPROLE_ADDRESS.deviation,
     Outcome.NONE,  # Vault cannot store it. A snapshot that has it is from OpenBao 2.0, which has Vault's layout.
@@ -357,6 +357,12 @@ RSA_PADDING = Difference(
     "clients may encrypt with `padding_scheme=pkcs1v15`",
     outward=Outcome.NONE,
     releases=(Releases("vault", since="1.19"),),
+)
+CERT_LISTENER = Difference(
+    "cert-listener",
+    "a certificate auth method that has roles",
+    "a login also needs a listener with `tls_cert_logins`, whose `tls_client_ca_file` trusts the certificate",
+    "any certificate that a role trusts can log in",
 )
 CERT_RENEWAL = Difference(
     "cert-renewal",
