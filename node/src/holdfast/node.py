@@ -33,6 +33,7 @@ from holdfast.http.app import Application
 from holdfast.http.budget import ANONYMOUS_TOTAL_LIMIT, BODIES_LIMIT, Budget
 from holdfast.http.complexity import JsonLimits
 from holdfast.http.context import Context
+from holdfast.http.downloads import Downloads
 from holdfast.http.message import Headers
 from holdfast.http.server import HttpServer, listener_metrics
 from holdfast.http.tls import TlsError, server_context
@@ -90,6 +91,7 @@ class Node:
             self.core.metrics.sources += [partial(listener_metrics, self.servers), pipeline.traffic.figures]
             bodies = Budget(max(BODIES_LIMIT, *(2 * listener.max_request_size for listener in self.config.listeners)))
             anonymous_bodies, places = Budget(ANONYMOUS_TOTAL_LIMIT), ConnectionSlots()
+            downloads = Downloads()
             ui = WebUi() if self.config.ui else None
             for listener in self.config.listeners:
                 app = Application(
@@ -99,6 +101,7 @@ class Node:
                         max_request_size=listener.max_request_size,
                         bodies=bodies,
                         anonymous_bodies=anonymous_bodies,
+                        downloads=downloads,
                         json_limits=JsonLimits(listener.max_request_json_memory, listener.max_request_json_strings),
                         max_request_duration=listener.max_request_duration,
                         read_timeout=listener.http_read_timeout,

@@ -10,6 +10,7 @@ from holdfast.core.pipeline.pipeline import Pipeline
 from holdfast.eventloop.fair_share import FairScheduler
 from holdfast.http.budget import ANONYMOUS_TOTAL_LIMIT, Budget
 from holdfast.http.complexity import JsonLimits
+from holdfast.http.downloads import Downloads
 from holdfast.http.message import Headers
 from holdfast.http.proxies import Proxies
 from holdfast.http.ui import WebUi
@@ -26,6 +27,7 @@ class Context:
     bodies: Budget = field(default_factory=Budget)
     # for unauthenticated requests, within `bodies`
     anonymous_bodies: Budget = field(default_factory=lambda: Budget(ANONYMOUS_TOTAL_LIMIT))
+    downloads: Downloads = field(default_factory=Downloads)
     rounds: FairScheduler = field(default_factory=FairScheduler)
     json_limits: JsonLimits = field(default_factory=JsonLimits)
     max_request_duration: float = 90.0

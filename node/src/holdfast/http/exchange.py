@@ -18,8 +18,9 @@ from uvicorn.protocols.http.httptools_impl import STATUS_LINE
 from holdfast.core.request import AuthRequirement, Request
 from holdfast.http.app import Application, too_large
 from holdfast.http.budget import LARGE_BODY_BYTES
+from holdfast.http.downloads import OWN_BYTES
 from holdfast.http.message import Reply
-from holdfast.logical.response import ApiError
+from holdfast.logical.response import ApiError, Operation
 
 _BUSY = "too many request bodies are arriving at once; try again"
 # How many bytes, and for how many seconds, a refused body is still read, so that the client gets to see the error.
@@ -193,6 +194,11 @@ class Exchange:
                     self.keep_alive = False
                 self.request.body = b""
                 self.release()
+                # The result of a login or an unwrap cannot be requested again, so it is never aborted.
+                is_repeatable = self.request.operation is not Operation.UPDATE or reply.status >= 400
+                if len(reply.body) > _CHUNK_BYTES and is_repeatable:
+                    await self._write_shared(reply)
+                    return
                 await self._app.context.rounds.turn(self.request.remote_addr, hurried=not self._alone)
             if self._flow.write_paused:
                 await self._flow.drain()
@@ -271,11 +277,28 @@ class Exchange:
             self._transport.close()
         self._done()
 
-    async def _write_in_pieces(self, reply: Reply) -> None:
-        """Write a large response in chunks. Encrypting it takes long, so other tasks run in between."""
+    async def _write_shared(self, reply: Reply) -> None:
+        """Write a large response to an unauthenticated client, from memory that all such clients share."""
+        context = self._app.context
+        own_start = bytes(reply.body[:OWN_BYTES])
+        with context.downloads.sharing(reply.body, self._transport.abort) as shared_body:
+            reply.body = shared_body
+            await context.rounds.turn(self.request.remote_addr, hurried=not self._alone)
+            if self._flow.write_paused:
+                await self._flow.drain()
+            if self.request.method == "HEAD":
+                self._write(reply)
+            else:
+                await self._write_in_pieces(reply, own_start)
+
+    async def _write_in_pieces(self, reply: Reply, own_start: bytes = b"") -> None:
+        """Write a large response in chunks. Encrypting it takes long, so other tasks run in between.
+
+        `own_start` replaces the first bytes of the body.
+        """
         self.release()
-        rest, body = self._head(reply), memoryview(reply.body)
-        for start in range(0, len(body), _CHUNK_BYTES):
+        rest, body = self._head(reply) + own_start, memoryview(reply.body)
+        for start in range(len(own_start), len(body), _CHUNK_BYTES):
             if self._transport.is_closing():
                 break
             self._transport.write(rest + bytes(body[start : start + _CHUNK_BYTES]))
