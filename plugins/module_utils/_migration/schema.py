@@ -19,6 +19,8 @@ from ansible_collections.holdfast.raft.plugins.module_utils._migration.source im
 
 CONFIGURATION = re.compile(r"([\w/-]+[-/])?config(uration)?(/[\w/-]+)?")
 ENTRY = re.compile(r"([\w/-]+/)\{\}")
+# The defaults that OpenBao and Vault apply, where they declare another.
+ACTUAL_DEFAULTS = {"ocsp_expiry": "12h"}
 
 
 @dataclasses.dataclass(frozen=True)
@@ -51,7 +53,10 @@ class Schema:
                 declared = (
                     path_document.get("components", {}).get("schemas", {}).get(request, {}).get("properties") or {}
                 )
-                fields[path] = {field: declaration.get("default") for field, declaration in declared.items()}
+                fields[path] = {
+                    field: ACTUAL_DEFAULTS.get(field, declaration.get("default"))
+                    for field, declaration in declared.items()
+                }
         return cls(fields, folders)
 
     def listings(self) -> list[tables.Listing]:
