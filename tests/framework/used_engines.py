@@ -45,7 +45,7 @@ def pki(old: Api) -> Check:
     for mount in ("pki", "unused-pki"):
         ask(old, f"sys/mounts/{mount}", type="pki")
     ask(old, "pki/root/generate/internal", common_name="root", issuer_name="root", ttl="700h")
-    ask(old, "pki/config/urls", crl_distribution_points="http://ca.example/crl")
+    ask(old, "pki/config/urls", crl_distribution_points="http://ca.example/crl", ocsp_servers="http://ca.example")
     ask(old, "pki/config/crl", expiry="48h", auto_rebuild=True)
     ask(old, "pki/config/auto-tidy", enabled=True, tidy_cert_store=True, safety_buffer="24h")
     issuers = {}
@@ -55,7 +55,7 @@ def pki(old: Api) -> Check:
         (new_id,) = ask(old, "pki/intermediate/set-signed", certificate=issuers[name]["certificate"])[
             "imported_issuers"
         ]
-        ask(old, f"pki/issuer/{new_id}", issuer_name=name, leaf_not_after_behavior="truncate")
+        ask(old, f"pki/issuer/{new_id}", issuer_name=name, leaf_not_after_behavior="truncate", ocsp_servers="http://a")
     ask(old, "pki/issuer/lost/revoke")
     ask(
         old,

@@ -149,6 +149,7 @@ def servers(tmp_path_factory):
                 "pki/config/urls",
                 issuing_certificates="http://pki.test/ca",
                 crl_distribution_points="http://pki.test/crl",
+                ocsp_servers="http://pki.test/ocsp",
             )
         yield ours, theirs
 
@@ -200,6 +201,19 @@ def test_a_role_gives_the_same_verdicts_and_certificates(servers, role):
     assert not (different := "\n".join(f"{one}: {str(body)[:90]}" for one, body in found if one)), different
 
 
+@pytest.mark.parametrize("key_type", ["ec", "rsa", "ed25519"])
+def test_a_root_is_cross_signed_and_listed_alike(servers, key_type):
+    limits = {"max_path_length": 1, "permitted_dns_domains": "example.com", "uri_sans": "spiffe://a"}
+    root = servers[1].write("pki/root/generate/internal", common_name="Next", key_type=key_type, **limits)
+    assert not differences(servers, "pki/root/sign-self-issued", {"certificate": root["certificate"]})
+    crossed = servers[0].write("pki/root/sign-self-issued", certificate=root["certificate"])
+    servers[0].call("pki/revoke", certificate=crossed["certificate"])  # This stores it.
+    if not IS_VAULT:
+        lists = [server.call("pki/certs/detailed", "LIST")["data"] for server in servers]
+        ours, theirs = (listed["key_info"][root["serial_number"]] for listed in lists)
+        assert ours == {**theirs, "issuer": "CN=Root CA"}
+
+
 @pytest.mark.parametrize(
     ("path", "body"),
     [
@@ -212,6 +226,8 @@ def test_a_role_gives_the_same_verdicts_and_certificates(servers, role):
         ("root/sign-intermediate", {"csr": csr("Sub CA", *ALTERNATIVES[:1])}),
         ("root/generate/exported", {"common_name": "example.com", "ou": "Ops", "use_pss": True, "signature_bits": 384}),
         ("root/generate/internal", {"common_name": "Second", "key_type": "ec", "key_bits": 521, "max_path_length": 2}),
+        ("root/generate/internal", {"common_name": "Empty", "key_type": "ec", "max_path_length": ""}),
+        ("root/generate/internal", {"common_name": "Null", "key_type": "ec", "max_path_length": None}),
         ("root/generate/exported", {"common_name": "Third", "key_type": "ed25519", "format": "pem_bundle"}),
     ],
 )

@@ -53,6 +53,7 @@ PROOFS = {
     rows.NOT_BEFORE: ("backdated",),
     rows.NOT_BEFORE_WITHOUT_ROLE: ("backdated verbatim", "backdated intermediate"),
     rows.ANY_KEY_TYPE: ("chosen key type",),
+    rows.CERTIFICATE_LEASES: ("certificate with a lease",),
     rows.RSA_PADDING: ("PKCS #1 padding",),
     rows.NUMERIC_CLAIMS: ("claim with a fraction",),
     rows.NO_DEFAULT_POLICY: ("default policy",),

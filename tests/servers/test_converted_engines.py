@@ -20,11 +20,14 @@ def test_the_engines_work_after_a_move(direction: str, tmp_path: pathlib.Path) -
     inventory = tmp_path / "inventory"
     with started(source, tmp_path / "old") as old, started(target, tmp_path / "new") as new:
         checks = [fill(old) for fill in used_engines.ALL]
+        call(old, "pki/roles/leased", {"generate_lease": True})
         proof(old, "recorded", inventory, report={"to": product(target)})
         snapshot, keys = saved(old)
         snapshot, report = accept_all(snapshot, product(target), keys)
         consents = {"holdfast": ["crl-renewal"], "vault": ["rsa-padding"], "openbao": []}[product(source)]
-        assert [item["name"] for item in report["left_behind"]] == consents, report["left_behind"]
+        assert {item["name"] for item in report["left_behind"]} == {"certificate-leases", *consents}, report[
+            "left_behind"
+        ]
         restore(new, old, snapshot.read_bytes())
         assert differences(new, inventory, report) == {}
         for check in checks:

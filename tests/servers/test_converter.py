@@ -299,7 +299,7 @@ def test_a_used_server_needs_consent_only_for_its_mounts_and_keeps_its_lockouts(
             "sys/mounts/pki": {"type": "pki"},
             "pki/root/generate/internal": {"common_name": "ca", "key_type": "ec"},
             "pki/roles/web": {"allow_any_name": True, "key_type": "ec", "ttl": "1h"},
-            "pki/config/urls": {"ocsp_servers": "http://ca.example/ocsp"},
+            "pki/config/crl": {"auto_rebuild": True, "enable_delta": True},
             "pki/issue/web": {"common_name": "web"},
             "sys/auth/userpass": {"type": "userpass"},
             "auth/userpass/users/ann": {"password": VALUE},
@@ -313,7 +313,7 @@ def test_a_used_server_needs_consent_only_for_its_mounts_and_keeps_its_lockouts(
         snapshot, keys = saved(old)
         snapshot, report = accept_all(snapshot, "holdfast", keys)
         assert [item["name"] for item in report["left_behind"]] == ["pki/"]
-        assert "ocsp_servers" in report["left_behind"][0]["what"]
+        assert "enable_delta" in report["left_behind"][0]["what"]
         assert "1 issuer, 1 key, 2 certificates, 1 role" in report["left_behind"][0]["what"]
         restore(new, old, snapshot.read_bytes())
         assert [

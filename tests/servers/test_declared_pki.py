@@ -154,7 +154,10 @@ def test_an_export_applies_to_an_empty_cluster_or_lists_what_it_needs(server, wa
     server.call("sys/policies/acl/pinned", policy=f'path "root-ca/issuer/{issuer}" {{ capabilities = ["read"] }}')
     server.call(AUTOPILOT, cleanup_dead_servers=True, min_quorum=3)
     listed = {"servers/roles/web (issuer_ref)", "root-ca/roles/web (issuer_ref)", "sys/policies/acl/pinned (policy)"}
-    equal = [AUTOPILOT]
+    server.call("servers/config/urls", ocsp_servers="http://ca.example/ocsp")
+    server.call("servers/config/crl", ocsp_expiry="1h")
+    server.call("servers/roles/leased", generate_lease=True)
+    equal = [AUTOPILOT, "servers/config/urls", "servers/config/crl"]
     if server.program != HOLDFAST:
         for mount, issuers in (("servers", "*"), ("root-ca", issuer)):
             server.request("PUT", f"{mount}/config/cluster", {"path": f"{server.url}/v1/{mount}"})
@@ -180,5 +183,6 @@ def test_an_export_applies_to_an_empty_cluster_or_lists_what_it_needs(server, wa
         apply(empty, *entries)
         assert "was set to servers-1 but no issuing certificate" in " ".join(warnings)
         assert [empty.read(path) for path in equal] == [server.read(path) for path in equal]
+        assert empty.read("servers/roles/leased")["generate_lease"]
         settles(empty, *entries, ROOT_CA, INTERMEDIATE)
         assert_issues(empty)

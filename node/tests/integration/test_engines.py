@@ -3,16 +3,20 @@
 
 from __future__ import annotations
 
+import base64
 import json
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
+from urllib.parse import quote
 
 import pytest
 from cryptography import x509
+from cryptography.x509 import ocsp
 
 from tests.integration.harness import Server, ServerGroup
 from tests.polling import wait_for
+from tests.unit.engines.test_pki_ocsp import query
 
 pytestmark = pytest.mark.slow
 
@@ -44,8 +48,20 @@ def revocations(server: Server) -> tuple[int, int]:
     return len(crl), crl.extensions.get_extension_for_class(x509.CRLNumber).value.crl_number
 
 
-def revoke_one(server: Server) -> None:
-    write(server, "pki/revoke", serial_number=write(server, "pki/issue/stored", common_name="a")["serial_number"])
+def revoke_one(server: Server) -> Any:
+    leaf = write(server, "pki/issue/stored", common_name="a")
+    write(server, "pki/revoke", serial_number=leaf["serial_number"])
+    return leaf
+
+
+def ocsp_statuses(server: Server, leaf: Any) -> set[str]:
+    """Return what the server itself says about a certificate, to a POST and to a GET."""
+    der = query(leaf)
+    replies = (
+        server.post("pki/ocsp", der, token="", headers=HERE),
+        server.get(f"pki/ocsp/{quote(base64.b64encode(der), safe='')}", token="", headers=HERE),
+    )
+    return {ocsp.load_der_ocsp_response(reply.body).certificate_status.name for reply in replies}
 
 
 def test_keys_and_revocations_are_the_same_on_all_servers(cluster: ServerGroup, tmp_path: Path) -> None:
@@ -70,17 +86,17 @@ def test_keys_and_revocations_are_the_same_on_all_servers(cluster: ServerGroup, 
     serves(other)  # It has had no request since the mounts were enabled.
     assert other.post("pki/issue/stored", {"common_name": "a"}, headers=HERE).status == 307
     assert other.get("pki/crl/rotate").status == 200
-    revoke_one(standby)
+    assert ocsp_statuses(other, revoke_one(leader)) == {"REVOKED"}
     assert revocations(other)[0] == 1
     snapshot = leader.get("sys/storage/raft/snapshot").body
     for version in range(2, 12):
         write(standby, "transit/keys/app/rotate")
         new = write(other, "transit/encrypt/app", True, plaintext=PLAINTEXT)
         assert new["key_version"] == version
-    revoke_one(standby)
+    leaf = revoke_one(standby)
     last = revocations(leader)
     entries = [json.loads(line) for line in log.read_text().splitlines()]
-    assert {"pki/crl", "pki/issue/brief", "ssh/sign/any", "transit/decrypt/app"} <= {
+    assert {"pki/crl", "pki/ocsp", "pki/issue/brief", "ssh/sign/any", "transit/decrypt/app"} <= {
         one["request"]["path"] for one in entries
     }
     assert not [one for one in entries if one.get("error")]
@@ -90,11 +106,13 @@ def test_keys_and_revocations_are_the_same_on_all_servers(cluster: ServerGroup, 
     cluster.leader()
     for server in (standby, other):
         assert revocations(server) == last == (2, last[1])
+        assert ocsp_statuses(server, leaf) == {"REVOKED"}
         serves(server)
 
     assert cluster.leader().post("sys/storage/raft/snapshot", snapshot).status == 204
     for server in (standby, other):
         assert revocations(server)[0] == 1
+        assert ocsp_statuses(server, leaf) == {"GOOD"}
         assert server.post("transit/decrypt/app", {"ciphertext": new["ciphertext"]}).status == 400
         serves(server)
     revoke_one(other)

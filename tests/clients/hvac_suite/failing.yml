@@ -29,8 +29,6 @@ SSH has no one-time passwords:
   - TestSsh.test_verify_ssh_otp_0_success
 its SSH role allows no principal, which OpenBao refuses too:
   - TestSsh.test_sign_ssh_key_0_success
-PKI has no sign-self-issued:
-  - TestPki.test_sign_self_issued_0_success
 certificates have no leases (generate_lease):
   - TestSystemBackend.test_read_lease
 there is no mount type generic, the former name of kv:

@@ -24,6 +24,8 @@ _PUBLIC = Routes(
     *(row for kind in ENGINES.values() if issubclass(kind, KeyEngine) for row in kind.routes.rows if row.public)
 )
 _PUBLIC_SEGMENTS = max(row.path.count("/") for row in _PUBLIC.rows) + 1
+# The routes that match any number of segments, such as the base64 of an OCSP request, by their fixed start.
+_PUBLIC_WILDCARDS = {"/" + row.path.partition("*")[0]: row for row in _PUBLIC.rows if "*" in row.path}
 
 
 async def _read(core: HoldfastCore, request: Request) -> Response | None:
@@ -58,6 +60,8 @@ async def _write(core: HoldfastCore, request: Request) -> Response | None:
         if mount.engine.needs_sender and client is not None:
             profile = await state.identities.profile(client.entry.entity_id) if client.entry.entity_id else None
             asked.sender = Caller(client.entry.display_name, profile.values if profile else None, request.gone)
+        if asked.route is not None and asked.route.binary:
+            asked.body = request.body
         return await mount.engine.handle(asked)
     finally:
         state.mounts.running.end(writer)
@@ -83,10 +87,12 @@ def _standby_readable(core: HoldfastCore, request: Request) -> bool:
     return mount is None or not mount.entry.local
 
 
-def _maybe_public(path: str) -> bool:
+def _maybe_public(operation: Operation, path: str) -> bool:
     """Return whether a path ends like a public path of some engine. A standby may not know its mount yet."""
     parts = path.rsplit("/", _PUBLIC_SEGMENTS)
-    return any(_PUBLIC.find("/".join(parts[first:]))[0] for first in range(1, len(parts)))
+    routes = [_PUBLIC.find("/".join(parts[first:]))[0] for first in range(1, len(parts))]
+    routes += [route for start, route in _PUBLIC_WILDCARDS.items() if start in path]
+    return any(route and route.is_public_for(operation) for route in routes)
 
 
 def _is_login(core: HoldfastCore, request: Request) -> bool:

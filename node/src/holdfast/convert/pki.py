@@ -67,6 +67,8 @@ def rule(draft: Draft) -> None:
         with draft.checking("config/" + name.removeprefix("config/")):
             if record := draft.read(name):
                 draft.records[name] = draft.enforced(record, schema)
+            if record.get("ocsp_servers"):
+                draft.formats.add(CERTIFICATES_FORMAT)
     with draft.checking(schemas.TIDY_KEY):
         draft.records[schemas.TIDY_KEY] = _tidy(draft)
     with draft.checking("config/acme"):
@@ -119,7 +121,9 @@ def _issuer(draft: Draft, authority: Authority, issuer: Issuer) -> None:
         refuse("leaf_not_after_behavior is always_enforce_err")
     if record.get("revocation_signature_algorithm", 0) not in crl.ALGORITHMS:
         refuse("its revocation_signature_algorithm is not supported")
-    draft.enforced(record.get("aia_uris") or {}, schemas.ISSUER_URLS)
+    draft.enforced(issuer.urls, schemas.ISSUER_URLS)
+    if issuer.urls.get("ocsp_servers"):
+        draft.formats.add(CERTIFICATES_FORMAT)
     if not record.get("version") and record["usage"] & USAGES["crl-signing"]:  # Vault 1.11 had one usage for both.
         record["usage"] |= USAGES["ocsp-signing"]
         if not can_sign_crls:
@@ -136,7 +140,10 @@ def _role(draft: Draft, path: str, stored: Record) -> Record:
         refuse(f"it does not enforce {listed(lacking)}")
     if target is VAULT and role["not_before_bound"] != "permit":  # In Vault, no request can set not_before.
         draft.changed.append((path, "not_before_bound"))
-    draft.differences.append((path, {rows.NOT_BEFORE: "not_before_bound" not in stored}, role))
+    if role["generate_lease"]:
+        draft.formats.add(CERTIFICATES_FORMAT)
+    applies = {rows.NOT_BEFORE: "not_before_bound" not in stored, rows.CERTIFICATE_LEASES: role["generate_lease"]}
+    draft.differences.append((path, applies, role))
     return role
 
 

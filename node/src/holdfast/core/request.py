@@ -160,7 +160,7 @@ class BaseRoute(PathSpec[Callable[[C, Request], Awaitable[Response | None]]], Ge
     - `struct`: the Go type name used in errors about a bare body. If it is set, parameter types are checked.
     - `open`: returns whether a request needs no token, judging by its path.
     - `open_limit`: the maximum body size in bytes for such a request.
-    - `maybe_public`: returns whether a read may need no token, judging by its path alone. Its mount then decides.
+    - `maybe_public`: returns whether an operation may need no token, judging by its path. Its mount then decides.
     - `resolve_auth`: chooses the authentication requirement after the body is parsed. No token is checked before that.
     - `commits`: whether the handler of a write always commits or runs its own read barrier.
     - `standby_readable`: returns whether a standby may serve a read, after catching up with the leader.
@@ -180,7 +180,7 @@ class BaseRoute(PathSpec[Callable[[C, Request], Awaitable[Response | None]]], Ge
     struct: str = ""
     open: Callable[[C, Request], bool] | None = None
     open_limit: int = 0
-    maybe_public: Callable[[str], bool] | None = None
+    maybe_public: Callable[[Operation, str], bool] | None = None
     resolve_auth: Callable[[C, Request], Awaitable[AuthRequirement]] | None = None
     commits: bool = False
     standby_readable: Callable[[C, Request], bool] | None = None

@@ -111,8 +111,6 @@ def left_out(reason: str, *paths: str) -> list[MountRoute]:
 
 def raw(content_type: str, body: str | bytes) -> Response:
     """Return a response that is not JSON."""
-    if isinstance(body, str):
-        body = body.encode()
     return Response(bare=True, raw=(content_type.encode(), body))
 
 

@@ -28,6 +28,7 @@ class MountRequest:
     - `route`, `params`: the matching route and its path parameters.
     - `exists`: whether the target existed at the policy check, or None if the check did not depend on that.
     - `sender`: the caller's identity, if the backend's type has `needs_sender`.
+    - `body`: the body of a write to a `binary` route.
     """
 
     operation: Operation
@@ -38,6 +39,7 @@ class MountRequest:
     params: Mapping[str, str]
     exists: bool | None = field(default=None, kw_only=True)
     sender: Caller = field(default=Caller(), kw_only=True)
+    body: bytes = field(default=b"", kw_only=True, repr=False)
 
     def check_exists(self, exists: bool) -> None:
         """Raise ApiError 403 if a concurrent request has turned an authorised create into an update, or the reverse.
@@ -61,7 +63,8 @@ class MountRoute(PathSpec[Handler]):
       "update".
     - `login`: whether this is an auth method's path that needs no token.
     - `leader_lists`: whether a standby forwards a list to the leader.
-    - `public`: whether this is a path of a secrets engine that anyone may read.
+    - `public`: whether this is a path of a secrets engine that anyone may read, and use in its other operations.
+    - `binary`: whether the handler of a public write gets the body as it is, instead of its fields.
     - `stateless`: returns whether a write with these path parameters stores nothing, so that a standby can serve it.
     """
 
@@ -69,7 +72,12 @@ class MountRoute(PathSpec[Handler]):
     login: bool = False
     leader_lists: bool = False
     public: bool = False
+    binary: bool = False
     stateless: Callable[[Any, Mapping[str, str]], Awaitable[bool]] | None = None
+
+    def is_public_for(self, operation: Operation | None) -> bool:
+        """Return whether an operation on this route of a secrets engine needs no token."""
+        return self.public and (operation in self.handlers or operation in (READ, LIST, SCAN))
 
     def caseless_segment(self) -> int | None:
         """Return the position of the segment in this route's path that ignores case, such as a role name, or None."""

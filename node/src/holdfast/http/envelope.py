@@ -65,7 +65,10 @@ def encode(response: Response | None, operation: Operation | None, request_id: s
         return errors(404) if operation in _READS else Reply(204)
     if response.bare:
         if response.raw is not None:
-            return Reply(response.status or 200, response.raw[1], response.raw[0])
+            content_type, content = response.raw
+            if isinstance(content, str):  # Until now, requests that waited for the audit log have shared it.
+                content = content.encode()
+            return Reply(response.status or 200, content, content_type)
         if response.data is None:
             return Reply(response.status or 200, headers=response.headers)
         return bare(response.data, response.status or 200)

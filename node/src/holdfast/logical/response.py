@@ -51,7 +51,7 @@ class Response:
     - `wrap_info`: the wrapping token that replaces the actual response.
     - `accessor`: the accessor of a secret in `data`, which is reported if the response is wrapped.
     - `request_id`: an ID to report instead of the current request's.
-    - `raw`: the content type and body of a bare response that is already encoded.
+    - `raw`: the content type and body of a bare response that is not encoded as JSON.
     - `irreplaceable`: the response holds keys that are already in effect, so it is sent even if auditing fails.
     - `display_name`: the display name of the token in `auth`, for the audit log.
     - `origin`: the path and mount accessor of an unwrapped response, which a new wrapping token inherits.
@@ -71,7 +71,7 @@ class Response:
     wrap_info: dict[str, Any] | None = field(default=None, repr=False)
     accessor: str = ""
     request_id: str = ""
-    raw: tuple[bytes, bytes] | None = field(default=None, repr=False)
+    raw: tuple[bytes, bytes | str] | None = field(default=None, repr=False)
     irreplaceable: bool = False
     display_name: str = ""
     origin: tuple[str, str] | None = None

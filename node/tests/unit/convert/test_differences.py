@@ -219,6 +219,7 @@ CASES = [
     Case("cert-renewal", cert(has_token=True), "auth/m/", "consent", "", VAULT),
     Case("cert-renewal", cert(has_token=True, disable_binding=True), "auth/m/", "", "", VAULT),
     Case("lease-paths", policy("sys/revoke-prefix/*"), POLICY, "", "consent"),
+    Case("certificate-leases", pki({"role/r": {"generate_lease": True}}), "m/roles/r", "consent", "consent"),
     Case("any-key-type", pki({"role/r": {"key_type": "any"}}), "m/roles/r", "note", "consent", VAULT),
     Case("rsa-padding", rsa_key, "m/keys/k", "consent", "", VAULT),
     Case("rsa-padding", transit(), "m/keys/k", "", "", VAULT),

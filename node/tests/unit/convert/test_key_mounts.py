@@ -11,10 +11,12 @@ from cryptography import x509
 from holdfast.convert.products import HOLDFAST, OPENBAO, VAULT, Product
 from holdfast.core.upgrade_guard import FORMAT_MARKERS
 from holdfast.engines.pki import crl
+from holdfast.framework.records import Record
 from tests.unit.convert.engines import KEY, LEAF, OTHER_PRIVATE, PRIVATE, PUBLIC, Mount, pki, ssh, transit
 from tests.unit.convert.snapshots import Snapshot
 
 OCSP = {"ocsp_servers": ["http://ca.example"]}
+DELTA = {"delta_crl_distribution_points": ["http://ca.example"]}
 SSH_CA = {"id": "a", "name": "main", "public_key": PUBLIC, "private_key": PRIVATE}
 SSH_ISSUER = {"config/issuer/a": SSH_CA, "config/issuers": {"default": "a"}, "config/migrationLog": {"hash": "h"}}
 
@@ -22,8 +24,8 @@ SSH_ISSUER = {"config/issuer/a": SSH_CA, "config/issuers": {"default": "a"}, "co
 @pytest.mark.parametrize(
     ("fill", "target", "words"),
     [
-        (pki({"urls": OCSP}), HOLDFAST, "config/urls (ocsp_servers"),
-        (pki({"config/issuer/i": {"aia_uris": OCSP}}), HOLDFAST, "issuer/i (ocsp_servers"),
+        (pki({"urls": DELTA}), HOLDFAST, "config/urls (delta_crl"),
+        (pki({"config/issuer/i": {"aia_uris": DELTA}}), HOLDFAST, "issuer/i (delta_crl"),
         (pki({"config/acme": {"enabled": True}}), HOLDFAST, "ACME"),
         (pki({"config/crl": {"enable_delta": True}}), HOLDFAST, "enable_delta"),
         (pki({"cel/role/a": {}}), HOLDFAST, "cel/role"),
@@ -31,7 +33,6 @@ SSH_ISSUER = {"config/issuer/a": SSH_CA, "config/issuers": {"default": "a"}, "co
         (pki({"config/key/k": {"private_key": OTHER_PRIVATE}}), HOLDFAST, "does not match"),
         (pki({"config/key/k": {"private_key": PRIVATE[:70]}}), VAULT, "key/k"),
         (pki({"revoked/01": {"certificate_bytes": ""}}), HOLDFAST, "revoked/01"),
-        (pki({"role/r": {"generate_lease": True}}), HOLDFAST, "roles/r (generate_lease"),
         (pki({"role/r": {"future": 1}}), HOLDFAST, "future"),
         (pki({"role/r": {"not_after_bound": "forbid"}}), VAULT, "not_after_bound"),
         (pki({"role/r": {"allowed_ip_sans_cidr": [{"IP": "10.0.0.0", "Mask": "/wAAAA=="}]}}), VAULT, "ip_sans_cidr"),
@@ -101,3 +102,15 @@ async def test_an_ssh_ca_that_openbao_has_replaced_or_deleted_does_not_return() 
     assert (await old.converted(HOLDFAST)).get(data + "config/ca_private_key") == {"key": PRIVATE}
     del old.values[data + "config/issuer/a"], old.values[data + "roles/r"]
     assert data + "config/ca_private_key" not in (await old.converted(HOLDFAST)).values
+
+
+@pytest.mark.parametrize(
+    "records", [{}, {"urls": OCSP}, {"config/issuer/i": {"aia_uris": OCSP}}, {"role/r": {"generate_lease": True}}]
+)
+async def test_ocsp_addresses_and_generate_lease_move_as_format_6(records: dict[str, Record]) -> None:
+    old = await Snapshot.of(OPENBAO)
+    data = pki(records)(old)
+    new = await old.converted(HOLDFAST, ["certificate-leases"] if "role/r" in records else [])
+    assert (FORMAT_MARKERS[6] in new.values) == bool(records)
+    for name, record in records.items():
+        assert record.items() <= new.get(data + name).items()

@@ -61,6 +61,7 @@ async def scrape(node: Node) -> str:
     )
     assert answer is not None
     assert answer.raw is not None
+    assert isinstance(answer.raw[1], bytes)
     return answer.raw[1].decode()
 
 

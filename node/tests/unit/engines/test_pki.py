@@ -19,7 +19,8 @@ from cryptography.hazmat.primitives.asymmetric import ec, rsa
 from cryptography.hazmat.primitives.serialization import Encoding, pkcs7
 
 from holdfast.engines.asymmetric import private_bytes
-from holdfast.engines.pki.encoding import pem, serial_text
+from holdfast.engines.pki.encoding import first_public_block, pem, serial_text
+from tests import unusual_der
 from tests.mounts import Mounted
 
 HOUR = 3600
@@ -188,7 +189,7 @@ async def test_bad_input_is_refused_by_name_and_changes_nothing(pki: Mounted) ->
             ("not_after", "soon"),
         ],
         "roles/new": [
-            ("generate_lease", True),
+            ("generate_lease", "maybe"),
             ("allowed_future_names", "a"),
             ("key_bits", 16384),
             ("policy_identifiers", "[1]"),
@@ -205,7 +206,7 @@ async def test_bad_input_is_refused_by_name_and_changes_nothing(pki: Mounted) ->
             )
         ],
         "root/generate/existing": [("issuer_name", "root"), ("common_name", ""), ("permitted_ip_ranges", "x")],
-        "config/urls": [("ocsp_servers", "http://a"), ("crl_distribution_points", "crl")],
+        "config/urls": [("ocsp_servers", "ocsp"), ("crl_distribution_points", "crl")],
         "config/crl": [("enable_delta", True), ("expiry", "0"), ("auto_rebuild_grace_period", 0.5)],
         "issuer/root": [("usage", "all"), ("revocation_signature_algorithm", "Ed25519")],
         "revoke": [("serial_number", "../config"), ("certificate", csr())],
@@ -298,3 +299,81 @@ async def test_the_error_for_pkcs7_has_a_command_that_converts_it(pki: Mounted, 
     command = error.partition("convert it with ")[2].split()
     converted = await asyncio.to_thread(subprocess.check_output, command, cwd=tmp_path)
     assert (await pki.write("issuers/import/bundle", pem_bundle=converted.decode()))["existing_issuers"]
+
+
+async def test_generate_lease_warns_and_makes_no_lease(pki: Mounted) -> None:
+    for method, path, body in (
+        ("PATCH", "roles/web", {"generate_lease": True}),
+        ("POST", "issue/web", {"common_name": "a.example.com"}),
+        ("POST", "sign-verbatim/web", {"csr": csr()}),
+    ):
+        response = await pki.node.done(method, f"pki/{path}", body)
+        assert "no lease is made" in response["warnings"][0]
+        assert not response["lease_id"]
+    assert not (await pki.write("roles/brief", generate_lease=True, no_store=True))["generate_lease"]
+
+
+@pytest.mark.parametrize("empty", ["", None])
+async def test_an_empty_max_path_length_means_0(pki: Mounted, empty: str | None) -> None:
+    body = {"common_name": "Next", "issuer_name": "next", "max_path_length": empty}
+    response = await pki.node.done("POST", "pki/root/generate/existing", body)
+    assert "Use -1" in response["warnings"][0]
+    assert "max_path_length is 0" in await pki.refusal("issuer/next/sign-intermediate", csr=csr())
+
+
+@pytest.mark.parametrize("path", ["root/sign-self-issued", "issuer/root/sign-self-issued"])
+async def test_a_cross_signed_root_links_its_leaves_to_the_old_root(pki: Mounted, tmp_path: Path, path: str) -> None:
+    root = (await pki.write("root/rotate/internal", common_name="Next", key_type="ed25519"))["certificate"]
+    leaf = (await issue(pki, "issuer/next/"))["certificate"]
+    crossed = await pki.write(path, certificate=root)
+    (tmp_path / "old").write_text(crossed["issuing_ca"])
+    (tmp_path / "crossed").write_text(crossed["certificate"])
+    command = ["openssl", "verify", "-x509_strict", "-CAfile", "old", "-untrusted", "crossed"]
+    await asyncio.to_thread(subprocess.check_output, command, input=leaf.encode(), cwd=tmp_path)
+    assert "not a CA" in await pki.refusal(path, certificate=leaf)
+    assert "not self-issued" in await pki.refusal(path, certificate=crossed["certificate"])
+    assert "ed25519" in await pki.refusal(path, certificate=root, require_matching_certificate_algorithms=True)
+    for capabilities, status in (('"update"', 403), ('"update", "sudo"', 200)):
+        token = await pki.node.token_with(f'path "pki/*" {{ capabilities = [{capabilities}] }}')
+        assert await pki.status("POST", path, token, certificate=root) == status
+
+
+async def test_cross_signing_keeps_unusual_names_and_unreadable_restrictions(pki: Mounted) -> None:
+    old_name, new_name, *_ = unusual_der.SUBJECTS.values()
+    restriction = unusual_der.EXTENSIONS["an empty extended key usage"]
+    imported = await pki.write("config/ca", pem_bundle=unusual_der.KEY_PEM + unusual_der.ca(subject=old_name))
+    root = unusual_der.ca(restriction, subject=new_name)
+    crossed = await pki.write("root/sign-self-issued", certificate=root, issuer_ref=imported["imported_issuers"][0])
+    der = first_public_block(crossed["certificate"], "certificate")
+    assert der.index(old_name) < der.index(new_name) < der.index(restriction)
+
+
+async def test_a_large_bundle_is_taken_back(pki: Mounted) -> None:
+    names = {"common_name": "a", "user_ids": ["€" * 1000] * 18}
+    await pki.write("root/generate/existing", issuer_name="large", **names)
+    await pki.write("roles/any", allow_any_name=True, allowed_user_ids="*", key_type="ec", ttl="1h")
+    leaf = await pki.write("issuer/large/issue/any", format="pem_bundle", **names)
+    assert len(leaf["certificate"]) > 262_144
+    await pki.write("revoke-with-key", certificate=leaf["certificate"], private_key=leaf["certificate"])
+    assert await revoked(pki, "large") == {leaf["serial_number"]}
+
+
+async def test_a_csr_beyond_the_limits_of_signing_has_a_warning(pki: Mounted) -> None:
+    for count, has_warning in ((1, False), (60, True)):
+        body = {"common_name": "a", "user_ids": ["€" * 1000] * count}
+        response = await pki.node.done("POST", "pki/intermediate/generate/existing", body)
+        assert ("cannot sign" in str(response["warnings"])) == has_warning
+
+
+async def test_acme_can_only_be_disabled(pki: Mounted) -> None:
+    assert await pki.write("config/acme", **await pki.read("config/acme")) == {"enabled": False}
+    assert await pki.status("POST", "config/acme", enabled=True) == 404
+
+
+async def test_the_detailed_list_has_pages(pki: Mounted) -> None:
+    leaf = await issue(pki, alt_names=[f"{number}.example.com" for number in range(9)])
+    first = (await pki.node.done("LIST", "pki/certs/detailed", {"limit": 1}))["data"]
+    second = (await pki.node.done("LIST", "pki/certs/detailed", {"after": first["keys"][0]}))["data"]
+    assert first["keys"] + second["keys"] == await pki.keys("certs")
+    details = (first["key_info"] | second["key_info"])[leaf["serial_number"]]
+    assert (details["common_name"], details["issuer"], len(details["dns_names"])) == ("a.example.com", "CN=Root", 5)

@@ -328,6 +328,12 @@ ANY_KEY_TYPE = Difference(
     Outcome.NOTE,
     releases=(VAULT,),
 )
+CERTIFICATE_LEASES = Difference(
+    "certificate-leases",
+    "a PKI role with `generate_lease`",
+    "a certificate has no lease, and stays valid when its token expires or is revoked",
+    "a certificate has a lease, and is revoked with that lease or with its token",
+)
 PKI_TEMPLATES = Difference(
     "role-templates",
     "a PKI role with identity templates",

@@ -105,7 +105,7 @@ class Pipeline:
                 try:
                     request.client = await self._look_up_token(state, request)
                 except ApiError:
-                    if not (operation in _STORAGE_READS and route.maybe_public and route.maybe_public(path)):
+                    if not (route.maybe_public and route.maybe_public(operation, path)):
                         raise
                     request.auth_requirement = AuthRequirement.NONE
             elif route.open is not None and request.token and not self.core.is_active():
@@ -220,10 +220,7 @@ class Pipeline:
             return state, True
 
     async def _parse(self, request: Request, route: Route, state: UnsealedState | None, decode: Decode) -> None:
-        """Decode the body, find the request's mount, and check the field lengths against the mount's route."""
-        decoded = route.form is BodyFormat.ENVELOPE or route.struct
-        if decoded and (request.query or request.operation not in _READS):  # A read has its fields in the query.
-            request.data = await decode(request)
+        """Find the request's mount, decode the body, and check the field lengths against the mount's route."""
         if route.mounted and state is not None:
             request.mount, request.mount_route, request.params = state.mounts.locate(request.path)
             if request.mount is None and route.commits and request.operation not in _READS:
@@ -233,10 +230,17 @@ class Pipeline:
                 login = request.mount_route is not None and request.mount_route.login
                 request.auth_requirement = AuthRequirement.NONE if login else route.token
                 request.client = None if login else request.client
-            elif request.mount_route is not None and request.mount_route.public and request.operation in _STORAGE_READS:
-                request.auth_requirement, request.client = AuthRequirement.NONE, None
+            elif request.mount_route is not None and request.mount_route.public:
+                is_public = request.mount_route.is_public_for(request.operation)
+                request.auth_requirement = AuthRequirement.NONE if is_public else route.token
+                request.client = None if is_public else request.client
+                if request.mount_route.binary:
+                    return
             else:
                 request.auth_requirement = route.token
+        decoded = route.form is BodyFormat.ENVELOPE or route.struct
+        if decoded and (request.query or request.operation not in _READS):  # A read has its fields in the query.
+            request.data = await decode(request)
         if decoded and request.body and len(request.body) > MAX_STRING_CHARS:
             await field_limits.check(request.mount_route or route, request.data, self.core.storage.value_limit)
 

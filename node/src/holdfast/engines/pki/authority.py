@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import hashlib
 import re
 import time
 import uuid
@@ -17,7 +18,7 @@ from cryptography.hazmat.primitives.serialization import Encoding
 from holdfast.engines import asymmetric
 from holdfast.engines.asymmetric import PrivateKey
 from holdfast.engines.pki import parsing
-from holdfast.engines.pki.encoding import serial_text
+from holdfast.engines.pki.encoding import SEQUENCE, children, content, serial_text
 from holdfast.framework.records import Record
 from holdfast.logical import fields
 from holdfast.logical.response import ApiError
@@ -59,6 +60,7 @@ class Issuer:
     """A CA's certificate with its stored record."""
 
     record: Record
+    _digests: dict[str, tuple[bytes, bytes]] = field(default_factory=dict, init=False, repr=False, compare=False)
 
     @cached_property
     def certificate(self) -> x509.Certificate:
@@ -93,6 +95,11 @@ class Issuer:
         chain = self.record.get("ca_chain") or [self.record["certificate"]]
         return [pem.strip() for pem in chain]
 
+    @cached_property
+    def chain_text(self) -> str:
+        """Return the chain as one text, which all responses share."""
+        return "\n".join(self.chain)
+
     @property
     def behavior(self) -> str:
         """Return the name of what happens to a certificate that would outlive this one."""
@@ -103,6 +110,21 @@ class Issuer:
         """Return whether the certificate's key usage allows CRLs."""
         usage = extension(self.certificate, x509.KeyUsage)
         return usage is None or usage.crl_sign
+
+    @property
+    def urls(self) -> Record:
+        """Return the issuer's own addresses, as they are stored."""
+        return self.record.get("aia_uris") or {}
+
+    def digests(self, algorithm: str) -> tuple[bytes, bytes]:
+        """Return the hashes of the name and the key, by which an OCSP request refers to this CA."""
+        if algorithm not in self._digests:
+            sequences = [part for part in children(self.certificate.tbs_certificate_bytes) if part[0] == SEQUENCE]
+            _, key_bits = children(sequences[-1])
+            name_hash = hashlib.new(algorithm, self.subject.public_bytes())
+            key_hash = hashlib.new(algorithm, content(key_bits)[1:])  # The first byte counts the unused bits.
+            self._digests[algorithm] = name_hash.digest(), key_hash.digest()
+        return self._digests[algorithm]
 
     def may(self, usage: str) -> bool:
         """Return whether the issuer has its private key, and the setting `usage` has this value."""

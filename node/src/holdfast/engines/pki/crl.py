@@ -10,6 +10,7 @@ import base64
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from datetime import UTC, datetime
+from functools import cached_property
 from typing import NamedTuple
 
 from cryptography import x509
@@ -18,7 +19,7 @@ from cryptography.hazmat.primitives.serialization import Encoding
 from holdfast.engines.asymmetric import PrivateKey
 from holdfast.engines.pki.authority import Authority, Issuer
 from holdfast.engines.pki.certificates import scheme, signed_like
-from holdfast.engines.pki.encoding import INTEGER, SEQUENCE, children, der_time, element
+from holdfast.engines.pki.encoding import INTEGER, SEQUENCE, children, der_time, element, pem
 from holdfast.framework.records import Record
 from holdfast.logical import fields
 
@@ -65,6 +66,23 @@ class Edition:
         return {"number": max(self.number + 1, int(now * 1000)), "changed": int(now)}
 
 
+@dataclass(frozen=True)
+class Published:
+    """A signed CRL. Its other forms are made once, when a client first asks for them."""
+
+    der: bytes
+
+    @cached_property
+    def text(self) -> str:
+        """Return the CRL in PEM, without a final line break."""
+        return pem("X509 CRL", self.der)
+
+    @cached_property
+    def file_text(self) -> str:
+        """Return the CRL in PEM, with a final line break."""
+        return self.text + "\n"
+
+
 def revocation(certificate: x509.Certificate, issuer_id: str, now: float) -> Record:
     """Return the record of a new revocation."""
     return {
@@ -107,6 +125,11 @@ def revoked_issuers(authority: Authority) -> list[Entry]:
     return entries
 
 
+def algorithm_of(issuer: Issuer) -> tuple[str, str, int]:
+    """Return the entry of ALGORITHMS for an issuer's CRLs and OCSP responses."""
+    return ALGORITHMS.get(issuer.record.get("revocation_signature_algorithm", 0), ALGORITHMS[0])
+
+
 def signer_for(authority: Authority, issuer: Issuer) -> Issuer | None:
     """Return the issuer that signs the CRL of `issuer`, or None if it has no CRL."""
     for candidate in (issuer, *authority.issuers.values()):
@@ -134,7 +157,7 @@ def belongs_to(authority: Authority, issuer: Issuer) -> Callable[[Entry], bool]:
 
 def sign(issuer: Issuer, key: PrivateKey, edition: Edition, entries: Iterable[bytes]) -> bytes:
     """Return a CRL in DER. The entries are put into an empty CRL, because the library would encode each one again."""
-    name, _, bits = ALGORITHMS.get(issuer.record.get("revocation_signature_algorithm", 0), ALGORITHMS[0])
+    name, _, bits = algorithm_of(issuer)
     empty = (
         x509.CertificateRevocationListBuilder()
         .issuer_name(issuer.subject)

@@ -55,6 +55,10 @@ _CONSTRAINTS: dict[str, Callable[[str], x509.GeneralName]] = {
     "email_addresses": x509.RFC822Name,
     "uri_domains": x509.UniformResourceIdentifier,
 }
+_ACCESS_METHODS = {
+    "ocsp_servers": AuthorityInformationAccessOID.OCSP,
+    "issuing_certificates": AuthorityInformationAccessOID.CA_ISSUERS,
+}
 CONSTRAINT_FIELDS = tuple(f"{side}_{kind}" for side in ("permitted", "excluded") for kind in _CONSTRAINTS)
 
 
@@ -125,7 +129,7 @@ def name_constraints(data: Mapping[str, Any]) -> Iterator[Extension]:
 
 
 def locations(urls: Record, values: Mapping[str, str]) -> Iterator[Extension]:
-    """Yield the addresses of the issuer and of its CRL. `values` fill in the templates, if those are enabled."""
+    """Yield the addresses of the issuer, its CRL and its OCSP responder. `values` fill in enabled templates."""
 
     def address(url: str) -> x509.UniformResourceIdentifier:
         if urls["enable_templating"]:
@@ -137,9 +141,10 @@ def locations(urls: Record, values: Mapping[str, str]) -> Iterator[Extension]:
         with reading("config/urls", "addresses in ASCII"):
             return x509.UniformResourceIdentifier(url)
 
-    if issuers := urls["issuing_certificates"]:
-        method = AuthorityInformationAccessOID.CA_ISSUERS
-        descriptions = [x509.AccessDescription(method, address(url)) for url in issuers]
+    descriptions = []
+    for field, method in _ACCESS_METHODS.items():
+        descriptions += [x509.AccessDescription(method, address(url)) for url in urls[field]]
+    if descriptions:
         yield x509.AuthorityInformationAccess(descriptions), False
     if crls := urls["crl_distribution_points"]:
         points = [x509.DistributionPoint([address(url)], None, None, None) for url in crls]

@@ -29,7 +29,7 @@ _FOLLOWS = "default_follows_latest_issuer"
 def _issuer_fields(issuer: Issuer) -> Record:
     record = issuer.record
     usages = [name for name, bit in USAGES.items() if record["usage"] & bit == bit]
-    algorithm, _, _ = crl.ALGORITHMS.get(record.get(_ALGORITHM, 0), crl.ALGORITHMS[0])
+    algorithm, _, _ = crl.algorithm_of(issuer)
     body = {
         "issuer_id": record["id"],
         "issuer_name": record["name"],
@@ -41,9 +41,9 @@ def _issuer_fields(issuer: Issuer) -> Record:
         "usage": ",".join(usages),
         _ALGORITHM: algorithm,
         "revoked": bool(record.get("revoked")),
-        **ISSUER_URLS.shown(record.get("aia_uris") or {}),
+        **ISSUER_URLS.shown(issuer.urls),
     }
-    if not record.get("aia_uris"):
+    if not issuer.urls:
         del body["enable_aia_url_templating"]
     if body["revoked"]:
         body.update(revocation_time=record["revocation_time"], revocation_time_rfc3339=record["revocation_time_utc"])

@@ -15,6 +15,7 @@ from holdfast.engines.pki.names import Names, address_text
 from holdfast.engines.pki.parsing import Csr, load_pem
 from holdfast.engines.pki.schemas import ROLE, ROLE_PREFIX, Role
 from holdfast.engines.pki.store import Store, stored_certificate
+from holdfast.framework.backend import CERTIFICATES_FORMAT
 from holdfast.framework.records import encode, load
 from holdfast.framework.routes import DELETE, PATCH, READ, UPDATE, MountRequest, MountRoute
 from holdfast.logical import fields
@@ -41,6 +42,10 @@ NEW_KEY = (Parameter("key_type", help="rsa, ec or ed25519."), Parameter("key_bit
 SIGNATURE = ("key_usage", "ext_key_usage", "ext_key_usage_oids", "signature_bits", "use_pss")
 _LEAF = (*REQUEST, Parameter("remove_roots_from_chain", "bool", "Leave self-signed certificates out of ca_chain."))
 _VERBATIM = (*SIGNATURE, "basic_constraints_valid_for_non_ca")
+_NO_LEASE = (
+    "generate_lease has no effect: no lease is made, so a certificate is not revoked with its token. "
+    "Revoke it by its serial number."
+)
 _FROM_ROLE = (
     "ttl",
     "max_ttl",
@@ -48,6 +53,7 @@ _FROM_ROLE = (
     "not_before_bound",
     "not_after_bound",
     "no_store",
+    "generate_lease",
     "issuer_ref",
     "basic_constraints_valid_for_non_ca",
 )
@@ -83,6 +89,12 @@ async def _write_role(store: Store, request: MountRequest) -> Response:
             bits = 0
         record.update(key_bits=values["key_bits"], signature_bits=bits)
         warnings = [*extensions.unknown_usages(values), *_issuer_warnings(authority, values["issuer_ref"] or "default")]
+        if values["generate_lease"] and values["no_store"]:
+            record["generate_lease"] = False
+            warnings.append("generate_lease is set to false, because no_store excludes it.")
+        elif values["generate_lease"]:
+            await store.use_format(CERTIFICATES_FORMAT, "generate_lease")
+            warnings.append(_NO_LEASE)
         await store.view.transaction({key: version}, {key: encode(record)})
         return Response(ROLE.shown(record), warnings=warnings or None)
 
@@ -163,6 +175,8 @@ async def _certify(
         body["ca_chain"] = [output.encode(pem) for pem in chain]
     ignored = [f"alt_names has {name}, which is not a host name and is left out" for name in names.ignored]
     warnings = valid.warnings + ignored
+    if values["generate_lease"]:
+        warnings.append(_NO_LEASE)
     return Response(body, warnings=warnings or None)
 
 

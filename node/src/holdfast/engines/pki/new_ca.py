@@ -46,9 +46,7 @@ def _make_ca(draft: Draft, data: Mapping[str, Any], parent: Issuer | None) -> No
     if not draft.subject.rdns:
         raise ApiError(400, "the common_name field is required, because a CA needs a subject")
     constraints = extension(parent.certificate, x509.BasicConstraints) if parent else None
-    length = -1
-    if data.get("max_path_length") is not None:
-        length = fields.integer(data, "max_path_length", -1)
+    length = fields.integer(data, "max_path_length") if "max_path_length" in data else -1
     if constraints is not None and constraints.path_length is not None:
         if not constraints.path_length:
             raise ApiError(400, "the issuer's max_path_length is 0, so it cannot sign another CA")
@@ -62,6 +60,12 @@ def _make_ca(draft: Draft, data: Mapping[str, Any], parent: Issuer | None) -> No
     path_length = length if length >= 0 else None
     draft.add([(x509.BasicConstraints(ca=True, path_length=path_length), True)])
     draft.add(extensions.name_constraints(data))
+
+
+def _length_warnings(data: Mapping[str, Any]) -> list[str]:
+    if data.get("max_path_length", -1) in ("", None):
+        return ["An empty max_path_length means 0, so this CA cannot sign another CA. Use -1 for no limit."]
+    return []
 
 
 async def _key(store: Store, request: MountRequest) -> tuple[PrivateKey, PrivateKey | None]:
@@ -95,6 +99,7 @@ async def _generate_root(store: Store, request: MountRequest) -> Response:
     _make_ca(draft, data, None)
     draft.add(await store.locations({"id": identifier}))
     valid = rules.validity(role.values, data, store.limits, int(time.time()))
+    valid.warnings.extend(_length_warnings(data))
     key, exported = await _key(store, request)
     certificate = await draft.sign(key.public_key(), valid, None, key)
 
@@ -121,7 +126,12 @@ async def _generate_csr(store: Store, request: MountRequest) -> Response:
     key, exported = await _key(store, request)
     csr = (await draft.request(key)).public_bytes(Encoding.PEM)
     names = await store.change(partial(_add_key, key, request.data))
-    return Response(output.fields("csr", csr, exported) | {"key_id": names["key_id"]})
+    body = output.fields("csr", csr, exported) | {"key_id": names["key_id"]}
+    try:
+        Csr.parse(csr.decode())
+    except ApiError as error:  # Another CA may still sign it.
+        return Response(body, warnings=[f"holdfast cannot sign this CSR ({error}). Ask for fewer or shorter names."])
+    return Response(body)
 
 
 async def _sign_intermediate(store: Store, request: MountRequest) -> Response:
@@ -142,6 +152,7 @@ async def _sign_intermediate(store: Store, request: MountRequest) -> Response:
     enforces = issuer.behavior == "always_enforce_err" or fields.boolean(data, "enforce_leaf_not_after_behavior")
     behavior = issuer.behavior if enforces else "permit"
     valid = rules.validity(role.values, data, store.limits, int(time.time()), issuer.end, behavior)
+    valid.warnings.extend(_length_warnings(data))
     if valid.end > issuer.end:
         valid.warnings.append(
             "This CA expires after its issuer. Its certificates stop verifying when the issuer expires."

@@ -3,8 +3,20 @@
 
 from __future__ import annotations
 
-from holdfast.engines.key_engine import left_out, settings_route
-from holdfast.engines.pki import issuers, issuing, new_ca, public, revoking, schemas, tidy
+from holdfast.engines.key_engine import settings_route
+from holdfast.engines.pki import (
+    cross_signing,
+    issuers,
+    issuing,
+    listing,
+    new_ca,
+    ocsp,
+    public,
+    revoking,
+    schemas,
+    tidy,
+    unsupported,
+)
 from holdfast.engines.pki.store import Store
 from holdfast.framework.records import Record
 from holdfast.framework.routes import Routes
@@ -30,18 +42,15 @@ class Pki(Store):
     routes = Routes(
         *issuing.ROUTES,
         *new_ca.ROUTES,
+        *cross_signing.ROUTES,
         *issuers.ROUTES,
         *public.ROUTES,
+        *ocsp.ROUTES,
+        *listing.ROUTES,
         *revoking.ROUTES,
         *tidy.ROUTES,
         settings_route("config/urls", schemas.URLS_KEY, schemas.URLS, "Read or change the addresses in certificates."),
         settings_route("config/cluster", schemas.CLUSTER_KEY, schemas.CLUSTER, "Read or change the mount's addresses."),
         settings_route("config/crl", schemas.CRL_KEY, schemas.CRL, "Read or change the settings of CRLs.", _check_crl),
-        *left_out(schemas.NO_OCSP, "ocsp", "ocsp/*request"),
-        *left_out(schemas.NO_DELTA, "crl/delta", "crl/delta/pem", "crl/rotate-delta", "issuer/:issuer_ref/crl/delta"),
-        *left_out("holdfast has no ACME server", "config/acme", "acme/*path", "eab"),
-        *left_out("holdfast has no CEL roles", "cel/*path"),
-        *left_out(
-            "cross-sign a CA with sign-intermediate", "root/sign-self-issued", "issuer/:issuer_ref/sign-self-issued"
-        ),
+        *unsupported.ROUTES,
     )

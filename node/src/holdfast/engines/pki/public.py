@@ -36,16 +36,16 @@ async def _default(store: Store, request: MountRequest) -> Response:
         return Response(status=204, bare=True)
     issuer = authority.issuer("default")
     if "crl" in path:
-        der = await store.crl_of("default")
-        if not der:
+        published = await store.crl_of("default")
+        if published is None:
             return Response(status=204, bare=True)
         if path == "crl":
-            return raw(_CRL, der)
+            return raw(_CRL, published.der)
         if path == "crl/pem":
-            return raw(_PEM_FILE, pem("X509 CRL", der))
-        return _certificate(pem("X509 CRL", der))
+            return raw(_PEM_FILE, published.text)
+        return _certificate(published.text)
     if path.endswith("ca_chain"):
-        chain = "\n".join(issuer.chain)
+        chain = issuer.chain_text
         if path == "ca_chain":
             return raw(_CERTIFICATE, chain)
         return _certificate(chain, ca_chain=chain)
@@ -68,15 +68,14 @@ async def _issuer(store: Store, request: MountRequest) -> Response:
 
 
 async def _issuer_crl(store: Store, request: MountRequest) -> Response:
-    der = await store.crl_of(request.params["issuer_ref"])
-    if not der:
+    published = await store.crl_of(request.params["issuer_ref"])
+    if published is None:
         return Response(status=204, bare=True)
     if request.path.endswith("/der"):
-        return raw(_CRL, der)
-    text = pem("X509 CRL", der) + "\n"
+        return raw(_CRL, published.der)
     if request.path.endswith("/pem"):
-        return raw(_PEM_FILE, text)
-    return Response({"crl": text})
+        return raw(_PEM_FILE, published.file_text)
+    return Response({"crl": published.file_text})
 
 
 async def _issued(store: Store, request: MountRequest) -> Response | None:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The paths that list and revoke certificates."""
+"""The paths that revoke certificates."""
 
 from __future__ import annotations
 
@@ -12,25 +12,12 @@ from holdfast.engines.pki import crl, parsing, schemas
 from holdfast.engines.pki.encoding import first_public_block, refuse_pkcs7, serial_key, serial_text
 from holdfast.engines.pki.schemas import CERTS, REVOKED
 from holdfast.engines.pki.store import Store, stored_certificate
-from holdfast.eventloop.time_slice import TimeSlicer
-from holdfast.framework.pagination import PAGE, listing, page_bounds
 from holdfast.framework.records import encode, load
-from holdfast.framework.routes import LIST, READ, UPDATE, MountRequest, MountRoute
+from holdfast.framework.routes import READ, UPDATE, MountRequest, MountRoute
 from holdfast.logical import fields
-from holdfast.logical.path_spec import MAX_COLLECTION_CHARS, Parameter
+from holdfast.logical.path_spec import MAX_PEM_CHARS, MAX_STRING_CHARS, Parameter
 from holdfast.logical.response import ApiError, Response
 from holdfast.storage.types import ABSENT
-
-
-async def _list(store: Store, request: MountRequest) -> Response:
-    after, limit = page_bounds(request.data)
-    prefix = REVOKED if "revoked" in request.path else CERTS
-    serials = await store.view.list(prefix, after.replace(":", "-"), limit)
-    with TimeSlicer() as rest:
-        for index, serial in enumerate(serials):
-            serials[index] = serial.replace("-", ":")
-            await rest()
-    return listing(serials)
 
 
 async def _named(store: Store, request: MountRequest) -> tuple[x509.Certificate, bool]:
@@ -61,6 +48,13 @@ async def _named(store: Store, request: MountRequest) -> tuple[x509.Certificate,
     return stored, True
 
 
+def _private_key(text: str) -> asymmetric.PrivateKey:
+    """Parse the key at the start of a bundle. Parsing a longer key could block the event loop."""
+    if len(text) > MAX_STRING_CHARS:
+        text, _, _ = text[:MAX_STRING_CHARS].partition("-----BEGIN CERTIFICATE")
+    return asymmetric.load_private(text)
+
+
 async def _revoke(store: Store, request: MountRequest) -> Response:
     certificate, is_stored = await _named(store, request)
     issuers = (await store.authority()).issuers
@@ -78,7 +72,7 @@ async def _revoke(store: Store, request: MountRequest) -> Response:
             )
     if request.path == "revoke-with-key":
         with asymmetric.reading("private_key", "the certificate's private key in PEM"):
-            private = asymmetric.load_private(fields.string(request.data, "private_key"))
+            private = _private_key(fields.string(request.data, "private_key"))
             if private.public_key() != certificate.public_key():
                 raise ValueError
         await asymmetric.check_private(private, "private_key")
@@ -118,17 +112,15 @@ def _normalized_serial(text: str) -> str:
 
 _NAMED = (
     Parameter("serial_number", help="The serial number.", normalize=_normalized_serial),
-    Parameter("certificate", help="The certificate in PEM, if it is not stored.", longest=MAX_COLLECTION_CHARS),
+    Parameter("certificate", help="The certificate in PEM, if it is not stored.", longest=MAX_PEM_CHARS),
 )
 ROUTES = (
-    MountRoute("certs", {LIST: _list}, "List the serial numbers of the stored certificates.", parameters=PAGE),
-    MountRoute("certs/revoked", {LIST: _list}, "List those of the revoked ones.", parameters=PAGE),
     MountRoute("revoke", {UPDATE: _revoke}, "Revoke a certificate.", parameters=_NAMED),
     MountRoute(
         "revoke-with-key",
         {UPDATE: _revoke},
         "Revoke a certificate whose key the caller has.",
-        parameters=(*_NAMED, Parameter("private_key", help="Its private key in PEM.")),
+        parameters=(*_NAMED, Parameter("private_key", help="Its private key in PEM.", longest=MAX_PEM_CHARS)),
     ),
     MountRoute("crl/rotate", {READ: _rotate}, "Renew the CRLs now."),
 )

@@ -28,7 +28,6 @@ URLS_KEY = "urls"
 CLUSTER_KEY = "config/cluster"
 CRL_KEY = "config/crl"
 TIDY_KEY = "config/auto-tidy"
-NO_OCSP = "holdfast has no OCSP responder; use CRLs"
 NO_DELTA = "holdfast has no delta CRLs, because the complete CRL is always current"
 _URL = re.compile(r"([a-z][a-z0-9+.-]*://|\{\{cluster_(aia_)?path\}\})[!-~]*", re.IGNORECASE | re.ASCII)
 _CN_KINDS = ["email", "hostname"]
@@ -146,13 +145,13 @@ ROLE = Schema(
         show=lambda value: value or "permit",
     ),
     flag("no_store", "Store no certificate. Standbys then sign too."),
-    flag("generate_lease", "Not supported.", unsupported="certificates have no leases; revoke them by serial number"),
+    flag("generate_lease", "Stored, but no lease is made. Revoke certificates by serial number."),
 )
 URL_FIELDS = (
     words("issuing_certificates", "The addresses of the issuer's certificate.", parse=_urls),
     words("crl_distribution_points", "The addresses of the CRL.", parse=_urls),
     words("delta_crl_distribution_points", "Not supported.", unsupported=NO_DELTA),
-    words("ocsp_servers", "Not supported.", unsupported=NO_OCSP),
+    words("ocsp_servers", "The addresses of the OCSP responder.", parse=_urls),
 )
 TEMPLATING = "Fill in {{issuer_id}}, {{cluster_path}} and {{cluster_aia_path}}."
 URLS = Schema(*URL_FIELDS, flag("enable_templating", TEMPLATING))
@@ -166,8 +165,8 @@ CRL = Schema(
     flag("allow_expired_cert_revocation", "Allow revoking an expired certificate."),
     flag("enable_delta", "Not supported.", unsupported=NO_DELTA),
     _duration_text("delta_rebuild_interval", _UNUSED, "15m"),
-    flag("ocsp_disable", _UNUSED),
-    _duration_text("ocsp_expiry", _UNUSED, "12h"),
+    flag("ocsp_disable", "Refuse OCSP requests."),
+    _duration_text("ocsp_expiry", "How long clients may keep an OCSP response, or 0 for no nextUpdate.", "12h"),
 )
 
 

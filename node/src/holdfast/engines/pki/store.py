@@ -19,6 +19,7 @@ from holdfast.engines.pki.encoding import serial_text
 from holdfast.engines.pki.schemas import CERTS, REVOKED, Role
 from holdfast.eventloop import clock
 from holdfast.eventloop.time_slice import TimeSlicer
+from holdfast.framework.backend import CERTIFICATES_FORMAT
 from holdfast.framework.records import Record, encode, load
 from holdfast.framework.view import View
 from holdfast.logical.response import ApiError
@@ -54,7 +55,7 @@ class Store(KeyEngine):
         self.tidied = clock.now()
         self._authority: tuple[Authority, Version] | None = None
         self._entries: dict[str, crl.Entry] = {}
-        self._crls: dict[str, bytes] = {}  # By the ID of the issuer, for the edition `_edition`.
+        self._crls: dict[str, crl.Published] = {}  # By the ID of the issuer, for the edition `_edition`.
         self._edition: crl.Edition | None = None
         self._signing = asyncio.Lock()
 
@@ -101,6 +102,8 @@ class Store(KeyEngine):
             after = {key: encode(record) for key, record in authority.records().items()}
             puts = {key: value for key, value in after.items() if value != before.get(key) or key == ISSUERS_KEY}
             puts |= await self._issuer_revocations(earlier_issuers | authority.issuers)
+            if any(issuer.urls.get("ocsp_servers") for issuer in authority.issuers.values()):
+                await self.use_format(CERTIFICATES_FORMAT, "ocsp_servers")
             deletes = before.keys() - after.keys()
             await self.publish({ISSUERS_KEY: version}, {**puts, **extra_puts}, deletes)
             self._authority = None
@@ -139,12 +142,14 @@ class Store(KeyEngine):
 
     async def store_settings(self, key: str, version: Version, record: Record) -> None:
         """Commit settings, which may change the CRLs."""
+        if record.get("ocsp_servers"):
+            await self.use_format(CERTIFICATES_FORMAT, "ocsp_servers")
         await self.publish({key: version}, {key: encode(record)})
 
     async def locations(self, issuer: Record) -> list[extensions.Extension]:
         """Return the extensions with the addresses of an issuer, given its record. Its own replace the mount's."""
         issuer_urls = issuer.get("aia_uris") or {}
-        if issuer_urls.get("issuing_certificates") or issuer_urls.get("crl_distribution_points"):
+        if any(issuer_urls.get(field.stored) for field in schemas.URL_FIELDS):
             urls = schemas.URLS.shown(issuer_urls)
         else:
             urls = await self.settings(schemas.URLS_KEY, schemas.URLS)
@@ -155,8 +160,8 @@ class Store(KeyEngine):
                 values[f"cluster_{name}"] = value
         return list(extensions.locations(urls, values))
 
-    async def crl_of(self, reference: str) -> bytes:
-        """Return an issuer's current CRL in DER, or nothing if it may not sign one."""
+    async def crl_of(self, reference: str) -> crl.Published | None:
+        """Return an issuer's current CRL, or None if it may not sign one."""
         async with self._signing:
             # The state is read first, so that a CRL is never older than the edition under which it is cached.
             state, _ = await load(self.view, crl.STATE_KEY)
@@ -168,12 +173,13 @@ class Store(KeyEngine):
                 self._crls = {}
             issuer = crl.signer_for(authority, authority.issuer(reference))
             if issuer is None:
-                return b""
+                return None
             name = issuer.record["id"]
             key = authority.keys[issuer.record["key_id"]].private
             if name not in self._crls:
                 entries = [] if config["disable"] else await self._revocations(authority, issuer)
-                self._crls[name] = await asymmetric.using(key, lambda: crl.sign(issuer, key, edition, entries))
+                der = await asymmetric.using(key, lambda: crl.sign(issuer, key, edition, entries))
+                self._crls[name] = crl.Published(der)
             return self._crls[name]
 
     async def _revocations(self, authority: Authority, issuer: Issuer) -> Collection[bytes]:
