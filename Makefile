@@ -40,9 +40,19 @@ export RUFF_CACHE_DIR := $(CURDIR)/.state/ruff
 export MYPY_CACHE_DIR := $(CURDIR)/.state/mypy
 export PYTEST_ADDOPTS := -p no:cacheprovider
 
+LOCAL_TARGETS := cluster status grow snapshot stop demo clean distclean
+BUILD_TARGETS := collection dist docs help
+CHANGE_TARGETS := quick test lint check generate tables lock bench release
+DESCRIBED_TARGETS = $(sort $(shell awk -F: '/^[a-z-]+:.*\043\043 /{print $$1}' Makefile))
+describe = echo "$(1)"; for target in $(2); do \
+  awk -F':.*\043\043 ' -v target=$$target '$$1 == target {printf "  make %-15s %s\n", $$1, $$2}' Makefile; done
+
 .PHONY: help
 help: ## Show the targets
-	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sort | awk -F':.*## ' '{printf "  make %-14s %s\n", $$1, $$2}'
+	@$(call describe,Try a cluster on this machine:,$(LOCAL_TARGETS)); echo
+	@$(call describe,Build the collection and its manual:,$(BUILD_TARGETS)); echo
+	@$(call describe,Make a change:,$(CHANGE_TARGETS)); echo
+	@$(call describe,Run further tests:,$(filter-out $(LOCAL_TARGETS) $(BUILD_TARGETS) $(CHANGE_TARGETS),$(DESCRIBED_TARGETS)))
 
 # Install only the packages that the playbooks need. The development tools are installed separately.
 $(BIN)/.plays: requirements/dev.txt

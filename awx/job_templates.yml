@@ -269,6 +269,25 @@ controller_templates:
     survey_enabled: true
     survey_spec: '{{ lookup(''ansible.builtin.file'', ''surveys/restore.json'') | from_json
       }}'
+  - name: holdfast - rebuild
+    description: Rebuild a lost cluster on empty hosts, from its saved keys and a snapshot.
+    playbook: rebuild.yml
+    project: holdfast
+    inventory: holdfast
+    job_type: run
+    credentials:
+      - holdfast hosts
+      - holdfast cluster
+    become_enabled: false
+    diff_mode: true
+    verbosity: 0
+    allow_simultaneous: false
+    job_slice_count: 1
+    ask_limit_on_launch: false
+    timeout: 7200
+    survey_enabled: true
+    survey_spec: '{{ lookup(''ansible.builtin.file'', ''surveys/rebuild.json'') | from_json
+      }}'
   - name: holdfast - recover quorum
     description: Recover from quorum loss with the data of one surviving server.
     playbook: recover_quorum.yml

@@ -206,7 +206,7 @@
       ansible.builtin.import_tasks: tasks/prune_rules.yml
       when: _hf_firewall.stale
 
-- name: Show the new cluster
+- name: Finish the build
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='wanted') }}"
   strategy: linear
   gather_facts: false
@@ -216,6 +216,7 @@
     - name: Enable the audit devices that the configuration cannot declare
       holdfast.raft.audit_devices:
         devices: "{{ holdfast_audit }}"
+      register: _hf_audited
       run_once: true
       when: holdfast_plan.audited
 

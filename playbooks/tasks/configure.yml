@@ -7,7 +7,10 @@
     prune: "{{ holdfast_config_prune | default([], true) | holdfast.raft.names }}"
     resend: "{{ holdfast_config_resend_only | default([], true) | holdfast.raft.names }}"
     resend_write_only: "{{ holdfast_config_resend | default('') | holdfast.raft.flag(false) }}"
-    allow_unmount: "{{ holdfast_confirm | default('', true) | string == holdfast_plan.name }}"
+    # The confirmation of a rebuild or a switchover does not cover the removal of a mount.
+    allow_unmount: >-
+      {{ holdfast_confirm | default('', true) | string == holdfast_plan.name
+         and not (_hf_rebuilt | default(false) or holdfast_plan.switchover | default('') | length > 0) }}
     wait_timeout: "{{ _hf_wait_timeout }}"
   register: _hf_configured
   run_once: true

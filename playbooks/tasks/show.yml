@@ -21,7 +21,7 @@
   run_once: true
   vars:
     _hf_directories: ["{{ _hf_summary.shell_file | dirname }}"]
-  when: _hf_summary.shell | length > 0
+  when: _hf_summary.shell | length > 0 and _hf_replaced is undefined
 
 - name: Write the shell variables for clients on the controller
   holdfast.raft.on_controller:
@@ -30,12 +30,13 @@
       dest: "{{ _hf_summary.shell_file }}"
       mode: "0600"
   run_once: true
-  when: _hf_summary.shell | length > 0
+  when: _hf_summary.shell | length > 0 and _hf_replaced is undefined
 
 - name: Show the cluster, and what to do next
   ansible.builtin.debug:
     msg: "{{ _hf_summary.said }}"
   run_once: true
+  when: _hf_replaced is undefined  # During a rebuild, it would name the temporary keys.
 
 - name: Fail when the stored keys are not the cluster's
   ansible.builtin.fail:

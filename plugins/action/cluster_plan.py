@@ -71,9 +71,11 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             playbook = find_playbook(options.get("playbook") or earlier["playbook"])
         except RaftError as exc:
             return {**result, "failed": True, "msg": str(exc)}
+        # A rebuild replaces some variables, even those of the command line.
+        replaced = variables["_hf_replaced"] if "_hf_replaced" in values else {}
         plan = Plan(
             playbook=playbook,
-            variables=RunVariables(variables),
+            variables=RunVariables(variables).overridden(**replaced),
             groups=values["groups"],
             hostvars=HostsWithLocalDefaults(values["hostvars"]),
             play_hosts=values["ansible_play_hosts"],

@@ -226,6 +226,30 @@ EXAMPLES = r"""
 """
 
 RETURN = r"""
+product:
+  description: The product that wrote the snapshot, or an empty string if that is unknown.
+  returned: with O(state=checked)
+  type: str
+  sample: OpenBao
+  version_added: 0.5.0
+seal_type:
+  description: The type of the snapshot's seal.
+  returned: with O(state=checked)
+  type: str
+  sample: shamir
+  version_added: 0.5.0
+secret_shares:
+  description: The number of its unseal keys, or 0 with auto-unseal.
+  returned: with O(state=checked)
+  type: int
+  sample: 5
+  version_added: 0.5.0
+secret_threshold:
+  description: The number of keys that unseal it, or 0 with auto-unseal.
+  returned: with O(state=checked)
+  type: int
+  sample: 3
+  version_added: 0.5.0
 index:
   description: The Raft index of the snapshot.
   returned: when the file was written or read
@@ -380,7 +404,14 @@ def checked(module: AnsibleModule, file: str) -> dict[str, object]:
         raise Refused(
             f"the seal key in {key_file} does not open {path}, which was sealed with the key {contents.seal_key_id}"
         )
-    return {"changed": False, **as_dict(archive)}
+    return {
+        "changed": False,
+        **as_dict(archive),
+        "product": contents.product.name if contents.product else "",
+        "seal_type": contents.seal_type,
+        "secret_shares": contents.shares,
+        "secret_threshold": contents.threshold,
+    }
 
 
 def restored(module: AnsibleModule, cluster: Cluster, file: str) -> dict[str, object]:

@@ -19,6 +19,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import (
     drill,
     failover,
     migrate,
+    rebuild,
     recover_quorum,
     rekey,
     renew_certificates,
@@ -297,6 +298,16 @@ ADOPT = Playbook[Plan](
     written_paths=written_paths.of_snapshot,
     builds=True,
     proves_keys=True,
+)
+REBUILD = Playbook[Plan](
+    "rebuild",
+    variables=("holdfast_snapshot_file", "holdfast_restore_from", "holdfast_take_over", "holdfast_confirm"),
+    includes=(BUILD, RESTORE, STATUS),
+    rules=(rebuild.check_rebuild, rebuild.check_source, *BUILD_RULES, validation.check_token_password),
+    policies=("members", "status"),
+    steps={"plan": rebuild.choose_snapshot, "plan_phases": rebuild.plan_phases, "check_empty": rebuild.check_empty},
+    written_paths=written_paths.of_new_cluster,
+    needs_one_leader=False,
 )
 RECOVER_QUORUM = Playbook[Plan](
     "recover_quorum",

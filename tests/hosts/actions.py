@@ -460,6 +460,8 @@ class Actions:
             self._saved[snapshot] = span
         elif playbook in ("restore", "restore.yml") and not fails:
             self._origin = (self._saved[variables.get("holdfast_restore_from", snapshot)], span)
+        elif playbook == "rebuild" and not fails:
+            self._origin = (self._saved[snapshot or "latest"], span)
         elif playbook == "migrate" and not fails:
             self._origin = (self._saved["old"], span)
         elif newborn and self._lab.keys.exists():

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests of "Rebuild a lost cluster" in docs/backup-and-restore.md, from a file.
+"""Tests of the playbook rebuild with a snapshot on the controller.
 
-test_stored_snapshots.py rebuilds from a target.
+The host scenario `backups` rebuilds from a target.
 """
 
 from __future__ import annotations
@@ -11,23 +11,24 @@ import pathlib
 import shutil
 
 import pytest
+from framework.interruptions import killed_at
 from framework.manual import blocks, production, run_commands, set_variables
 from framework.products import PRODUCTS
 from framework.single_server import Api
 
 pytestmark = pytest.mark.gate
+CONFIRMED = ("-e", "holdfast_confirm=production", "-e", "holdfast_take_over=true")
 
 
 @pytest.mark.parametrize("program", PRODUCTS)
 def test_the_documented_commands_bring_back_the_data_and_the_keys(
     program: str, archive: str, tmp_path: pathlib.Path
 ) -> None:
-    build, from_file, from_target, finish = blocks("backup-and-restore", "console", "Rebuild a lost cluster")
-    assert from_target == from_file.replace("holdfast_snapshot_file=last.snap", "holdfast_restore_from=latest")
+    (command,) = blocks("rebuild", "console")
     home, backup = tmp_path / ".holdfast" / "production", tmp_path / "backup"
     with production(program, archive, tmp_path) as cluster:
         set_variables(cluster, f"holdfast_home: {home}")
-        cluster.play("build")
+        cluster.play("build", "-e", "holdfast_secret_shares=2 holdfast_secret_threshold=2")
         keys = (home / "secrets" / "init.json").read_text()
         for directory in ("secrets", "pki"):
             shutil.copytree(home / directory, backup / directory)
@@ -37,19 +38,24 @@ def test_the_documented_commands_bring_back_the_data_and_the_keys(
         cluster_id = client.request("GET", "sys/health?standbyok=true").json()["cluster_id"]
         (tmp_path / "token").write_text(client.token)
         set_variables(cluster, f"holdfast_token_file: {tmp_path / 'token'}")
-        cluster.play(
-            "decommission",
-            "-e",
-            "holdfast_confirm=production",
-            "-e",
-            f"holdfast_snapshot_file={tmp_path / 'last.snap'}",
-        )
+        assert "still answers" in cluster.play("rebuild", *CONFIRMED, fails=True).output
+        cluster.play("decommission", *CONFIRMED)
 
         shutil.copytree(backup, home, dirs_exist_ok=True)
-        run_commands(cluster, build)
-        assert client.request("GET", "kv/a").status_code == 403
-        run_commands(cluster, from_file)
-        assert "keys: proven" in run_commands(cluster, finish)
+        assert "the saved keys fit" in cluster.play("rebuild", "--check", *CONFIRMED).output
+        set_variables(cluster, "holdfast_config: [{path: sys/mounts/later, data: {type: kv}}]")
+        # Even a key file from the command line must not be overwritten.
+        arguments = (*CONFIRMED, "-e", f"holdfast_shares_file={home}/secrets/init.json")
+        for task in ("Let every server join", "Read the outcome"):
+            assert killed_at(cluster, task, "rebuild", *arguments)
+        client.request("POST", "kv/b", {"v": "written after the restore"}).raise_for_status()
+        assert "keys: proven" in run_commands(cluster, f"{command.strip()} -e holdfast_take_over=true")
+        assert client.request("GET", "kv/b").ok
+        assert "later/" in client.request("GET", "sys/mounts").json()["data"]
+        assert "nothing changed" in cluster.play("build").output
+        client.request("DELETE", "sys/mounts/later").raise_for_status()
+        assert "nothing changed" not in cluster.play("build").output
+        assert not (home / "unfinished-rebuild").exists()
 
         assert client.request("GET", "kv/a").json()["data"] == {"v": "kept"}
         assert client.request("GET", "sys/health?standbyok=true").json()["cluster_id"] == cluster_id

@@ -141,7 +141,7 @@ if LIVE and not LIVE.endswith("vault"):  # Vault has no static seal.
 
 @pytest.mark.parametrize(("program", "seal"), REBUILDS)
 def test_a_lost_cluster_is_rebuilt_from_s3(program: str, seal: object, archive: str, tmp_path: pathlib.Path) -> None:
-    """Follow "Rebuild a lost cluster" in docs/backup-and-restore.md."""
+    """Follow the steps that the manual of 0.4.0 gave for a rebuild."""
     if not (weed := live_server.seaweedfs()):
         pytest.skip("there is no micromamba or conda to install an S3 server")
     release = archive if program == HOLDFAST else str(live_server.release(program, tmp_path))

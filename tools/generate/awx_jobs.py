@@ -264,6 +264,17 @@ JOBS = {
         ),
         timeout=3600,
     ),
+    "rebuild": Job(
+        "Rebuild a lost cluster on empty hosts, from its saved keys and a snapshot.",
+        (
+            Question("holdfast_snapshot_file", "File", f"{FILE}; empty: the newest stored snapshot."),
+            Question("holdfast_restore_from", "Stored snapshot", "Instead of a file: its name, or a cluster ID."),
+            Question("holdfast_take_over", "The old OpenBao or Vault is gone", choices=("false", "true")),
+            Question("holdfast_confirm", "Name of the cluster", "Enter it to confirm the rebuild.", required=True),
+            WAIT,
+        ),
+        timeout=7200,
+    ),
     "recover quorum": Job("Recover from quorum loss with the data of one surviving server.", RECOVERY, timeout=3600),
     "recovery plan": Job(
         "Show the survivors of a quorum loss, without changing anything.",

@@ -83,6 +83,7 @@ NAVIGATION = {
         "docs/drill",
         "docs/recover-secrets",
         "docs/status",
+        "docs/rebuild",
         "docs/sites",
         "docs/quorum-loss",
         "docs/migrate",

@@ -49,4 +49,5 @@
       To roll back, give this file as holdfast_restore_shares_file. Delete it once you will not roll back
   when:
     - holdfast_plan.old_plan is undefined  # A migration replaces the keys of an empty cluster.
+    - _hf_replaced is undefined  # So does a rebuild.
     - holdfast_plan.replaces_keys or _hf_keys_saved is not skipped

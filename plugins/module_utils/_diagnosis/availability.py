@@ -28,7 +28,7 @@ ENOUGH_DESCRIPTORS = 65536
 NO_QUORUM = (
     "The cluster has no leader until a quorum of voters is back. Failing that, run recover_quorum (docs/quorum-loss.md)"
 )
-REBUILD = 'follow "Rebuild a lost cluster" in docs/backup-and-restore.md'
+REBUILD = "run the playbook rebuild (docs/rebuild.md)"
 
 
 def not_initialized(evidence: Evidence) -> t.Iterator[Diagnosis]:

@@ -75,6 +75,12 @@ class Registered:
         return self._result("_hf_unscheduled")
 
     @property
+    def has_other_changes(self) -> bool:
+        """Return whether a build has changed firewall rules, audit devices, API objects or the snapshot job."""
+        names = ("_hf_firewall", "_hf_pruned", "_hf_audited", "_hf_configured", "_hf_job")
+        return any(self._result(name).get("changed") for name in names)
+
+    @property
     def failure(self) -> Variables:
         """Return the result of the task that is being rescued."""
         return self._result("ansible_failed_result")

@@ -257,8 +257,7 @@ def _best(hosts_with_data: t.Sequence[Host]) -> Host:
     if not hosts_with_data:
         raise Refused(
             "No host that can be reached has Raft data. If a data directory has a folder before-recovery-TIME, move "
-            "its content back and run again. Otherwise restore a snapshot; see Rebuild a lost cluster in "
-            "docs/backup-and-restore.md"
+            "its content back and run again. Otherwise run the playbook rebuild; see docs/rebuild.md"
         )
     _check_one_cluster(hosts_with_data)
     best = max(hosts_with_data, key=lambda host: (host.position, not host.lost, not host.non_voter, not host.removed))

@@ -82,6 +82,16 @@ class PortCheck(t.TypedDict):
     joins: bool
 
 
+class Rebuild(t.TypedDict):
+    """The remaining phases of a rebuild, and its temporary files."""
+
+    phases: list[str]  # of `build`, `restore` and `finish`
+    starts_over: bool  # The files of an earlier attempt belong to no server.
+    directory: str
+    saved_keys: str
+    variables: dict[str, Options]  # the replacements for the user's variables, by phase
+
+
 class PlanResult(t.TypedDict, total=False):
     """The plan that a playbook follows, in the variable holdfast_plan.
 
@@ -234,6 +244,8 @@ class PlanResult(t.TypedDict, total=False):
     empty_cluster_id: str  # the new cluster's ID before the move
     fault: str  # the reason why the run went back
 
+    # rebuild, which also has `source`, `restored_file` and `summary`
+    rebuild: Rebuild
     # drill
     no_drill: str  # the reason why a workflow goes on without a drill
     drilling: str

@@ -116,6 +116,8 @@ def show(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult
     if plan.playbook.creates_cluster and not summary.is_built(info, run) and command_line.is_imported_dry_run():
         next_steps = ["repeat this command without --check"]  # A direct call would lack the variables of the import.
     lines = summary.lines(info, run, evidence, findings)
+    if not shell and _is_unchanged_build(plan, earlier):
+        lines.append("nothing would change" if plan.check_mode else "nothing changed")
     if next_steps:
         lines += ["next:", *next_steps]
     # The YAML result format folds long list items, which would break the commands. A single string is left intact.
@@ -135,6 +137,12 @@ def show(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult
     if info["initialized"]:
         result["ansible_stats"] = _workflow_stats(info)
     return result
+
+
+def _is_unchanged_build(plan: Plan, earlier: PlanResult) -> bool:
+    if not plan.playbook.creates_cluster or not earlier.get("settled") or plan.variables.flag("_hf_rebuilt"):
+        return False
+    return not any(plan.registered(host).has_other_changes for host in plan.play_hosts)
 
 
 def wait_for_leader(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult:

@@ -31,23 +31,13 @@ steps:
   - snapshots: 1
     kept: 2
   - play: status
-  # The steps of "Rebuild a lost cluster" in docs/backup-and-restore.md.
   - lose: vault1
   - lose: vault2
   - lose: vault3
   - shell: cd .holdfast/production && ls | grep -vx secrets | xargs rm -r
   - hosts: {vault1: trixie, vault2: bookworm, vault3: bookworm}
-  - play: build
-    variables: {holdfast_shares_file: ~/.holdfast/production/secrets/rebuild.json}
-    unused: true
-  - play: restore
-    variables:
-      holdfast_shares_file: ~/.holdfast/production/secrets/rebuild.json
-      holdfast_restore_shares_file: ~/.holdfast/production/secrets/init.json
-      holdfast_restore_from: latest
-      holdfast_take_over: true
-  - shell: rm .holdfast/production/secrets/rebuild.json
-  - play: build
+  - play: rebuild
+    variables: {holdfast_confirm: production, holdfast_take_over: true}
   - snapshots: 1
-    kept: 99  # The empty cluster's snapshots stay.
+    kept: 2
   - play: status

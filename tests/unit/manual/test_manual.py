@@ -74,7 +74,7 @@ def test_the_readme_links_to_the_index() -> None:
 def test_messages_name_existing_sections() -> None:
     messages = "\n".join(literal for path in (ROOT / "plugins").rglob("*.py") for literal in string_literals(path))
     named = re.findall(r'"([^"\n]+)" in (docs/[\w-]+\.md)', messages)
-    assert ("Rebuild a lost cluster", "docs/backup-and-restore.md") in named
+    assert ("Recover by hand", "docs/quorum-loss.md") in named
     assert [(title, page) for title, page in named if f"# {title}\n" not in prose(ROOT / page)] == []
 
 

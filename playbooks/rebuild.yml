@@ -1,0 +1,146 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+---
+# Rebuilds a lost cluster on empty hosts, from its saved keys and a snapshot: holdfast_snapshot_file, or else the newest
+# at the target of holdfast_snapshot_schedule, or else the newest in holdfast_snapshot_dir. With --check, it only
+# chooses the snapshot and tries the keys on it. An interrupted run can be repeated.
+- name: Check the rebuild
+  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true)) }}"
+  strategy: linear
+  gather_facts: false
+  any_errors_fatal: true
+  tasks:
+    - name: Read and validate the inventory
+      holdfast.raft.cluster_plan:
+        playbook: rebuild
+      register: holdfast_plan
+      run_once: true
+
+- name: Choose the snapshot
+  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='wanted') }}"
+  strategy: linear
+  gather_facts: false
+  any_errors_fatal: true
+  vars_files: [vars/plan.yml]
+  tasks:
+    - name: Look for data on the host
+      holdfast.raft.raft_data:
+        location: "{{ _hf_location }}"
+      register: _hf_data
+      become: "{{ _hf_become }}"
+
+    - name: Plan the rebuild
+      run_once: true
+      block:
+        - name: Check that the old cluster is gone
+          holdfast.raft.cluster_plan:
+            step: plan
+          register: holdfast_plan
+
+        - name: Fetch the snapshot from the target of the schedule
+          ansible.builtin.import_tasks: tasks/restore/fetch.yml
+          when: holdfast_plan.source.snapshot | length > 0
+
+        - name: Try the saved keys on the snapshot
+          holdfast.raft.cluster_plan:
+            step: plan_phases
+            result: "{{ _hf_fetched }}"
+          register: holdfast_plan
+
+        - name: Show the plan
+          ansible.builtin.debug:
+            msg: "{{ holdfast_plan.summary }}"
+          changed_when: ansible_check_mode
+
+        - name: Remove the files of an abandoned rebuild
+          holdfast.raft.on_controller:
+            file:
+              path: "{{ holdfast_plan.rebuild.directory }}"
+              state: absent
+          when: holdfast_plan.rebuild.starts_over
+
+# The imported playbooks replace holdfast_plan. Their first plays also have the hosts in holdfast_remove.
+- name: Prepare the rebuild
+  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true)) }}"
+  strategy: linear
+  gather_facts: false
+  any_errors_fatal: true
+  tasks:
+    - name: Keep the plan of the rebuild
+      ansible.builtin.set_fact:
+        _hf_rebuild_plan: "{{ hostvars[holdfast_plan.wanted[0]].holdfast_plan }}"
+        _hf_rebuild: "{{ hostvars[holdfast_plan.wanted[0]].holdfast_plan.rebuild }}"
+      run_once: true
+
+- name: Build an empty cluster, with temporary keys
+  ansible.builtin.import_playbook: build.yml
+  vars:
+    _hf_replaced: "{{ _hf_rebuild.variables.build }}"
+  when: "'build' in _hf_rebuild.phases"
+
+- name: Prepare the restore
+  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true)) }}"
+  strategy: linear
+  gather_facts: false
+  any_errors_fatal: true
+  tasks:
+    - name: Check the servers, and provide the saved keys
+      run_once: true
+      when: "'restore' in _hf_rebuild.phases"
+      block:
+        - name: Return to the plan of the rebuild
+          ansible.builtin.set_fact:
+            holdfast_plan: "{{ _hf_rebuild_plan }}"
+
+        - name: Check that the cluster is the empty one
+          holdfast.raft.cluster_plan:
+            playbook: rebuild
+            step: check_empty
+
+        - name: Read the saved keys with their command
+          holdfast.raft.on_controller:
+            command:
+              argv: "{{ holdfast_plan.api.shares_command + ['read'] }}"
+          register: _hf_saved_keys
+          changed_when: false
+          no_log: true
+          when: holdfast_plan.api.shares_command | length > 0
+
+        - name: Keep them in a file until the restore is done
+          holdfast.raft.on_controller:
+            copy:
+              content: "{{ _hf_saved_keys.stdout | string }}"
+              dest: "{{ _hf_rebuild.saved_keys }}"
+              mode: "0600"
+          diff: false
+          no_log: true
+          when: _hf_saved_keys is not skipped
+
+- name: Restore the snapshot
+  ansible.builtin.import_playbook: restore.yml
+  vars:
+    _hf_replaced: "{{ _hf_rebuild.variables.restore }}"
+  when: "'restore' in _hf_rebuild.phases"
+
+- name: Prove the saved keys, and apply the configuration and the schedule
+  ansible.builtin.import_playbook: build.yml
+  vars:
+    _hf_rebuilt: true
+  when: "'finish' in _hf_rebuild.phases"
+
+- name: Finish the rebuild
+  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true)) }}"
+  strategy: linear
+  gather_facts: false
+  any_errors_fatal: true
+  tasks:
+    - name: Remove the temporary keys
+      holdfast.raft.on_controller:
+        file:
+          path: "{{ _hf_rebuild.directory }}"
+          state: absent
+      run_once: true
+      when: "'finish' in _hf_rebuild.phases"
+
+- name: Check the rebuilt cluster
+  ansible.builtin.import_playbook: status.yml
+  when: "'finish' in _hf_rebuild.phases"
