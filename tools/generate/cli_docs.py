@@ -9,6 +9,7 @@ With --check, write nothing and exit with status 1 if the page is out of date.
 
 from __future__ import annotations
 
+import collections
 import inspect
 import pathlib
 import re
@@ -79,8 +80,8 @@ def table(rows: list[str]) -> str:
     return "\n".join(["| Option | Meaning |", "|---|---|", *rows])
 
 
-def section(context: click.Context, shared: list[str]) -> list[str]:
-    """Return the paragraphs that describe one command. Link to the shared options instead of repeating them."""
+def section(context: click.Context, shared: list[str], common: list[str]) -> list[str]:
+    """Return the paragraphs that describe one command. The `shared` and `common` options are explained elsewhere."""
     command = context.command
     level = "##" if context.parent is context.find_root() else "###"
     paragraphs = [f"{level} {context.command_path}"]
@@ -89,14 +90,30 @@ def section(context: click.Context, shared: list[str]) -> list[str]:
     ]
     if isinstance(command, click.Group):
         return paragraphs
-    paragraphs.append(f"```text\n{' '.join([context.command_path, *command.collect_usage_pieces(context)])}\n```")
     rows = option_rows(context)
     is_client = set(shared) <= set(rows)
-    if own := [row for row in rows if not (is_client and row in shared)]:
+    names = [f"[{option_name(row)}]" for row in rows if row in common]
+    paragraphs.append(f"`{' '.join([context.command_path, *names, *command.collect_usage_pieces(context)])}`")
+    if own := [row for row in rows if row not in common and not (is_client and row in shared)]:
         paragraphs.append(table(own))
-    if is_client:
-        paragraphs.append("Accepts the [connection options](#connection-options).")
+    if not is_client:
+        paragraphs.append("It takes no connection options.")
     return paragraphs
+
+
+def option_name(row: str) -> str:
+    """Return the first name of the option in a table row."""
+    return re.findall(r"-[\w-]+", row)[0]
+
+
+def common_rows(commands: list[list[str]], shared: list[str]) -> list[str]:
+    """Return the rows that at least four commands have. Of those with one name, only the most frequent counts."""
+    counts = collections.Counter(row for rows in commands for row in rows if row not in shared)
+    rows_by_name: dict[str, str] = {}
+    for row, count in counts.most_common():
+        if count >= 4:
+            rows_by_name.setdefault(option_name(row), row)
+    return list(rows_by_name.values())
 
 
 def page() -> str:
@@ -108,15 +125,19 @@ def page() -> str:
         if any(parameter.name == "address" for parameter in context.command.params)
     ]
     shared = [row for row in clients[0] if all(row in rows for rows in clients)]
+    common = common_rows(clients, shared)
     names = [context.info_name for context in contexts if context.parent is context.find_root()]
     paragraphs = ["Commands: " + ", ".join(f"[`{name}`](#holdfast-{name})" for name in names) + "."]
     paragraphs += [
         "## Connection options",
         "Every command that contacts a server accepts these options.",
         table(shared),
+        "## Common options",
+        "A command accepts those that its usage names.",
+        table(common),
     ]
     for context in contexts:
-        paragraphs += section(context, shared)
+        paragraphs += section(context, shared, common)
     return INTRODUCTION + "\n" + "\n\n".join(paragraphs) + "\n"
 
 
