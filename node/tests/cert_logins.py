@@ -183,6 +183,7 @@ def _chain_rows() -> list[Row]:
         "cross-signed": Holder("CN=a", OTHER).sending(cross_signed),
         "one of two chains revoked": Holder("CN=a", _REVOKED_CA).sending(_REVOKED_CA, replacement),
         "within the path length": Holder("CN=a", last_ca),
+        "loose DER": Holder("CN=a", ROOT, _custom("2.5.29.19", b"\x30\x03\x01\x01\x00")),
         "Ed25519": _below_ca(CA, key=ed25519.Ed25519PrivateKey.generate()),
         "RSA": _below_ca(CA, key=rsa.generate_private_key(65537, 2048)),
     }
@@ -199,6 +200,7 @@ def _chain_rows() -> list[Row]:
         "revoked issuer": Holder("CN=a", _REVOKED_CA),
         "issuer without basic constraints": _below_ca(),
         "issuer that is no CA": _below_ca(x509.BasicConstraints(ca=False, path_length=None)),
+        "issuer with unreadable name constraints": _below_ca(CA, _custom("2.5.29.30", b"\x05\x00")),
         "expired issuer": _below_ca(CA, age_days=3),
         "issuer for servers": _below_ca(CA, SERVERS_ONLY),
         "issuer that may not sign certificates": _below_ca(CA, x509.KeyUsage(True, *[False] * 8)),

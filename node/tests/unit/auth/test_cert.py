@@ -10,6 +10,7 @@ from typing import Any
 import pytest
 
 from holdfast.remote.service import Service
+from tests import unusual_der
 from tests.cert_logins import CA, CRL, MIDDLE, OTHER, PLAIN, ROOT, SERVERS_ONLY, TABLE, WEB, Holder
 
 ROLE = "auth/cert/certs/web"
@@ -142,3 +143,18 @@ async def test_it_waits_for_the_end_of_an_upgrade(leader: Any) -> None:
     status, response = await leader.call("POST", "sys/auth/cert", {"type": "cert"})
     assert status == 400
     assert "finish-upgrade" in response["errors"][0]
+
+
+@pytest.mark.parametrize("case", unusual_der.SUBJECTS)
+async def test_the_certificates_and_crls_of_a_ca_in_loose_der(node: Any, case: str) -> None:
+    ca = unusual_der.CAS[case]
+    await node.done("POST", ROLE, {"certificate": ca})
+    await node.done("POST", "sys/mounts/pki", {"type": "pki"})
+    await node.done("POST", "pki/config/ca", {"pem_bundle": unusual_der.KEY_PEM + ca})
+    await node.done("POST", "pki/roles/web", {"allow_any_name": True, "key_type": "ec"})
+    issued = (await node.done("POST", "pki/issue/web", {"common_name": "a.test"}))["data"]
+    chain = [ssl.PEM_cert_to_DER_cert(issued["certificate"])]
+    assert (await node.call("POST", "auth/cert/login", token="", chain=chain))[0] == 200
+    await node.done("POST", "pki/revoke", {"serial_number": issued["serial_number"]})
+    await node.done("POST", CRL_PATH, {"crl": (await node.done("GET", "pki/cert/crl"))["data"]["certificate"]})
+    assert (await node.call("POST", "auth/cert/login", token="", chain=chain))[0] == 400

@@ -89,7 +89,8 @@ async def test_invalid_logins_are_refused(door: Any) -> None:
         (
             "sys/auth/x",
             {"type": "ldap"},
-            "plugin not found in the catalog: ldap; this server has: approle, cert, door, jwt, kubernetes, oidc, userpass",
+            "plugin not found in the catalog: ldap; this server has: "
+            "approle, cert, door, jwt, kubernetes, oidc, userpass",
         ),
         ("sys/auth/x", {"type": "token"}, "token credential backend is not instantiable"),
         ("sys/auth/token", {"type": "door"}, 'cannot mount "token/"'),

@@ -9,16 +9,13 @@ from cryptography import x509
 from cryptography.hazmat import asn1
 from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
+from holdfast.engines.asymmetric import MALFORMED
+from holdfast.engines.pki import encoding, parsing, strict_der
+from holdfast.logical.response import ApiError
+
 E = TypeVar("E", bound=x509.ExtensionType)
 
-PARSE_ERRORS = (
-    ValueError,
-    TypeError,
-    KeyError,
-    x509.InvalidVersion,
-    x509.DuplicateExtension,
-    x509.UnsupportedGeneralNameType,
-)
+PARSE_ERRORS = (ApiError, *MALFORMED)
 _CLIENT_USAGES = frozenset({ExtendedKeyUsageOID.CLIENT_AUTH, ExtendedKeyUsageOID.ANY_EXTENDED_KEY_USAGE})
 _STRING_ENCODINGS = {
     b"\x0c": "utf-8",  # UTF8String
@@ -34,7 +31,10 @@ _STRING_ENCODINGS = {
 class Certificate:
     """A certificate whose names and extensions are readable. The constructor raises one of PARSE_ERRORS otherwise."""
 
-    def __init__(self, parsed: x509.Certificate) -> None:
+    def __init__(self, der: bytes) -> None:
+        parsed = parsing.load(der)
+        if parsing.is_loose(parsed) and len(parsed.extensions) != _extension_count(parsed):
+            raise ValueError("an unreadable extension might restrict the certificate")
         self.parsed = parsed
         self.subject = parsed.subject
         self.issuer = parsed.issuer
@@ -87,12 +87,16 @@ class Certificate:
 
 def from_pem(text: str) -> list[Certificate]:
     """Return the certificates in `text`. Raises one of PARSE_ERRORS if there is none, or one is unreadable."""
-    return [Certificate(parsed) for parsed in x509.load_pem_x509_certificates(text.encode())]
+    blocks = [der for label, der in encoding.pem_blocks(text, "certificate") if label == "CERTIFICATE"]
+    if not blocks:
+        raise ValueError("there is no certificate")
+    return [Certificate(der) for der in blocks]
 
 
-def from_der(der: bytes) -> Certificate:
-    """Return the certificate in `der`. Raises one of PARSE_ERRORS."""
-    return Certificate(x509.load_der_x509_certificate(der))
+def _extension_count(certificate: x509.Certificate) -> int:
+    """Return the number of extensions in the signed bytes, including those that the parser has left out."""
+    last_field = encoding.children(certificate.tbs_certificate_bytes)[-1]
+    return len(encoding.children(encoding.content(last_field))) if last_field[0] == strict_der.FOURTH_FIELD else 0
 
 
 def _string_in(extension: x509.ExtensionType) -> str:

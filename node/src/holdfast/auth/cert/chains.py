@@ -11,13 +11,12 @@ from collections.abc import Iterator, Sequence
 from datetime import UTC, datetime
 
 from cryptography import x509
-from cryptography.exceptions import InvalidSignature, UnsupportedAlgorithm
-from cryptography.hazmat.primitives import hashes
 from cryptography.x509.oid import ExtensionOID
 
 from holdfast.auth.cert import name_constraints
-from holdfast.auth.cert.certificate import PARSE_ERRORS, Certificate, from_der, from_pem
+from holdfast.auth.cert.certificate import PARSE_ERRORS, Certificate, from_pem
 from holdfast.auth.types import invalid_credentials
+from holdfast.engines.pki.parsing import is_issued_by
 
 Chain = list[Certificate]
 
@@ -44,9 +43,9 @@ class ClientChain:
     def __init__(self, presented: Sequence[bytes]) -> None:
         """Parse the certificates. Raises ApiError 400 if the first cannot be used with any role."""
         try:
-            self.leaf = from_der(presented[0])
+            self.leaf = Certificate(presented[0])
         except PARSE_ERRORS:
-            problem = "it is not valid DER; have it issued again"
+            problem = "a name or an extension is malformed; have it issued again"
         else:
             problem = _problem(self.leaf)
         if problem:
@@ -54,7 +53,7 @@ class ClientChain:
         self._intermediates = []
         for der in dict.fromkeys(presented[1:]):
             with contextlib.suppress(*PARSE_ERRORS):  # The chain may not need it.
-                self._intermediates.append(from_der(der))
+                self._intermediates.append(Certificate(der))
         self._chains: dict[str, list[Chain]] = {}  # Many roles have the same CA.
 
     def chains_to(self, trusted_pem: str) -> list[Chain]:
@@ -81,7 +80,9 @@ class ClientChain:
                 if issuer.subject != chain[-1].issuer or issuer in chain:
                     continue
                 attempts += 1
-                if attempts <= _MAX_CANDIDATES and _has_signed(issuer, chain[-1]) and _may_issue(issuer, chain):
+                if attempts > _MAX_CANDIDATES:
+                    break
+                if is_issued_by(chain[-1].parsed, issuer.parsed) and _may_issue(issuer, chain):
                     pending.append([*chain, issuer])
 
 
@@ -99,14 +100,6 @@ def _problem(certificate: Certificate) -> str:
     if policies is not None and policies.require_explicit_policy is not None:
         return "it requires an explicit certificate policy, which is not supported"
     return ""
-
-
-def _has_signed(issuer: Certificate, certificate: Certificate) -> bool:
-    try:
-        certificate.parsed.verify_directly_issued_by(issuer.parsed)
-        return not isinstance(certificate.parsed.signature_hash_algorithm, hashes.MD5 | hashes.SHA1)
-    except (ValueError, TypeError, InvalidSignature, UnsupportedAlgorithm):
-        return False
 
 
 def _may_issue(issuer: Certificate, chain: Chain) -> bool:

@@ -6,11 +6,13 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import logging
+from base64 import b64decode
 from datetime import UTC, datetime
 
 from cryptography import x509
 
 from holdfast.auth.cert.certificate import PARSE_ERRORS
+from holdfast.engines.pki import encoding, strict_der
 from holdfast.eventloop.time_slice import TimeSlicer
 from holdfast.framework.records import Record, encode, load
 from holdfast.framework.view import View
@@ -25,11 +27,20 @@ _PEM_START = b"-----BEGIN X509 CRL-----"
 _LOG = logging.getLogger("holdfast.auth")
 
 
+def _parse(der: bytes) -> x509.CertificateRevocationList:
+    """Parse a CRL without its issuer's name, which is not needed and may not be strict DER."""
+    body, *signature = strict_der.split(der)
+    parts = strict_der.split(body)
+    has_version = parts[0][0] != encoding.SEQUENCE
+    parts[2 if has_version else 1] = strict_der.join([])
+    return x509.load_der_x509_crl(strict_der.join([strict_der.join(parts), *signature]))
+
+
 def _to_record(content: bytes, url: str = "") -> bytes:
     """Return the stored form of one CRL in DER, or of any number in PEM. Raises ApiError 400."""
     try:
-        crls = [x509.load_pem_x509_crl(_PEM_START + block) for block in content.split(_PEM_START)[1:]]
-        crls = crls or [x509.load_der_x509_crl(content)]
+        blocks = [b64decode(block.partition(b"-----END")[0]) for block in content.split(_PEM_START)[1:]]
+        crls = [_parse(der) for der in blocks or [content]]
         serials: Record = {str(entry.serial_number): {} for crl in crls for entry in crl}
         next_update = min(crl.next_update_utc or crl.last_update_utc for crl in crls)
     except PARSE_ERRORS:

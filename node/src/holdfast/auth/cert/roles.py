@@ -87,7 +87,7 @@ def problem(role: Record) -> str:
     try:
         first = from_pem(role["Certificate"])[0]
     except PARSE_ERRORS:
-        return "failed to parse certificate: give one or more certificates in PEM, each of them valid DER"
+        return "failed to parse certificate: give 1 to 100 certificates in PEM, without malformed extensions"
     if not first.is_ca and not first.is_for_clients:
         return "the certificate is no CA's, and its extended key usage does not include client authentication"
     return SCHEMA.problem(role)
