@@ -254,8 +254,8 @@ async def test_oversized_input_is_refused(pki: Mounted) -> None:
         ("issue/any", "alt_names", ["a" * 2000 + "@b"] * 40, "in all"),
         ("issue/any", "user_ids", ["€" * 2000] * 30, "too large"),
         ("roles/new", "ou", list(range(101)), "more than"),
-        ("sign/any", "csr", pem("CERTIFICATE REQUEST", bytes(70_000)), "more than"),
-        ("keys/import", "pem_bundle", pem("OPENSSH PRIVATE KEY", bytes(70_000)), "more than"),
+        ("sign/any", "csr", pem("CERTIFICATE REQUEST", bytes(140_000)), "more than"),
+        ("keys/import", "pem_bundle", pem("OPENSSH PRIVATE KEY", bytes(140_000)), "more than"),
     ):
         error = await pki.refusal(path, **{"common_name": "a", field: value})
         assert field in error

@@ -284,7 +284,7 @@ def test_keys_that_no_role_accepts(accepted: Any, refused: Any) -> None:
         asymmetric.checked_public(refused, "csr")
 
 
-@pytest.mark.parametrize(("accepted", "refused"), [([1] * 100, [1] * 101), ([65_536], [65_537])])
+@pytest.mark.parametrize(("accepted", "refused"), [([1] * 400, [1] * 401), ([131_072], [131_073])])
 def test_number_and_size_of_pem_blocks(accepted: list[int], refused: list[int]) -> None:
     def parse(sizes: list[int]) -> list:
         text = "\n".join(encoding.pem("CERTIFICATE", bytes(size)) for size in sizes)
@@ -295,8 +295,22 @@ def test_number_and_size_of_pem_blocks(accepted: list[int], refused: list[int]) 
         parse(refused)
 
 
+@pytest.mark.parametrize(
+    "fields",
+    [
+        {name: list(range(100)) for name in ("ou", "organization", "locality", "province", "street_address")},
+        {"permitted_dns_domains": ",".join(f"team-{number}.a.test" for number in range(5000))},
+    ],
+    ids=["long subject", "many constraints"],
+)
+async def test_large_generated_ca_can_be_imported(pki: Mounted, fields: dict) -> None:
+    root = await pki.write("root/generate/exported", common_name="Large", key_type="ec", **fields)
+    response = await pki.write("issuers/import/bundle", pem_bundle=root["certificate"] + "\n" + root["private_key"])
+    assert response["existing_issuers"] == [root["issuer_id"]]
+
+
 async def test_number_of_values_in_the_subject_of_a_csr(pki: Mounted) -> None:
-    for count, status in ((100, 200), (101, 400)):
+    for count, status in ((1000, 200), (1001, 400)):
         csr = signing_request(",".join(["OU=a"] * count))
         assert await pki.status("POST", "sign-verbatim", csr=csr) == status
 

@@ -30,7 +30,6 @@ from holdfast.logical.response import ApiError
 
 _HASHES = {256: hashes.SHA256(), 384: hashes.SHA384(), 512: hashes.SHA512()}
 _CURVE_HASHES = {384: 384, 521: 512}
-_MAX_BYTES = 131_072  # A certificate must fit into the request and the record of its revocation.
 
 
 def scheme(key: PrivateKey, bits: int = 0, pss: bool = False) -> dict[str, Any]:
@@ -48,6 +47,8 @@ def parse_ca(der: bytes, field: str) -> x509.Certificate:
     """Parse a client's certificate of a CA. Raises ApiError 400."""
     encoding.refuse_pkcs7(der, field)
     certificate = parsing.load(der, field)
+    for name in (certificate.issuer, certificate.subject):
+        parsing.checked_name(name, field)
     constraints = extension(certificate, x509.BasicConstraints)
     if constraints is None or not constraints.ca:
         raise ApiError(400, f"invalid {field}: {certificate.subject.rfc4514_string()[:200]} is not a CA")
@@ -133,7 +134,7 @@ class Draft:
             certificate = await asymmetric.using(
                 key, lambda: _with_exact_issuer(builder.sign(key, **self._scheme(key)), issuer, key)
             )
-        if len(certificate.public_bytes(Encoding.DER)) > _MAX_BYTES:
+        if len(certificate.public_bytes(Encoding.DER)) > encoding.MAX_IMPORT_BYTES:
             raise ApiError(
                 400, "the certificate is too large; ask for fewer alt_names, uri_sans, other_sans or user_ids"
             )

@@ -19,8 +19,9 @@ _PEM = re.compile(r"-----BEGIN ([A-Z0-9 ]{1,40})-----([A-Za-z0-9+/=\s]*+)-----EN
 _SERIAL = re.compile(r"(?:[0-9a-f]{2}){1,32}")
 _PKCS7_SIGNED_DATA = bytes.fromhex("06092a864886f70d010702")  # The OID 1.2.840.113549.1.7.2.
 _MAX_HEADER_BYTES = 6
-_MAX_BLOCKS = 100
-MAX_IMPORT_BYTES = 65_536  # For a CSR, a CA or a key. Parsing a larger one could block the event loop.
+_MAX_BLOCKS = 400  # All issuers of a mount, each with its key.
+# For a CSR, a key or a certificate, also an issued one. Parsing a larger one could block the event loop.
+MAX_IMPORT_BYTES = 131_072
 _FIRST_YEAR = 1950
 _LAST_SHORT_YEAR = 2049
 

@@ -31,6 +31,7 @@ _NEEDED_OF_A_CA = {
     ExtensionOID.KEY_USAGE: "key usage",
     ExtensionOID.SUBJECT_KEY_IDENTIFIER: "subject key identifier",
 }
+_MAX_NAME_VALUES = 1000  # More than all the subject fields of a generated CA hold together.
 _NAME = f"at most {MAX_ELEMENTS} values, each in the character set of its type"
 _EXTENSIONS = f"at most {MAX_ELEMENTS} extensions, each with an OID and a value"
 # The library parses an extension only inside a CSR or a certificate. These fill the other fields.
@@ -84,8 +85,8 @@ class Csr:
 
 def checked_name(name: x509.Name, field: str) -> x509.Name:
     """Return a subject or an issuer's name. Raises ApiError 400 if it has too many values."""
-    if len(name) > MAX_ELEMENTS:
-        raise ApiError(400, f"invalid {field}: a subject has more than {MAX_ELEMENTS} values")
+    if len(name) > _MAX_NAME_VALUES:
+        raise ApiError(400, f"invalid {field}: a subject has more than {_MAX_NAME_VALUES} values")
     return name
 
 
@@ -221,7 +222,7 @@ def load(der: bytes, field: str = "certificate") -> x509.Certificate:
     with contextlib.suppress(*MALFORMED):
         certificate = x509.load_der_x509_certificate(der)
         list(certificate.extensions)
-        names = [checked_name(name, field).public_bytes() for name in (certificate.issuer, certificate.subject)]
+        names = [name.public_bytes() for name in (certificate.issuer, certificate.subject)]
         if tuple(names) == _names(certificate.tbs_certificate_bytes):
             return certificate
     with reading(field, "a well-formed X.509 certificate in DER inside the PEM block"):
