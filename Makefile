@@ -165,7 +165,7 @@ check-collection:
 WORKERS ?= 2
 PYTEST := "$(CURDIR)/$(BIN)/python" -m pytest -q -n $(WORKERS) --dist loadfile --no-loadscope-reorder --tb=short --durations=10
 test test-slow gates: export PYTHONPATH := $(CURDIR)/tests/framework/startup
-# A test runs in `make test` unless a marker moves it to `make test-slow` or `make gates`; see docs/testing.md.
+# A test runs in `make test` unless a marker moves it to `make test-slow` or `make gates`; see docs/develop/testing.md.
 SLOW := slow or root or postgres
 FAST_NODE_TESTS := -m "not ($(SLOW))"
 SLOW_NODE_TESTS := -m "$(SLOW)"

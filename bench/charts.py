@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The charts of docs/performance.md, as SVG with one element per line.
+"""The charts of docs/reference/performance.md, as SVG with one element per line.
 
 An image cannot know the colour of the page around it, so there is no background, and every colour is legible on both
 white and black.

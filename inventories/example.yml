@@ -12,11 +12,11 @@ all:
         holdfast_home: "{{ lookup('ansible.builtin.env', 'HOME') }}/.holdfast/production"
         holdfast_node_api_addr: "https://{{ ansible_host }}:8200"
         holdfast_node_cluster_addr: "https://{{ ansible_host }}:8201"
-        # OpenBao or Vault instead of the holdfast server (see docs/releases.md):
+        # OpenBao or Vault instead of the holdfast server (see docs/start/releases.md):
         # holdfast_release: openbao 2.6.2
-        # New servers may also search for the cluster (see docs/auto-join.md):
+        # New servers may also search for the cluster (see docs/reference/auto-join.md):
         # holdfast_auto_join: provider=dns host=vault.example
-        # The data may be in a database instead of on the servers (see docs/storage.md):
+        # The data may be in a database instead of on the servers (see docs/reference/storage.md):
         # holdfast_storage: postgresql
         # holdfast_postgresql_url: "{{ vaulted_postgresql_url }}"
         # An air-gapped controller takes a ready archive, made with `make dist` elsewhere:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-# Alert rules for Prometheus (docs/monitoring.md). Each cluster is one job, whose name begins with holdfast.
+# Alert rules for Prometheus (docs/operate/monitoring.md). Each cluster is one job, whose name begins with holdfast.
 # Only the series of the scheduled snapshots come from the node exporter, whose job may have any name.
 # The rules work with holdfast, OpenBao and Vault, except those with the label `only: holdfast`.
 #

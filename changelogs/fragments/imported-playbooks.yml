@@ -3,7 +3,7 @@ release_summary: >-
   Before you install this version, run ``ansible-galaxy collection verify --offline holdfast.raft | grep -v
   __pycache__``, and move the files that it lists out of the collection. Earlier versions stored unseal keys
   and snapshots there if a path began with
-  ``playbook_dir``, and an update deletes them. See ``docs/restart-and-upgrade.md``.
+  ``playbook_dir``, and an update deletes them. See ``docs/operate/restart-and-upgrade.md``.
 breaking_changes:
   - >-
     playbooks and modules - a run that would write keys, a CA or a snapshot into an installed collection is refused, and

@@ -3,7 +3,7 @@ minor_changes:
   - >-
     playbooks, holdfast_pki, raft_rekey - the keys of the CA, hosts and clients, and saved old keys, may be encrypted
     with Ansible Vault. ``rekey``, ``restore`` and ``rotate_certificates`` encrypt a replacement with the same vault ID.
-    See ``docs/keys-in-git.md``.
+    See ``docs/operate/keys-in-git.md``.
   - >-
     playbooks - the file ``env`` works unchanged in every clone of a repository, and reads an encrypted token with
     ``ansible-vault``. The next ``build`` rewrites it once.

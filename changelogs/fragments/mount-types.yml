@@ -2,7 +2,8 @@
 ---
 breaking_changes:
   - playbooks, holdfast_node - a version that lacks the type of a mount or of the seal is refused before the first
-    restart, as OpenBao 2.7 is with LDAP, Kerberos or RADIUS. Give it the plugins, as ``docs/releases.md`` describes, or
+    restart, as OpenBao 2.7 is with LDAP, Kerberos or RADIUS. Give it the plugins,
+    as ``docs/start/releases.md`` describes, or
     set ``holdfast_force=true``. Run ``policies`` again, so that ``holdfast-upgrade`` may list the mounts. Until then,
     its tokens get a warning.
   - raft_drill - the drill fails if a mount serves nothing or returns an unexpected error, or if no server starts with

@@ -25,7 +25,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._sandbox_host import
 
 ALTERNATIVE = (
     "Restore it into a separate cluster with the same seal, and copy the secrets from there (see "
-    "docs/recover-secrets.md)"
+    "docs/operate/recover-secrets.md)"
 )
 
 

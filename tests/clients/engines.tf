@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-# The resources for PKI, SSH and transit that docs/terraform.md lists.
+# The resources for PKI, SSH and transit that docs/use/terraform.md lists.
 resource "vault_mount" "engine" {
   for_each              = { root = "pki", pki = "pki", ssh = "ssh", transit = "transit" }
   path                  = each.key

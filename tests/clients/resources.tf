@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-# One of each resource that docs/terraform.md lists, apart from those in that page's example.
+# One of each resource that docs/use/terraform.md lists, apart from those in that page's example.
 resource "vault_mount" "plain" {
   path    = "plain"
   type    = "kv"

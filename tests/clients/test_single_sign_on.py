@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The examples of docs/single-sign-on.md, with a real OpenID provider and a real Kubernetes API server."""
+"""The examples of docs/use/single-sign-on.md, with a real OpenID provider and a real Kubernetes API server."""
 
 from __future__ import annotations
 
@@ -32,7 +32,9 @@ def configure(cluster: Cluster, home: pathlib.Path, mount: str, **settings: str)
 
     Check that a second run changes nothing.
     """
-    blocks = re.findall(r"```yaml\n(holdfast_config:.*?)```", (ROOT / "docs/single-sign-on.md").read_text(), re.DOTALL)
+    blocks = re.findall(
+        r"```yaml\n(holdfast_config:.*?)```", (ROOT / "docs/use/single-sign-on.md").read_text(), re.DOTALL
+    )
     objects = next(
         found
         for block in blocks

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""OpenTofu with the Vault provider manages a cluster through a standby, as docs/terraform.md describes.
+"""OpenTofu with the Vault provider manages a cluster through a standby, as docs/use/terraform.md describes.
 
 TOFU_BIN names the program in a conda environment that also has the provider. `make gates GATE=terraform` installs both.
 """
@@ -25,7 +25,7 @@ if not TOFU:
     pytest.skip("no TOFU_BIN names the program of OpenTofu", allow_module_level=True)
 
 HERE = pathlib.Path(__file__).resolve().parent
-PAGE = HERE.parents[1] / "docs" / "terraform.md"
+PAGE = HERE.parents[1] / "docs/use/terraform.md"
 Tofu = t.Callable[..., str]
 
 

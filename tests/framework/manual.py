@@ -19,7 +19,8 @@ from tools.local_cluster import LocalCluster
 
 def blocks(page: str, language: str, heading: str = "") -> list[str]:
     """Return the code blocks in one language of a page, or of the section with this heading."""
-    text = (ROOT / "docs" / f"{page}.md").read_text()
+    (path,) = ROOT.glob(f"docs/*/{page}.md")
+    text = path.read_text()
     if heading:
         text = text.split(f"\n## {heading}\n")[1].partition("\n## ")[0]
     return [textwrap.dedent(block) for block in re.findall(rf"(?ms)^ *```{language}\n(.*?)^ *```", text)]

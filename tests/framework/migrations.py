@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Two local clusters in one inventory, with the groups and names of docs/migrate.md."""
+"""Two local clusters in one inventory, with the groups and names of docs/operate/migrate.md."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ from tools.local_cluster import LocalCluster
 NAMES = {"old": "legacy", "holdfast": "production"}
 COMMANDS = [
     shlex.split(line)
-    for block in re.findall(r"(?ms)^```console\n(.*?)^```", (ROOT / "docs" / "migrate.md").read_text())
+    for block in re.findall(r"(?ms)^```console\n(.*?)^```", (ROOT / "docs/operate/migrate.md").read_text())
     for line in block.splitlines()
 ]
 BUILD, CHECK, MOVE, BACK = (command[3:] for command in COMMANDS)

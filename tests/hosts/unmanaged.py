@@ -39,7 +39,7 @@ class Unmanaged:
         self._identity: dict[str, t.Any] = {}
 
     def install(self, names: list[str]) -> None:
-        """Make the machines a cluster, and give the lab's inventory the variables of docs/existing-cluster.md."""
+        """Make the machines a cluster, and give the lab's inventory the variables of docs/start/existing-cluster.md."""
         lab, layout = self._lab, self._layout
         self._issue(lab.ca, "basicConstraints=critical,CA:true", "keyUsage=critical,keyCertSign")
         for name in names:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests that follow the procedures of docs/existing-cluster.md on unmanaged OpenBao or Vault servers."""
+"""Tests that follow the procedures of docs/start/existing-cluster.md on unmanaged OpenBao or Vault servers."""
 
 from __future__ import annotations
 

@@ -35,7 +35,7 @@ def cluster(tmp_path_factory: pytest.TempPathFactory) -> t.Iterator[Installed]:
         found.end()
 
 
-def blocks(language: str, name: str = "existing-cluster.md") -> list[str]:
+def blocks(language: str, name: str = "start/existing-cluster.md") -> list[str]:
     """Return the code blocks of a documentation page that are in this language."""
     page = pathlib.Path(__file__).resolve().parents[2] / "docs" / name
     return re.findall(rf"(?ms)^ *```{language}\n(.*?)^ *```", page.read_text())
@@ -99,7 +99,9 @@ def test_the_documented_commands_work(cluster: Installed) -> None:
     assert set(group["vars"]) - {"holdfast_service"} <= set(cluster.variables)
     cluster.settle()
     commands = [line for block in blocks("console") for line in block.splitlines() if line.startswith("ansible")][1:]
-    commands += [block.strip() for block in blocks("console", "backup-and-restore.md") if "state=checked" in block]
+    commands += [
+        block.strip() for block in blocks("console", "operate/backup-and-restore.md") if "state=checked" in block
+    ]
     assert len(commands) >= 5
     assert cluster.play("snapshot", "-e", f"holdfast_snapshot_file={cluster.place / 'production.snap'}").status == 0
     for command in commands:
@@ -196,16 +198,16 @@ def test_recovery_from_permanent_quorum_loss(cluster: Installed) -> None:
     cluster.systemctl("stop", lost)
     for _attempt in range(30):  # The leader needs a moment to notice that it is alone.
         done = cluster.play("status")
-        if "docs/quorum-loss.md" in done.text:
+        if "docs/operate/quorum-loss.md" in done.text:
             break
     assert (done.status, f"{lost} at {cluster.urls[lost]} is stopped" in done.text) == (2, True), done.text
     assert (
-        "no leader until a quorum of voters is back. Failing that, run recover_quorum (docs/quorum-loss.md)"
+        "no leader until a quorum of voters is back. Failing that, run recover_quorum (docs/operate/quorum-loss.md)"
         in done.text
     ), done.text
     cluster.systemctl("stop", left)
     unit = cluster.place / "units" / left
-    (sample,) = blocks("json", "quorum-loss.md")
+    (sample,) = blocks("json", "operate/quorum-loss.md")
     (peer,) = json.loads(sample)
     address = json.loads((unit / "server.json").read_text())["cluster_addr"].removeprefix("https://")
     (unit / "data" / "raft" / "peers.json").write_text(

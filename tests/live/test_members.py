@@ -98,7 +98,9 @@ def test_quorum_loss_blocks_changes_until_recovery(bao: Bao) -> None:
     findings = run_module(raft_info.main, bao.options(*ALL))["findings"]
     stopped = [finding["remedy"] for finding in findings if finding["rule"] == "stopped"]
     assert len(stopped) == 2, findings
-    advice = "no leader until a quorum of voters is back. Failing that, run recover_quorum (docs/quorum-loss.md)"
+    advice = (
+        "no leader until a quorum of voters is back. Failing that, run recover_quorum (docs/operate/quorum-loss.md)"
+    )
     assert all(advice in text for text in stopped)
 
     bao[THIRD].stop()

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests of the procedures in docs/change-address.md on a local cluster."""
+"""Tests of the procedures in docs/operate/change-address.md on a local cluster."""
 
 from __future__ import annotations
 

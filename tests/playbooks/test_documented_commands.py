@@ -31,7 +31,7 @@ TASKS = (
     "quorum-loss",
     "remove-cluster",
 )
-PAGES = ["README.md", *(f"docs/{task}.md" for task in TASKS)]
+PAGES = ["README.md", *(f"docs/operate/{task}.md" for task in TASKS)]
 SERVERS = 3
 LATER = {
     "holdfast.raft.recover_quorum": "this cluster has a quorum; test_recover_quorum.py does it",

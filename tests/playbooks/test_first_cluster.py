@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests of the commands in docs/first-cluster.md, from the build to a program that reads a secret."""
+"""Tests of the commands in docs/start/first-cluster.md, from the build to a program that reads a secret."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from framework import ROOT
 from tools.local_cluster import LocalCluster
 
 pytestmark = pytest.mark.fast
-PAGE = (ROOT / "docs" / "first-cluster.md").read_text()
+PAGE = (ROOT / "docs/start/first-cluster.md").read_text()
 
 
 def blocks(language: str) -> list[str]:

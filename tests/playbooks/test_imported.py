@@ -70,7 +70,9 @@ class Repository:
 
     def search_collection(self, finds_files):
         """Run the command with which the upgrade instructions begin."""
-        instructions = (ROOT / "docs/restart-and-upgrade.md").read_text().partition("## Update the collection")[2]
+        instructions = (
+            (ROOT / "docs/operate/restart-and-upgrade.md").read_text().partition("## Update the collection")[2]
+        )
         output = self.shell(re.search(r"```console\n(.+)\n", instructions)[1])
         assert "MANIFEST.json hash" in output
         assert bool(re.search(r"(?m)^    \S", output)) is finds_files, output

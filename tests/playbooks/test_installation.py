@@ -24,7 +24,7 @@ from tools.local_cluster import LocalCluster
 
 PROGRAMS = pathlib.Path(sys.executable).parent
 README = (ROOT / "README.md").read_text()
-PAGE = (ROOT / "docs" / "installation.md").read_text()
+PAGE = (ROOT / "docs/start/installation.md").read_text()
 
 
 def run(place: pathlib.Path, *command: object, **variables: str) -> str:

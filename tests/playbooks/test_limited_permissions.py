@@ -44,7 +44,7 @@ def given(cluster: LocalCluster, *jobs: str) -> tuple[str, str]:
 
 
 def test_the_unseal_keys_generate_a_new_root_token(cluster: LocalCluster) -> None:
-    """The test follows docs/tokens-and-policies.md and revokes the first root token."""
+    """The test follows docs/operate/tokens-and-policies.md and revokes the first root token."""
     option = given(cluster, "root-token")[1]
     keeper = {"X-Vault-Token": pathlib.Path(option.partition("=")[2]).read_text()}
     kept = json.loads(cluster.shares_file.read_text())
@@ -70,7 +70,7 @@ def test_the_unseal_keys_generate_a_new_root_token(cluster: LocalCluster) -> Non
 
 
 def test_the_metrics_token_reads_only_metrics(cluster: LocalCluster) -> None:
-    """Every server responds to Prometheus, as docs/monitoring.md describes."""
+    """Every server responds to Prometheus, as docs/operate/monitoring.md describes."""
     token = pathlib.Path(given(cluster, "metrics")[1].partition("=")[2]).read_text()
     session, headers = cluster.session(), {"X-Vault-Token": "", "Authorization": f"Bearer {token}"}
     for name in there(cluster):

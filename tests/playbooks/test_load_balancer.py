@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests in which a real HAProxy, with the file in docs/load-balancer.md, stands in front of three servers."""
+"""Tests in which a real HAProxy, with the file in docs/operate/load-balancer.md, stands in front of three servers."""
 
 from __future__ import annotations
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests of the playbook migrate, and of restoring another product's snapshot, with the commands of docs/migrate.md."""
+"""Tests of the playbook migrate, and of restoring another product's snapshot, as in docs/operate/migrate.md."""
 
 from __future__ import annotations
 

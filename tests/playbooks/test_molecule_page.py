@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A test that runs the role and the scenario in docs/molecule.md verbatim."""
+"""A test that runs the role and the scenario in docs/use/molecule.md verbatim."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ pytestmark = pytest.mark.gate
 
 def test_the_documented_scenario_passes(tmp_path: pathlib.Path) -> None:
     role, home = tmp_path / "webapp", tmp_path / "ansible"
-    for block in re.findall(r"(?ms)^```yaml\n(.*?)^```", (ROOT / "docs" / "molecule.md").read_text()):
+    for block in re.findall(r"(?ms)^```yaml\n(.*?)^```", (ROOT / "docs/use/molecule.md").read_text()):
         path = role / block.splitlines()[0].removeprefix("# ")
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_text(block)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests in which a real Prometheus scrapes a cluster that `build` made, with the example in docs/monitoring.md.
+"""Tests in which a real Prometheus scrapes a cluster that `build` made, with the example in docs/operate/monitoring.md.
 
 They run on holdfast and, if BAO_BIN is set, on OpenBao or Vault. The program `prometheus` must be on PATH.
 """
@@ -87,7 +87,9 @@ def scraping(cluster: LocalCluster, place: pathlib.Path, token: str) -> t.Iterat
 
     Without a token, omit `authorization`.
     """
-    (example,) = re.findall(r"```yaml\n(rule_files:.*?)```", (ROOT / "docs" / "monitoring.md").read_text(), re.DOTALL)
+    (example,) = re.findall(
+        r"```yaml\n(rule_files:.*?)```", (ROOT / "docs/operate/monitoring.md").read_text(), re.DOTALL
+    )
     configuration = {**yaml.safe_load(example), "global": {"evaluation_interval": "2s"}}
     with socket.create_server(("127.0.0.1", 0)) as free:
         address = f"127.0.0.1:{free.getsockname()[1]}"

@@ -102,7 +102,7 @@ def test_a_key_that_is_no_longer_declared_leaves_its_secret(server: SingleServer
 
 
 def test_entities_and_groups_are_declared_by_name(server: SingleServer) -> None:
-    (block,) = re.findall(r"(?ms)^```yaml\n(.*?)^```", (ROOT / "docs" / "identity.md").read_text())
+    (block,) = re.findall(r"(?ms)^```yaml\n(.*?)^```", (ROOT / "docs/use/identity.md").read_text())
     example = yaml.safe_load(
         block.replace("userpass: ann", "people: ann").replace("sys/auth/userpass", "sys/auth/people")
     )["holdfast_config"]
@@ -334,7 +334,7 @@ def test_a_changed_setting_of_a_transit_key_names_its_path(server: SingleServer)
 
 @pytest.mark.slow
 def test_the_playbook_applies_the_example_of_the_manual(server: SingleServer) -> None:
-    example = yaml.safe_load(re.findall(r"(?ms)^```yaml\n(.*?)^```", (ROOT / "docs" / "configure.md").read_text())[0])
+    example = yaml.safe_load(re.findall(r"(?ms)^```yaml\n(.*?)^```", (ROOT / "docs/use/configure.md").read_text())[0])
     example["holdfast_config"].append(entry("apps/data/web", data={"v": "a-kv-value"}))
     (server.home / "web.hcl").write_text(RULES)
     variables = {**example, "vaulted_password_of_ann": PASSWORD}

@@ -19,7 +19,7 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import Module
 
 server = configurations.server
 warnings = configurations.warnings
-SECTION = (ROOT / "docs" / "configure.md").read_text().partition("### An intermediate CA\n\n```yaml")[2]
+SECTION = (ROOT / "docs/use/configure.md").read_text().partition("### An intermediate CA\n\n```yaml")[2]
 EXAMPLE = yaml.safe_load(SECTION.partition("```")[0])["holdfast_config"]
 *MOUNTS, ROOT_CA, INTERMEDIATE, ROLE = EXAMPLE
 UNTUNED = entry("sys/mounts/root-ca", type="pki")

@@ -27,7 +27,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiEr
 from ansible_collections.holdfast.raft.plugins.modules import config_export, raft_info, raft_snapshot
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 
-PAGE = (ROOT / "docs" / "configure.md").read_text()
+PAGE = (ROOT / "docs/use/configure.md").read_text()
 EXAMPLE = yaml.safe_load(PAGE.partition("## PKI, SSH and transit\n\n```yaml")[2].partition("```")[0])["holdfast_config"]
 GENERATE = "pki/root/generate/internal"
 

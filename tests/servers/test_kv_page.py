@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests of the commands in docs/kv.md against one server. A comment after a command gives its expected result."""
+"""Tests of the commands in docs/use/kv.md against one server. A comment after a command gives its expected result."""
 
 from __future__ import annotations
 

@@ -193,7 +193,7 @@ def test_check_and_set_and_audited_headers(server: SingleServer) -> None:
 
 
 def test_a_policy_names_an_auth_method_by_its_path(server: SingleServer, warnings: list[str]) -> None:
-    block = re.findall(r"(?ms)^```yaml\n(.*?)^```", (ROOT / "docs" / "configure.md").read_text())[1]
+    block = re.findall(r"(?ms)^```yaml\n(.*?)^```", (ROOT / "docs/use/configure.md").read_text())[1]
     mount, policy = loaded(block)
     for _run in range(2):  # The second mount has another accessor.
         settles(server, mount, policy)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The program behind `make gates`, which runs the checks that CI skips. See docs/testing.md."""
+"""The program behind `make gates`, which runs the checks that CI skips. See docs/develop/testing.md."""
 
 from __future__ import annotations
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""`make nightly` runs the long random tests with a new seed. See docs/testing.md."""
+"""`make nightly` runs the long random tests with a new seed. See docs/develop/testing.md."""
 
 from __future__ import annotations
 

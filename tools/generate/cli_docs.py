@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Generate docs/cli.md from the click commands of the `holdfast` program.
+"""Generate docs/generated/cli.md from the click commands of the `holdfast` program.
 
     python3 -m tools.generate.cli_docs [--check]
 
@@ -23,7 +23,7 @@ sys.path.insert(0, str(ROOT / "node" / "src"))
 
 from holdfast.cli.main import cli
 
-PAGE = ROOT / "docs" / "cli.md"
+PAGE = ROOT / "docs/generated/cli.md"
 INTRODUCTION = """<!-- SPDX-License-Identifier: GPL-3.0-or-later -->
 <!-- Written by tools/generate/cli_docs.py. -->
 # Command line
@@ -147,7 +147,7 @@ def main() -> int:
     if "--check" not in sys.argv:
         PAGE.write_text(text, encoding="utf-8")
     elif not PAGE.exists() or PAGE.read_text(encoding="utf-8") != text:
-        print("stale, run python -m tools.generate.cli_docs: docs/cli.md")
+        print("stale, run python -m tools.generate.cli_docs: docs/generated/cli.md")
         return 1
     return 0
 

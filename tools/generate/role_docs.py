@@ -43,7 +43,7 @@ before they change anything.
 Any other unknown name that starts with `holdfast_` causes a warning, so give your own variables another prefix.
 A playbook also reads the variables of those that it includes: {included}.
 For the order in which token sources apply, see
-[Tokens and policies](tokens-and-policies.md#where-the-playbooks-find-the-token).
+[Tokens and policies](operate/tokens-and-policies.md#where-the-playbooks-find-the-token).
 
 The `holdfast_node_*` and `holdfast_pki_*` variables configure the servers and their certificates.
 They are documented with the roles
@@ -54,7 +54,7 @@ They are documented with the roles
 COMMON = {
     "holdfast_cluster_name": "Name the cluster. Its keys are in `~/.holdfast/NAME` on the controller.",
     "holdfast_release": "Install OpenBao or Vault, such as `openbao 2.6.2`, instead of holdfast.",
-    "holdfast_config": "Declare [mounts, policies, auth methods, roles and users](configure.md).",
+    "holdfast_config": "Declare [mounts, policies, auth methods, roles and users](use/configure.md).",
     "holdfast_seal": "Unseal the servers automatically, for example with `{static: {}}`.",
     "holdfast_audit": "Write an audit log.",
     "holdfast_node_api_addr": "Set a server's API address, if it is not `https://ANSIBLE_HOST:8200`.",
@@ -62,7 +62,7 @@ COMMON = {
     "holdfast_node_log_level": "Set the servers' log level.",
     "holdfast_token_file": "Use another token than the stored root token.",
     "holdfast_service": "Manage servers that you installed yourself, by naming their systemd unit.",
-    "holdfast_local_dir": "Run a [test cluster](molecule.md) on this machine.",
+    "holdfast_local_dir": "Run a [test cluster](use/molecule.md) on this machine.",
 }
 TAKEN = """
 ## Role variables that the playbooks set

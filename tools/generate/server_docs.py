@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Generate the tables in docs/server.md.
+"""Generate the tables in docs/generated/server.md.
 
 The names, types and defaults come from the server's configuration parsers. The descriptions are in this file.
 
@@ -34,10 +34,10 @@ from holdfast.storage.raft.settings import RaftSettings
 from holdfast.storage.registry import file, postgresql, raft
 from holdfast.telemetry.metrics import Telemetry
 
-PAGE = ROOT / "docs" / "server.md"
+PAGE = ROOT / "docs/generated/server.md"
 BEGIN, END = "<!-- settings: written by tools/generate/server_docs.py -->\n", "<!-- end of settings -->"
 KINDS = {v.string: "string", v.boolean: "boolean", v.duration: "duration", v.integer: "number", v.natural: "number"}
-DISABLED = ("false", "Set to `true` to [migrate away from this seal](seal.md#migrate-the-seal-by-hand)")
+DISABLED = ("false", "Set to `true` to [migrate away from this seal](../operate/seal.md#migrate-the-seal-by-hand)")
 
 
 class Block(t.NamedTuple):
@@ -66,7 +66,7 @@ TOP = Block(
         "default_lease_ttl": "The lifetime of a token that does not request one. Reloadable",
         "max_lease_ttl": "The maximum lifetime of a token. Reloadable",
         "default_max_request_duration": ("90s", "The default for each listener's `max_request_duration`"),
-        "ui": "Serves the [web UI](ui.md) at `/ui/`",
+        "ui": "Serves the [web UI](../use/ui.md) at `/ui/`",
         "pid_file": "The file to write the process ID to",
         "disable_mlock": (
             "",
@@ -78,7 +78,7 @@ TOP = Block(
         "enable_response_header_raft_node_id": "Adds `X-Vault-Raft-Node-ID` to responses",
         "unsafe_allow_api_audit_creation": (
             "false",
-            "Allows enabling [audit devices](audit.md) through the API. Reloadable",
+            "Allows enabling [audit devices](../use/audit.md) through the API. Reloadable",
         ),
         "allow_audit_log_prefixing": ("false", "Allows the `prefix` option of audit devices. Reloadable"),
     },
@@ -99,7 +99,7 @@ LISTENER = Block(
         "tls_cipher_suites": ("OpenSSL's defaults", "The cipher suites for TLS 1.2"),
         "tls_client_ca_file": "The CA for client certificates",
         "tls_require_and_verify_client_cert": "Rejects clients without a certificate from that CA",
-        "tls_cert_logins": "Lets clients [log in](auth-methods.md#certificates) with a certificate from that CA",
+        "tls_cert_logins": "Lets clients [log in](../use/auth-methods.md#certificates) with a certificate from that CA",
         "tls_disable_client_certs": "Does not request client certificates",
         "max_request_size": "The maximum body size in bytes, for requests with a valid token",
         "max_request_json_memory": (
@@ -112,7 +112,7 @@ LISTENER = Block(
         "http_write_timeout": ("no limit", "How long a client may go without reading its response"),
         "http_idle_timeout": "How long a connection may be idle between requests",
         "disable_unauthed_generate_root_endpoints": "If `false`, the unseal keys alone can "
-        "[generate a root token](tokens-and-policies.md#the-root-token). Reloadable",
+        "[generate a root token](../operate/tokens-and-policies.md#the-root-token). Reloadable",
         "disable_unauthed_rekey_endpoints": (
             "true",
             "If `false`, the unseal keys alone can authorise a rekey (`sys/rekey`). Reloadable",
@@ -133,7 +133,7 @@ LISTENER_TELEMETRY = Block(
     (Listener,),
     {
         "unauthenticated_metrics_access": (
-            "Allows reading [metrics](monitoring.md#access-to-metrics) on this listener without a token"
+            "Allows reading [metrics](../operate/monitoring.md#access-to-metrics) on this listener without a token"
         ),
         "disallow_metrics": "Disables metrics on this listener",
     },
@@ -143,7 +143,7 @@ TELEMETRY = Block(
     {**telemetry.KEYS, "usage_gauge_period": v.duration},
     (Telemetry,),
     {
-        "metrics_prefix": "Replaces `vault` in the names of [metrics](monitoring.md#metrics)",
+        "metrics_prefix": "Replaces `vault` in the names of [metrics](../operate/monitoring.md#metrics)",
         "enable_hostname_label": "Adds the label `host`",
         "prometheus_retention_time": "`0` disables the Prometheus format. Other values have no effect",
         "usage_gauge_period": "How often tokens are counted. `none` disables counting",
@@ -154,7 +154,7 @@ LOCKOUT = Block(
     lockout.KEYS,
     (LockoutRule,),
     {
-        "lockout_threshold": "The number of failed logins that causes a [lockout](auth-methods.md#lockout). "
+        "lockout_threshold": "The number of failed logins that causes a [lockout](../use/auth-methods.md#lockout). "
         "Label the block `userpass`, `approle` or `all`",
         "lockout_duration": "How long a lockout lasts",
         "lockout_counter_reset": "The time without a failure after which the count is reset",
@@ -181,7 +181,7 @@ RAFT = Block(
         "max_transaction_size": ("8388608, or 8 times `max_entry_size`", "The maximum size of a transaction, in bytes"),
         "autopilot_update_interval": "How often autopilot checks the servers",
         "lease_reads": (
-            "Serves reads without contacting a quorum. This [relies on the clocks](decisions/0006-lease-reads.md)"
+            "Serves reads without contacting a quorum. This [relies on the clocks](../decisions/0006-lease-reads.md)"
         ),
     },
     environment.RAFT,
@@ -192,7 +192,7 @@ JOIN = Block(
     (RetryJoin,),
     {
         "leader_api_addr": "The URL of a cluster member",
-        "auto_join": "An expression for [discovering servers](auto-join.md)",
+        "auto_join": "An expression for [discovering servers](../reference/auto-join.md)",
         "auto_join_scheme": "The scheme for discovered servers: `http` or `https`",
         "auto_join_port": "The port for servers that are discovered without one",
         "leader_tls_servername": "The name to expect in those servers' certificates",
@@ -223,8 +223,8 @@ POSTGRESQL = Block(
         ),
         "ha_enabled": (
             "false",
-            "Lets [several servers](storage.md#several-servers-with-ha_enabled) share the table. Ignored with "
-            "`ha_storage`",
+            "Lets [several servers](../reference/storage.md#several-servers-with-ha_enabled) share the table. "
+            "Ignored with `ha_storage`",
         ),
         "ha_table": (
             "openbao_ha_locks",
@@ -245,7 +245,7 @@ STATIC = Block(
             "bytes. A path may start with `$CREDENTIALS_DIRECTORY`",
         ),
         "previous_key_id": ("", "The ID of `previous_key`"),
-        "previous_key": ("", "The old key, during a [key rotation](rekey.md#rotate-the-seal-key-by-hand)"),
+        "previous_key": ("", "The old key, during a [key rotation](../operate/rekey.md#rotate-the-seal-key-by-hand)"),
         "disabled": DISABLED,
     },
     static.VARIABLES,
@@ -358,7 +358,7 @@ def without_effect() -> str:
             "| Setting | Reason |",
             "|---|---|",
             *refused,
-            "| `audit` of another type | the supported [audit devices](audit.md) are: "
+            "| `audit` of another type | the supported [audit devices](../use/audit.md) are: "
             f"{', '.join(f'`{name}`' for name in DEVICES)} |",
             "\nAll other unsupported settings are ignored. The server lists them in its log at startup, "
             "unless it already behaves as they request. "
@@ -379,7 +379,7 @@ def main() -> int:
     if page(text) == text:
         return 0
     if "--check" in sys.argv:
-        print("stale, run python -m tools.generate.server_docs: docs/server.md")
+        print("stale, run python -m tools.generate.server_docs: docs/generated/server.md")
         return 1
     PAGE.write_text(page(text))
     return 0

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The checks that need tools of their own. `make gates` and `make test-slow` run them; see docs/testing.md.
+"""The checks that need tools of their own. `make gates` and `make test-slow` run them; see docs/develop/testing.md.
 
     python -m tools.release.checks CHECK [ARGUMENT…]
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Tests of which keys a server holds in memory while unsealed and after sealing (docs/security.md)."""
+"""Tests of which keys a server holds in memory while unsealed and after sealing (docs/reference/security.md)."""
 
 from __future__ import annotations
 

@@ -127,7 +127,7 @@ def test_dashboard_and_alerts_use_only_existing_metrics(cluster: ServerGroup, tm
 
 
 def test_the_manual_has_every_series(cluster: ServerGroup) -> None:
-    manual = (MONITORING.parent / "docs" / "monitoring.md").read_text()
+    manual = (MONITORING.parent / "docs/operate/monitoring.md").read_text()
     for family in text_string_to_metric_families(cluster.leader().get(PROMETHEUS).body.decode()):
         assert family.name.startswith(("vault_route_", "process_")) or f"`{family.name}" in manual
 

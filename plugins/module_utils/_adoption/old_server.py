@@ -199,7 +199,7 @@ def _complete_storage(setup: Setup) -> None:
     """Add the node ID that the server has generated. Raise RaftError unless the data is in Raft."""
     if not setup.raft or "ha_storage" in setup.settings:
         raise RaftError(
-            "its storage is not Raft. See Move from file storage to Raft in docs/existing-cluster.md, which also "
+            "its storage is not Raft. See Move from file storage to Raft in docs/start/existing-cluster.md, which also "
             "applies to other storage"
         )
     path = str(setup.raft.get("path") or "")

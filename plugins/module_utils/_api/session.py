@@ -326,7 +326,7 @@ def _no_leader_advice(reasons: t.Sequence[str]) -> str:
         return (
             ". Without a majority no leader can be elected (quorum loss): start the servers that do not respond. If "
             "they are permanently lost, no member can be removed any more: run the playbook recover_quorum; see "
-            "docs/quorum-loss.md"
+            "docs/operate/quorum-loss.md"
         )
     return ""
 

@@ -262,7 +262,7 @@ TEMPLATE_VALUES = Difference(
     "template-values",
     "a policy with a template whose value is empty or has `/`, `*` or `+`",
     "such a rule grants nothing, except for a `/` with `allow_slashes_in_identity_templates`",
-    "such a rule [may apply](migrate.md#templated-policies)",
+    "such a rule [may apply](operate/migrate.md#templated-policies)",
 )
 TEMPLATE_SLASHES = Difference(
     TEMPLATE_VALUES.name,

@@ -332,7 +332,7 @@ def check_token(work: Work, leave_sealed: bool, problem: str) -> None:
         raise Refused(
             f"{work.described(leave_sealed) or _named(work)}: this needs a token that may read the membership, and "
             f"{problem}; {UNCHANGED}. {advice(work, leave_sealed)}{alternative}. If you have no valid token, see The "
-            "root token in docs/tokens-and-policies.md"
+            "root token in docs/operate/tokens-and-policies.md"
         )
 
 

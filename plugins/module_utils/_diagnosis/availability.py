@@ -26,9 +26,10 @@ MIN_FREE_BYTES = 16 << 20  # OpenBao and Vault grow their files in steps of this
 SPARE_DESCRIPTORS = 8
 ENOUGH_DESCRIPTORS = 65536
 NO_QUORUM = (
-    "The cluster has no leader until a quorum of voters is back. Failing that, run recover_quorum (docs/quorum-loss.md)"
+    "The cluster has no leader until a quorum of voters is back. Failing that, run recover_quorum "
+    "(docs/operate/quorum-loss.md)"
 )
-REBUILD = "run the playbook rebuild (docs/rebuild.md)"
+REBUILD = "run the playbook rebuild (docs/operate/rebuild.md)"
 
 
 def not_initialized(evidence: Evidence) -> t.Iterator[Diagnosis]:
@@ -186,10 +187,12 @@ def quorum_lost(evidence: Evidence) -> t.Iterator[Diagnosis]:
     if evidence.controller.active_zone and standbys:
         zone = standbys[0].expected.zone
         commands = remedies.recover_quorum(evidence, "the lost hosts stay off", **variables, active_zone=zone)
-        remedy = f"{action} in the zone {zone}, and make it the inventory's holdfast_active_zone (docs/sites.md)"
+        remedy = (
+            f"{action} in the zone {zone}, and make it the inventory's holdfast_active_zone (docs/operate/sites.md)"
+        )
     else:
         commands = remedies.recover_quorum(evidence, "they are lost for good", **variables)
-        remedy = f"{action} from a surviving server (docs/quorum-loss.md)"
+        remedy = f"{action} from a surviving server (docs/operate/quorum-loss.md)"
     yield Diagnosis("", cause, remedy, commands)
 
 
@@ -237,7 +240,7 @@ def no_leader(evidence: Evidence) -> t.Iterator[Diagnosis]:
         "",
         f"the cluster has no leader that is active, although {names} are unsealed{_quoted(running)}",
         "An election takes up to 30 seconds. If it does not end, too few voters reach each other: start any others, "
-        "and open the cluster port. If their addresses have changed, recover the quorum (docs/quorum-loss.md)",
+        "and open the cluster port. If their addresses have changed, recover the quorum (docs/operate/quorum-loss.md)",
         commands,
     )
 

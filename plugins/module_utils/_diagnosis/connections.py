@@ -13,7 +13,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.evidence 
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.finding import Diagnosis
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST
 
-OPEN_PORT = "Let every member reach the cluster port of every other one (docs/firewalls.md)"
+OPEN_PORT = "Let every member reach the cluster port of every other one (docs/start/firewalls.md)"
 
 
 class BrokenConnection(t.NamedTuple):

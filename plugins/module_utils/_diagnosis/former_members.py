@@ -52,7 +52,7 @@ def two_leaders(evidence: Evidence) -> t.Iterator[Diagnosis]:
             "",
             f"{' and '.join(leaders)} each lead a copy of the cluster, and accept writes that the other never gets",
             "No record of a recovery shows which side is the old one. Stop all servers of the side that you give up, "
-            "and run the playbook status again (docs/quorum-loss.md)",
+            "and run the playbook status again (docs/operate/quorum-loss.md)",
         )
         return
     old = ", ".join(name for name in leaders if name not in recovered)

@@ -55,7 +55,8 @@ def dead_mount(evidence: Evidence) -> t.Iterator[Diagnosis]:
             "",
             f"the mount {mount.path} of the type {mount.type} serves nothing: {mount.error}",
             "Install its plugin on every server, and restart them. If the plugin has a version, tune the mount's "
-            "plugin_version to it (docs/releases.md). If nobody needs the mount, disable it, which deletes its data",
+            "plugin_version to it (docs/start/releases.md). If nobody needs the mount, disable it, "
+            "which deletes its data",
         )
 
 
@@ -128,7 +129,7 @@ def ca_expiring(evidence: Evidence) -> t.Iterator[Diagnosis]:
     for ca, text in _ending(evidence, "ca", CA_WARNING_S, CERTIFICATE_WARNING_SHARE):
         remedy = (
             f"Set up a new issuer, and name it in {ca.mount}config/issuers. Delete the old one when it has expired "
-            "(docs/pki.md)"
+            "(docs/use/pki.md)"
         )
         yield Diagnosis("", f"the CA {text}", remedy)
 
@@ -253,7 +254,9 @@ def token_expiring(evidence: Evidence) -> t.Iterator[Diagnosis]:
     if ttl is not None and ttl < TOKEN_WARNING_S:
         cause = f"the token of this run expires on {_date(evidence.observed.time + ttl)}"
         yield Diagnosis(
-            "", cause, "For scheduled jobs, use a periodic token, which each run renews (docs/tokens-and-policies.md)"
+            "",
+            cause,
+            "For scheduled jobs, use a periodic token, which each run renews (docs/operate/tokens-and-policies.md)",
         )
 
 

@@ -28,7 +28,7 @@ def seal_failing(_evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
         server.name,
         f"the seal {server.node.seal_type} of {server.label} fails: {error}",
         f"Restart no server: only a running one can read the data. Repair the key service or its key, or put new "
-        f"credentials into {place} (docs/seal.md)",
+        f"credentials into {place} (docs/operate/seal.md)",
         only_if(f"{place} has new credentials", [restart]),
     )
 

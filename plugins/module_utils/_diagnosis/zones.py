@@ -25,7 +25,7 @@ def zone_has_quorum(evidence: Evidence) -> t.Iterator[Diagnosis]:
             yield Diagnosis(
                 "",
                 f"the loss of the zone {zone} would end the quorum: it has {count} of the {len(view.voters)} voters",
-                "Spread the voters over three zones, or prepare a standby site (docs/sites.md)",
+                "Spread the voters over three zones, or prepare a standby site (docs/operate/sites.md)",
             )
 
 
@@ -57,7 +57,7 @@ def no_standby(evidence: Evidence) -> t.Iterator[Diagnosis]:
     if standbys:
         remedy = f"Bring back {', '.join(server.name for server in standbys)}, and the link between the sites"
     else:
-        remedy = "Add hosts in another zone, or let the lost ones join again (docs/sites.md)"
+        remedy = "Add hosts in another zone, or let the lost ones join again (docs/operate/sites.md)"
     zone = _leading_zone(evidence)
     yield Diagnosis("", f"no standby receives the log, so only the zone {zone} has the latest writes", remedy)
 

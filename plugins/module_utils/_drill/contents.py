@@ -23,7 +23,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftE
 from ansible_collections.holdfast.raft.plugins.module_utils._text import shortened
 
 MAX_NAMES = 5  # In a message.
-PLUGIN_ADVICE = "Give the servers their plugins (docs/releases.md), or disable them"
+PLUGIN_ADVICE = "Give the servers their plugins (docs/start/releases.md), or disable them"
 OBJECTS = {"mounts": "mount", "auth_methods": "auth method", "policies": "policy"}
 
 

@@ -107,7 +107,7 @@ class Drill:
         except Rejected as exc:
             raise RaftError(
                 f"the seal {contents.seal_type} does not work, so no snapshot can be opened: {exc}. Restart no server, "
-                "and repair the key or the credentials (docs/seal.md)"
+                "and repair the key or the credentials (docs/operate/seal.md)"
             ) from None
         except Refused as exc:
             if not needs_service:

@@ -70,7 +70,7 @@ def find_conflict(options: t.Mapping[str, t.Any], paths: InstancePaths, pid: int
             f"choose another port with holdfast_node_{name}, or use another host"
         )
         if holder.split()[0] in SERVERS:
-            message += ". To manage existing OpenBao and Vault servers, see docs/existing-cluster.md"
+            message += ". To manage existing OpenBao and Vault servers, see docs/start/existing-cluster.md"
         if idle:
             command = f"systemctl disable --now {paths.unit}"
             message += f". To keep the node's existing unit from taking the port later, run: {command}"

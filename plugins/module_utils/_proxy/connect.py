@@ -20,7 +20,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._proxy.stream import
 from ansible_collections.holdfast.raft.plugins.module_utils._proxy.url import Proxy
 
 SOCKET_VARIABLE = "HOLDFAST_ROUTE_SOCKET"
-ADVICE = "If this controller reaches the hosts only with SSH, set `holdfast_proxy: ssh` (docs/bastion.md)"
+ADVICE = "If this controller reaches the hosts only with SSH, set `holdfast_proxy: ssh` (docs/start/bastion.md)"
 
 
 def has_routes() -> bool:

@@ -55,7 +55,9 @@ class Proxy:
     @classmethod
     def parse(cls, url: str, option: str = "proxy") -> Proxy:
         """Return the proxy that `url` names. Raise ProxyError, which names `option`, if it is invalid."""
-        error = ProxyError(f"{option} is invalid. {FORM}. For SSH, see the variable holdfast_proxy in docs/bastion.md")
+        error = ProxyError(
+            f"{option} is invalid. {FORM}. For SSH, see the variable holdfast_proxy in docs/start/bastion.md"
+        )
         try:
             parts = urlsplit(url.strip())
             default_port = DEFAULT_PORTS[parts.scheme]

@@ -226,7 +226,8 @@ def _static_error(wanted: t.Mapping[str, str], host_blocks: t.Sequence[Block], k
     message = (
         f"the cluster's root key is protected by the seal key {missing_id}, which is not among the keys of this run "
         f"(seal.key, {PREVIOUS_KEY_FILE} or holdfast_seal), so a restarted server would stay sealed. Put that key "
-        'back; it is in the configuration of each server. To get a new key, see "Rotate the seal key" in docs/rekey.md'
+        "back; it is in the configuration of each server. To get a new key, see "
+        '"Rotate the seal key" in docs/operate/rekey.md'
     )
     if not key_id:
         message += f". {FORCE}"

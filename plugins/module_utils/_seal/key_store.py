@@ -225,7 +225,7 @@ class FileKeyStore:
                 f"{self.path} holds unseal keys already ({owners}), which are never overwritten. Give this cluster a "
                 "place of its own, with holdfast_home or another holdfast_cluster_name; move the file away only if the "
                 "cluster that it belongs to is gone. To bring that cluster back from a snapshot, keep the file, and "
-                "see Rebuild a lost cluster in docs/rebuild.md"
+                "see Rebuild a lost cluster in docs/operate/rebuild.md"
             )
         if os.path.lexists(self.path):
             return self._no_keys_message()

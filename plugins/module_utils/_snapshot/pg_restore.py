@@ -70,7 +70,7 @@ class Restore:
             raise Refused(
                 f"{self.path} is from a cluster with the seal {contents.seal_type}, whose servers cannot be sealed and "
                 "unsealed from here; nothing was changed. Stop every server, restore the tables by hand "
-                "(docs/storage.md), and start them"
+                "(docs/reference/storage.md), and start them"
             )
         self.shares = contents.prove(self.shares)
         self.nodes = read_nodes(self.urls, self.settings)

@@ -48,8 +48,8 @@ def check(settings: Settings, old_plugins: PluginSetup, mounts: t.Sequence[Mount
     remedy = "Disable these mounts, or keep the old version"
     if os.path.basename(settings.program) != HOLDFAST.program:
         remedy = (
-            "Put each plugin into the plugin_directory of every host, and declare or register it (docs/releases.md). "
-            "Or stop using it, or keep the old version"
+            "Put each plugin into the plugin_directory of every host, and declare or register it "
+            "(docs/start/releases.md). Or stop using it, or keep the old version"
         )
     raise Refused(f"{title} cannot serve {'; '.join(errors)}. The server was not restarted. {remedy}. {OVERRIDE}")
 

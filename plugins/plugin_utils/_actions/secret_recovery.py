@@ -105,7 +105,7 @@ class RecoveryTask:
 
     def failure(self, exc: Exception, token_source: str) -> Values:
         """Return the task's result after an error."""
-        cause = f"{exc}{token_source} (see docs/recover-secrets.md)" if isinstance(exc, Forbidden) else str(exc)
+        cause = f"{exc}{token_source} (see docs/operate/recover-secrets.md)" if isinstance(exc, Forbidden) else str(exc)
         outcome = "Repeat the run to recover the rest" if self._has_written else "Nothing was written"
         return {"failed": True, "changed": self._has_written, "msg": f"{cause.rstrip('.')}. {outcome}"}
 

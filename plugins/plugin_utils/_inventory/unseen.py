@@ -82,7 +82,7 @@ class UnseenVariables:
         return (
             f"The playbooks of holdfast.raft cannot see {'; '.join(findings)}. Ansible gives a collection's playbook "
             "only the group_vars and host_vars beside the inventory. Move these variables to that folder in "
-            f"{inventory_dir}, or link the folder there; see docs/own-repository.md"
+            f"{inventory_dir}, or link the folder there; see docs/start/own-repository.md"
         )
 
     def _search_host(self, directory: str, host: str) -> None:

@@ -53,20 +53,23 @@ SETTINGS = {
         "str", "Name of the cluster. Playbooks that destroy data need it as confirmation.", default="holdfast"
     ),
     "holdfast_zone": Setting(
-        "str", "The [zone](sites.md) of a host: the site, rack or hypervisor with which it fails. Set it for all hosts."
+        "str",
+        "The [zone](operate/sites.md) of a host: the site, rack or hypervisor with which it fails. "
+        "Set it for all hosts.",
     ),
     "holdfast_active_zone": Setting(
-        "str", "The zone whose hosts vote. All others are non-voters, and form a [standby site](sites.md#two-sites)."
+        "str",
+        "The zone whose hosts vote. All others are non-voters, and form a [standby site](operate/sites.md#two-sites).",
     ),
     "holdfast_local_dir": Setting(
         "path",
-        "Run a [test cluster](molecule.md) on the controller, without root or systemd, and keep all its files in this "
-        "directory. Set it in the inventory, with `ansible_connection: local`.",
+        "Run a [test cluster](use/molecule.md) on the controller, without root or systemd, and keep all its "
+        "files in this directory. Set it in the inventory, with `ansible_connection: local`.",
     ),
     "holdfast_proxy": Setting(
         "str",
-        "The [way to the servers' API](bastion.md): `ssh` for each host's SSH connection, or the URL of an HTTP or "
-        "SOCKS5 proxy.",
+        "The [way to the servers' API](start/bastion.md): `ssh` for each host's SSH connection, or the URL of "
+        "an HTTP or SOCKS5 proxy.",
         default="a direct connection",
     ),
     # Files on the controller
@@ -91,7 +94,7 @@ SETTINGS = {
         default="false",
     ),
     "holdfast_persistent_paths": Setting(
-        "list", "Directories that [outlast an AWX job](awx-home.md), although they are not detected as mounts."
+        "list", "Directories that [outlast an AWX job](use/awx-home.md), although they are not detected as mounts."
     ),
     "holdfast_adopt_home": Setting(
         "bool",
@@ -163,8 +166,8 @@ SETTINGS = {
     # The servers' software and configuration
     "holdfast_release": Setting(
         "path",
-        "The [release](releases.md) of OpenBao or Vault to install: a version such as `openbao 2.6.2`, or the URL or "
-        "path of a .tar.gz, .zip or .deb. Keep it set for as long as the cluster exists.",
+        "The [release](start/releases.md) of OpenBao or Vault to install: a version such as `openbao 2.6.2`, or "
+        "the URL or path of a .tar.gz, .zip or .deb. Keep it set for as long as the cluster exists.",
         default="holdfast is installed",
     ),
     "holdfast_release_mirror": Setting(
@@ -232,7 +235,7 @@ SETTINGS = {
     ),
     # Adoption
     "holdfast_accept_differences": Setting(
-        "list", "The settings that may change when the servers are [adopted](adopt.md), as the check names them."
+        "list", "The settings that may change when the servers are [adopted](start/adopt.md), as the check names them."
     ),
     "holdfast_undo_adoption": Setting("bool", "Give adopted servers their old units back.", default="false"),
     # PostgreSQL
@@ -318,7 +321,7 @@ SETTINGS = {
     "holdfast_backup": Setting("bool", "Save a snapshot of the current state first.", default="true"),
     # Migration
     "holdfast_convert": Setting(
-        "bool", "Convert a snapshot of another product. See [Migrate](migrate.md).", default="false"
+        "bool", "Convert a snapshot of another product. See [Migrate](operate/migrate.md).", default="false"
     ),
     "holdfast_leave_behind": Setting(
         "list",

@@ -61,7 +61,8 @@ class Record:
             return cls(**json.loads(read(f"{directory}/record.json") or "{}"))
         except (ValueError, TypeError):
             raise RaftError(
-                f"{directory}/record.json is damaged, and nothing was changed. See Go back by hand in docs/migrate.md"
+                f"{directory}/record.json is damaged, and nothing was changed. "
+                "See Go back by hand in docs/operate/migrate.md"
             ) from None
 
     def store(self, directory: str) -> None:

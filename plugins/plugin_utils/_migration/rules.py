@@ -224,7 +224,7 @@ def key_errors(old: Plan, new: Plan, facts: Facts) -> list[str]:
     errors = []
     old_seal = facts.old_proofs["seal_type"]
     new_seal = facts.new_proofs["seal_type"]
-    advice = "Build the new cluster with the old one's seal; see Auto-unseal in docs/migrate.md"
+    advice = "Build the new cluster with the old one's seal; see Auto-unseal in docs/operate/migrate.md"
     if old_seal != new_seal:
         errors.append(f"The old cluster has the seal {old_seal}, and the new one {new_seal}. {advice}")
     elif old_seal == "static":

@@ -25,7 +25,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.paths imp
 )
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
 
-PAGE = "docs/own-repository.md"
+PAGE = "docs/start/own-repository.md"
 SHIPPED_SUFFIXES = (".yml", ".hcl", ".sh", ".py", ".md")
 PATH_VARIABLES = (
     "holdfast_local_dir",

@@ -18,7 +18,7 @@ def with_needed_policies(message: str, playbook: Playbook[t.Any]) -> str:
     if TOKEN_USED not in message or all(f"policy {name}" in message for name in names):
         return message
     needed = f"the policy {names[0]}" if len(names) == 1 else f"the policies {', '.join(names)}"
-    advice = f"The playbook {playbook.name} needs a valid token with {needed} (see docs/tokens-and-policies.md)"
+    advice = f"The playbook {playbook.name} needs a valid token with {needed} (see docs/operate/tokens-and-policies.md)"
     return f"{message.rstrip('.')}. {advice}"
 
 
@@ -26,5 +26,5 @@ def with_config_policy(message: str) -> str:
     """Add what holdfast_config needs to an error about a denied request. Return any other message as it is."""
     if TOKEN_USED not in message:
         return message
-    advice = "holdfast_config needs a valid token with a policy for its paths (see docs/configure.md)"
+    advice = "holdfast_config needs a valid token with a policy for its paths (see docs/use/configure.md)"
     return f"{message.rstrip('.')}. {advice}"

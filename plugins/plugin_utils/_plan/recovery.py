@@ -15,7 +15,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._recovery.log import
 from ansible_collections.holdfast.raft.plugins.module_utils._text import aligned
 
 Stage = t.Literal["recover", "continue", "rejoin", "finished"]
-BY_HAND = '"Recover by hand" in docs/quorum-loss.md'
+BY_HAND = '"Recover by hand" in docs/operate/quorum-loss.md'
 
 
 @dataclasses.dataclass(frozen=True)
@@ -257,7 +257,7 @@ def _best(hosts_with_data: t.Sequence[Host]) -> Host:
     if not hosts_with_data:
         raise Refused(
             "No host that can be reached has Raft data. If a data directory has a folder before-recovery-TIME, move "
-            "its content back and run again. Otherwise run the playbook rebuild; see docs/rebuild.md"
+            "its content back and run again. Otherwise run the playbook rebuild; see docs/operate/rebuild.md"
         )
     _check_one_cluster(hosts_with_data)
     best = max(hosts_with_data, key=lambda host: (host.position, not host.lost, not host.non_voter, not host.removed))

@@ -174,10 +174,10 @@ def check_seal_key_rotation(plan: Plan) -> str:
     if not plan.seal_key or static:
         reason = (
             "replaces only a key that build made, while holdfast_seal is exactly {static: {}}. Otherwise see "
-            "docs/rekey.md"
+            "docs/operate/rekey.md"
         )
     elif plan.in_database:
-        reason = "cannot see which key protects data in PostgreSQL. Change the key by hand: see docs/rekey.md"
+        reason = "cannot see which key protects data in PostgreSQL. Change the key by hand: see docs/operate/rekey.md"
     elif left_out:
         reason = (
             f"needs every server, and this run leaves out {', '.join(left_out)}. Run it without --limit and "
@@ -404,7 +404,7 @@ def check_adoption(plan: Plan) -> str:
     if not plan.release:
         return (
             "This inventory has neither holdfast_service nor holdfast_release. Nothing was changed. To begin an "
-            "adoption, set holdfast_service to the servers' systemd unit; see docs/adopt.md"
+            "adoption, set holdfast_service to the servers' systemd unit; see docs/start/adopt.md"
         )
     confirmed = plan.variables.text("holdfast_confirm")
     if confirmed == plan.name or (plan.check_mode and not confirmed):
@@ -421,7 +421,7 @@ def check_raft_storage(plan: Plan) -> str:
         return ""
     return (
         f"The data of the cluster {plan.name} is in PostgreSQL, so no server's log has to be recovered. Nothing was "
-        "changed. Form a new cluster on the same database; see With PostgreSQL in docs/quorum-loss.md"
+        "changed. Form a new cluster on the same database; see With PostgreSQL in docs/operate/quorum-loss.md"
     )
 
 
@@ -494,7 +494,10 @@ def check_config_is_set(plan: Plan) -> str:
     """Refuse configure without a configuration. It would report success for a misplaced variable."""
     if plan.variables.has_list("holdfast_config"):
         return ""
-    return f"holdfast_config is not set for the group {plan.group}, so there is nothing to apply; see docs/configure.md"
+    return (
+        f"holdfast_config is not set for the group {plan.group}, so there is nothing to apply; "
+        "see docs/use/configure.md"
+    )
 
 
 def check_export_file(plan: Plan) -> str:

@@ -65,5 +65,5 @@ def product_error(plan: Plan, product: str, versions: t.Iterable[str]) -> str:
         return ""
     return (
         f"holdfast_active_zone needs non-voters, which {product} has only in its Enterprise edition. Nothing was "
-        "changed. Leave it out, and see docs/sites.md"
+        "changed. Leave it out, and see docs/operate/sites.md"
     )

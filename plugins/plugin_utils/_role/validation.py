@@ -108,7 +108,7 @@ def release_error(release: Release, storage: str, non_voter: bool) -> str:
     if non_voter and not KINDS[release.server].has_non_voters and "+ent" not in release.version:
         return (
             f"holdfast_node_non_voter: {release.server} has non-voters only in its Enterprise edition; leave it out, "
-            "and also holdfast_active_zone (docs/sites.md)"
+            "and also holdfast_active_zone (docs/operate/sites.md)"
         )
     return ""
 

@@ -84,7 +84,7 @@ def hosts_to_fence(
         raise Refused(
             f"If the lost servers return, they take {', '.join(exposed)} back, and all writes since the failover are "
             f"lost. Give these hosts another port in {setting}, or let the playbooks manage their firewalls "
-            "(docs/sites.md). If the lost servers can never reach them again, set holdfast_force=true"
+            "(docs/operate/sites.md). If the lost servers can never reach them again, set holdfast_force=true"
         )
     return [] if plan.check_mode else list(firewalled)
 

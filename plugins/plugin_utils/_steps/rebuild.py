@@ -25,7 +25,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, Options, PlanResult, kept
 
-MANUAL = "docs/rebuild.md"
+MANUAL = "docs/operate/rebuild.md"
 
 
 class _Files(t.NamedTuple):

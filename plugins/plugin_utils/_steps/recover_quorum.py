@@ -112,7 +112,7 @@ def plan_joins(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanRe
         raise RaftError(
             f"The membership is not the planned one, which is {survivor['node_id']} at {survivor['address']} and only "
             f"servers of the inventory. The leader reports: {listed}. Make sure that all old members are stopped, and "
-            "see docs/quorum-loss.md"
+            "see docs/operate/quorum-loss.md"
         )
     # A server that the key holders must unseal gets its role in the next run.
     ready = [host for host in members if ids[host] in addresses or not earlier["leave_sealed"]]

@@ -17,7 +17,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks import PL
 PAGES = sorted(
     [
         ROOT / "README.md",
-        *(ROOT / "docs").glob("*.md"),
+        *(page for page in ROOT.glob("docs/**/*.md") if page.parent.name != "decisions"),
         *(ROOT / "roles").glob("*/README.md"),
         ROOT / "awx" / "README.md",
     ]
@@ -53,12 +53,12 @@ def test_documented_commands_are_found() -> None:
 
 
 def test_every_playbook_is_in_the_table_of_playbooks() -> None:
-    rows = "".join(re.findall(r"(?m)^\| `.*? \|", (ROOT / "docs" / "playbooks.md").read_text()))
+    rows = "".join(re.findall(r"(?m)^\| `.*? \|", (ROOT / "docs/operate/playbooks.md").read_text()))
     assert [path.stem for path in (ROOT / "playbooks").glob("*.yml") if f"`{path.stem}`" not in rows] == []
 
 
 def test_every_playbook_appears_in_a_documented_command() -> None:
-    typed = {word for page in PAGES if page.parent.name == "docs" for command in commands(page) for word in command}
+    typed = {word for page in PAGES if ROOT / "docs" in page.parents for command in commands(page) for word in command}
     assert {f"holdfast.raft.{path.stem}" for path in (ROOT / "playbooks").glob("*.yml")} <= typed
 
 
@@ -71,5 +71,5 @@ def test_the_table_of_variables_names_the_playbooks_that_read_them(playbook: str
 
 
 def test_every_playbook_is_in_the_table_of_tokens() -> None:
-    rows = "".join(re.findall(r"(?m)^\| `.*? \|", (ROOT / "docs" / "tokens-and-policies.md").read_text()))
+    rows = "".join(re.findall(r"(?m)^\| `.*? \|", (ROOT / "docs/operate/tokens-and-policies.md").read_text()))
     assert [path.stem for path in (ROOT / "playbooks").glob("*.yml") if f"`{path.stem}`" not in rows] == []

@@ -26,4 +26,4 @@ def test_generated_files_are_up_to_date(tool: str) -> None:
 def test_the_site_lists_every_page_of_the_manual() -> None:
     sections = runpy.run_path(str(ROOT / "tools" / "generate" / "site_pages.py"))["NAVIGATION"]
     listed = {entry.rpartition("<")[2].rstrip(">") for entries in sections.values() for entry in entries}
-    assert {f"docs/{page.stem}" for page in ROOT.glob("docs/*.md")} - listed == set()
+    assert {str(page.relative_to(ROOT).with_suffix("")) for page in ROOT.glob("docs/**/[!0-9]*.md")} - listed == set()

@@ -56,7 +56,8 @@ def test_links_point_to_existing_files_and_headings(page: pathlib.Path) -> None:
 
 
 @pytest.mark.parametrize(
-    ("index", "pattern"), [("docs/README.md", "docs/*.md"), ("docs/decisions/README.md", "docs/decisions/0*.md")]
+    ("index", "pattern"),
+    [("docs/README.md", "docs/**/[!0-9]*.md"), ("docs/decisions/README.md", "docs/decisions/0*.md")],
 )
 def test_index_lists_every_page(index: str, pattern: str) -> None:
     assert set(ROOT.glob(pattern)) - {target for target, _anchor in links(ROOT / index)} <= {ROOT / index}
@@ -73,13 +74,13 @@ def test_the_readme_links_to_the_index() -> None:
 
 def test_messages_name_existing_sections() -> None:
     messages = "\n".join(literal for path in (ROOT / "plugins").rglob("*.py") for literal in string_literals(path))
-    named = re.findall(r'"([^"\n]+)" in (docs/[\w-]+\.md)', messages)
-    assert ("Recover by hand", "docs/quorum-loss.md") in named
+    named = re.findall(r'"([^"\n]+)" in (docs/[\w/-]+\.md)', messages)
+    assert ("Recover by hand", "docs/operate/quorum-loss.md") in named
     assert [(title, page) for title, page in named if f"# {title}\n" not in prose(ROOT / page)] == []
 
 
 def test_troubleshooting_quotes_real_messages() -> None:
-    quoted = re.findall(r"(?m)^\| `([^`]+)` \|", prose(ROOT / "docs" / "troubleshooting.md"))
+    quoted = re.findall(r"(?m)^\| `([^`]+)` \|", prose(ROOT / "docs/operate/troubleshooting.md"))
     sources = [*(ROOT / "node" / "src").rglob("*.py"), *(ROOT / "plugins").rglob("*.py")]
     messages = "\n".join(literal for path in sources for literal in string_literals(path))
     assert quoted
@@ -89,14 +90,14 @@ def test_troubleshooting_quotes_real_messages() -> None:
 def test_the_page_on_openbao_shows_the_example_inventory() -> None:
     """A playbook test runs that file."""
     inventory = (ROOT / "inventories" / "openbao.yml").read_text(encoding="utf-8").partition("---\n")[2]
-    assert f"```yaml\n{inventory}```" in (ROOT / "docs" / "openbao.md").read_text(encoding="utf-8")
+    assert f"```yaml\n{inventory}```" in (ROOT / "docs/start/openbao.md").read_text(encoding="utf-8")
 
 
 @pytest.mark.parametrize("example", ["own-playbook", "own-repository"])
 def test_the_page_of_an_example_quotes_its_files(example: str) -> None:
     """Compare with the files, because the host scenarios run those."""
     sources = "".join(path.read_text(encoding="utf-8") for path in (ROOT / "examples" / example).rglob("*.yml"))
-    page = (ROOT / "docs" / f"{example}.md").read_text(encoding="utf-8")
+    page = (ROOT / "docs" / "start" / f"{example}.md").read_text(encoding="utf-8")
     blocks = re.findall(r"(?ms)^```yaml\n(.*?)^```", page)
     assert blocks
     for block in blocks:

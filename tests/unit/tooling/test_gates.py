@@ -303,7 +303,7 @@ def test_each_scenario_runs_in_ci_or_in_the_gates(monkeypatch):
 
 def test_each_gate_has_a_rule_and_is_in_the_manual():
     assert {*changes.TEST_CODE, *changes.WHOLE_TREE_GATES} == set(parts.GATES)
-    manual = (ROOT / "docs" / "testing.md").read_text()
+    manual = (ROOT / "docs/develop/testing.md").read_text()
     assert [gate for gate in parts.GATES if f"`{gate}`" not in manual] == []
 
 
@@ -338,7 +338,7 @@ ON_CLUSTERS = "plays/drill plays/joining live/migrate live/quorum_loss hosts/bac
         ("tests/hosts/actions.py", "hosts/backups hosts/quorum"),
         ("tests/hosts/scenarios/quorum.yml", "hosts/quorum"),
         ("node/tests/sim/scenario.py", "sim/1-250"),
-        ("docs/migrate.md", "live/migrate"),
+        ("docs/operate/migrate.md", "live/migrate"),
         ("changelogs/fragments/a.yml", ""),
     ],
 )
@@ -361,11 +361,11 @@ def test_the_parts_that_cover_a_file(path, covering):
         ("playbooks/test_joining", "ansible.cfg", True),
         ("playbooks/test_joining", "plugins/plugin_utils/_steps/drill.py", True),
         ("playbooks/test_joining", "tests/playbooks/test_drill.py", False),
-        ("playbooks/test_joining", "docs/seal.md", False),
-        ("playbooks/test_documented_commands", "docs/seal.md", True),
-        ("playbooks/test_documented_commands", "docs/performance.md", False),
+        ("playbooks/test_joining", "docs/operate/seal.md", False),
+        ("playbooks/test_documented_commands", "docs/operate/seal.md", True),
+        ("playbooks/test_documented_commands", "docs/reference/performance.md", False),
         ("playbooks/test_awx", "tests/hosts/scenarios/new.yml", True),
-        ("servers/test_kv_page", "docs/kv.md", True),
+        ("servers/test_kv_page", "docs/use/kv.md", True),
         ("unit/plugins/test_on_controller", "tests/unit/plugins/lookup/test_cluster_hosts.py", True),
     ],
 )

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Handlers for the cluster's audit devices: `sys/audit`, `sys/audit-hash` and `sys/config/auditing` (docs/audit.md)."""
+"""Handlers for audit devices: `sys/audit`, `sys/audit-hash` and `sys/config/auditing` (docs/use/audit.md)."""
 
 from __future__ import annotations
 

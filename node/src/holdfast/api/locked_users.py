@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Handlers for `sys/locked-users`, which list and unlock the users locked out by failed logins.
 
-See docs/auth-methods.md.
+See docs/use/auth-methods.md.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The handler for `sys/metrics`, which returns the metrics of the server that receives the request.
 
-See docs/monitoring.md.
+See docs/operate/monitoring.md.
 """
 
 from __future__ import annotations

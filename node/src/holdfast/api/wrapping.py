@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Handlers for response wrapping at `sys/wrapping/*` (docs/auth-methods.md)."""
+"""Handlers for response wrapping at `sys/wrapping/*` (docs/use/auth-methods.md)."""
 
 from __future__ import annotations
 

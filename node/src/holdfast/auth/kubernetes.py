@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The Kubernetes auth method, in which a pod logs in with its service account token (docs/single-sign-on.md).
+"""The Kubernetes auth method, in which a pod logs in with its service account token (docs/use/single-sign-on.md).
 
 Every login asks the Kubernetes API, so a deleted account is refused in seconds. Files of a pod are never read.
 """

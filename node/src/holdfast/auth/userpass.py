@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The userpass auth method, in which people log in with a username and a password (docs/auth-methods.md).
+"""The userpass auth method, in which people log in with a username and a password (docs/use/auth-methods.md).
 
 Each user is one record at `user/<name>`.
 """

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The encryption barrier: layers above it see plaintext, and storage sees ciphertext.
 
-The manual has the details (reference/formats.md: Barrier).
+The manual has the details (develop/formats.md: Barrier).
 """
 
 from __future__ import annotations

@@ -2,7 +2,7 @@
 """A hand-written codec for the seal's envelope, go-kms-wrapping v2's protobuf BlobInfo.
 
 The fields of BlobInfo are ciphertext=1, iv=2, hmac=3, wrapped=4 and key_info=5. Those of KeyInfo are mechanism=1,
-key_id=3 and wrapped_key=5 (reference/formats.md: Seal and shares). The Shamir seal uses only the ciphertext (a 12-byte
+key_id=3 and wrapped_key=5 (develop/formats.md: Seal and shares). The Shamir seal uses only the ciphertext (a 12-byte
 IV, then the GCM output) and sometimes key_info. Unused fields are skipped.
 """
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The way an unsealed server picks up keys that another server has rotated (reference/formats.md: Barrier).
+"""The way an unsealed server picks up keys that another server has rotated (develop/formats.md: Barrier).
 
 The data keys are in the keyring, which is encrypted with the root key. If the root key has changed too, the new one is
 at `core/root-key`, encrypted with the active data key. A server that lacks that data key follows `core/upgrade/<term>`,

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The keyring: data keys by term, stored as OpenBao's JSON and encrypted with the root key.
 
-The manual has the details (reference/formats.md: Barrier).
+The manual has the details (develop/formats.md: Barrier).
 """
 
 from __future__ import annotations

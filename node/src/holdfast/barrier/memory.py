@@ -2,7 +2,8 @@
 """Memory for keys, which is zeroed when the last reference is dropped and, where possible, never swapped out.
 
 Nothing here turns a key into `bytes` or `str`, because those cannot be wiped and their contents stay on the heap. For
-the same reason, text encodings are converted a few characters at a time. docs/security.md lists the remaining exposure.
+the same reason, text encodings are converted a few characters at a time. docs/reference/security.md lists the
+remaining exposure.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Shamir secret sharing over GF(2^8) with the polynomial 0x11B, byte for byte as OpenBao does it.
 
-The manual has the details (reference/formats.md: Seal and shares).
+The manual has the details (develop/formats.md: Seal and shares).
 """
 
 from __future__ import annotations

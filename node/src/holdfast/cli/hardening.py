@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Protection of the keys in a server's memory against other processes and against swapping (docs/security.md)."""
+"""Protection of the keys in a server's memory against other processes and swapping (docs/reference/security.md)."""
 
 from __future__ import annotations
 

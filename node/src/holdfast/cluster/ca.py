@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The cluster port's own certificate authority and the node certificates it signs (architecture.md: cluster port)."""
+"""The cluster port's own CA and the node certificates it signs (develop/architecture.md: cluster port)."""
 
 from __future__ import annotations
 

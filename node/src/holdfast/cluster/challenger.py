@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The leader's side of the two-phase join (reference/api.md: Joins; architecture.md: cluster port).
+"""The leader's side of the two-phase join (reference/api.md: Joins; develop/architecture.md: cluster port).
 
 Anyone can request a challenge, so the leader stores nothing for it. The joiner returns everything needed to verify its
 answer, and the secret is derived from a key that exists only in this process. Decrypting the challenge requires the

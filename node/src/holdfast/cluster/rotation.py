@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Rotation of the cluster port's CA without disconnecting any server (architecture.md: cluster port).
+"""Rotation of the cluster port's CA without disconnecting any server (develop/architecture.md: cluster port).
 
 Invariants:
 - A CA signs certificates only once every server trusts it.

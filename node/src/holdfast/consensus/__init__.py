@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Raft consensus: elections, the log, membership, reads, snapshots and the cluster port (docs/consensus.md).
+"""Raft consensus: elections, the log, membership, reads, snapshots and the cluster port (docs/develop/consensus.md).
 
 `Raft` processes steps and messages and never blocks. In production, `Driver` connects it to the event loop and the
 write-ahead log (WAL) thread. In tests, the simulator supplies its own clock, network and disk. The decision logic is in

@@ -168,7 +168,7 @@ class Entry(NamedTuple):
 
 
 REGULAR, NO_OP, MEMBERSHIP = 0, 1, 2  # pysyncobj's command types
-RESTORE = 4  # holdfast's own type; it names a state file that replaces the state (architecture.md: restores)
+RESTORE = 4  # holdfast's own type; it names a state file that replaces the state (develop/architecture.md: restores)
 KINDS = dict.fromkeys((REGULAR, NO_OP, MEMBERSHIP, RESTORE), BASE)  # entry type -> the format that introduced it
 
 
@@ -244,7 +244,7 @@ class Timing:
     chunk: int = 256 * 1024
     chunk_window: int = 8
     sync_bytes: int = 4 * 1024 * 1024  # sync interval of an incoming state file; one long sync would block the loop
-    compact_bytes: int = 48 * 1024 * 1024  # log size that triggers a snapshot (architecture.md: compaction)
+    compact_bytes: int = 48 * 1024 * 1024  # log size that triggers a snapshot (develop/architecture.md: compaction)
     keep_bytes: int = 16 * 1024 * 1024  # log bytes kept after a snapshot for lagging servers
     lease_reads: bool = False  # reads rely on clocks instead of asking a quorum (consensus/raft/reads.py)
     sticky: float = 0.4  # `election` at the lowest performance_multiplier; a lease must be safe for every server

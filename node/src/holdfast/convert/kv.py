@@ -2,7 +2,7 @@
 """The conversion of KV mounts.
 
 Version 1 is stored alike everywhere. For version 2, holdfast stores plain paths and JSON, while OpenBao and Vault store
-encrypted paths and protocol buffers (reference/formats.md: Conversion).
+encrypted paths and protocol buffers (develop/formats.md: Conversion).
 """
 
 from __future__ import annotations

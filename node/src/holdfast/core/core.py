@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The server's state machine: uninitialised, joining, sealed, standby or active.
 
-The manual has the details (reference/api.md: Status; architecture.md: sealed servers).
+The manual has the details (reference/api.md: Status; develop/architecture.md: sealed servers).
 """
 
 from __future__ import annotations

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The aws provider, which finds running EC2 instances by a tag (auto-join.md: aws)."""
+"""The aws provider, which finds running EC2 instances by a tag (reference/auto-join.md: aws)."""
 
 from __future__ import annotations
 

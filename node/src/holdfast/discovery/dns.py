@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The dns provider, which resolves one name with this host's resolver (auto-join.md: dns)."""
+"""The dns provider, which resolves one name with this host's resolver (reference/auto-join.md: dns)."""
 
 from __future__ import annotations
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The k8s provider, which lists pods through the Kubernetes API (auto-join.md: k8s)."""
+"""The k8s provider, which lists pods through the Kubernetes API (reference/auto-join.md: k8s)."""
 
 from __future__ import annotations
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The mdns provider, which finds services on the local network with RFC 6762 and 6763 (auto-join.md: mdns)."""
+"""The mdns provider, which finds local services with RFC 6762 and 6763 (reference/auto-join.md: mdns)."""
 
 from __future__ import annotations
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The srv provider, which reads names and ports from DNS SRV records, RFC 2782 (auto-join.md: srv)."""
+"""The srv provider, which reads names and ports from DNS SRV records, RFC 2782 (reference/auto-join.md: srv)."""
 
 from __future__ import annotations
 

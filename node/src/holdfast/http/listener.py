@@ -29,7 +29,7 @@ class Listener:
     tls_disable: bool = False
     tls_cert_file: str = ""
     tls_key_file: str = ""
-    tls_min_version: str = "tls13"  # OpenBao: tls12 (architecture.md: TLS)
+    tls_min_version: str = "tls13"  # OpenBao: tls12 (develop/architecture.md: TLS)
     tls_max_version: str = "tls13"
     tls_cipher_suites: str = ""  # For TLS 1.2: OpenSSL names separated by colons, or "" for its default.
     tls_client_ca_file: str = ""

@@ -1,2 +1,2 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Entities, groups and their aliases, which say who a client is across auth methods (docs/identity.md)."""
+"""Entities, groups and their aliases, which say who a client is across auth methods (docs/use/identity.md)."""

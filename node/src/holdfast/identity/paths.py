@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Handlers for `identity/`, which manage entities, groups and their aliases (docs/identity.md)."""
+"""Handlers for `identity/`, which manage entities, groups and their aliases (docs/use/identity.md)."""
 
 from __future__ import annotations
 

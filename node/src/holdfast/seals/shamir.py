@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The Shamir seal, which uses AES-256-GCM with a key that is split into unseal key shares.
 
-The manual has the details (reference/formats.md: Seal and shares).
+The manual has the details (develop/formats.md: Seal and shares).
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The seal interfaces, and the stored forms of the seal configuration and the root key.
 
-The manual has the details (reference/formats.md: Seal and shares).
+The manual has the details (develop/formats.md: Seal and shares).
 """
 
 from __future__ import annotations

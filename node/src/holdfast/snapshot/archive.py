@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""OpenBao's snapshot archive format (reference/formats.md: Archive).
+"""OpenBao's snapshot archive format (develop/formats.md: Archive).
 
 An archive is a gzipped tar of meta.json, state.bin, SHA256SUMS and SHA256SUMS.sealed. The reader and writer do no I/O,
 work on chunks of bytes and never hold state.bin in memory. The reader rejects any deviation from the format, including

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Restoring a snapshot: spool and verify, check the seal, then have the cluster replace its state.
 
-The manual has the details (architecture.md: restores).
+The manual has the details (develop/architecture.md: restores).
 """
 
 from __future__ import annotations

@@ -6,7 +6,7 @@ It is deterministic and uses no I/O, clock or randomness.
 A command is a batch of proposals (group commit), encoded in msgpack as `[[preconditions, ops], …]`. Preconditions are
 `[[key, revision], …]`, where revision 0 means that the key must be absent. An op is `[0, key, value]` (put) or `[1,
 key]` (delete). Each proposal is atomic. Its result is the entry's index, or the key whose precondition failed
-(architecture.md: revisions).
+(develop/architecture.md: revisions).
 """
 
 from __future__ import annotations

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The record format of state.bin, which matches OpenBao's byte for byte (reference/formats.md: Archive).
+"""The record format of state.bin, which matches OpenBao's byte for byte (develop/formats.md: Archive).
 
 A record is a uvarint length followed by the protobuf message StorageEntry {string key=1; bytes value=2; bool
 seal_wrap=3}. Fields are written in order, and empty ones are omitted.

@@ -182,7 +182,7 @@ class Leader:
 
 @dataclass(frozen=True, slots=True)
 class Identity:
-    """A server's PEM credentials for the cluster port (architecture.md: cluster port).
+    """A server's PEM credentials for the cluster port (develop/architecture.md: cluster port).
 
     The private key never leaves this server's disk, where it has mode 0600.
     """
@@ -285,7 +285,7 @@ class HighAvailability(Protocol):
         """Return a number that increases with every change of leadership."""
 
     def set_eligible(self, eligible: bool) -> None:
-        """Set whether this server may lead, which it may once it is unsealed (architecture.md: sealed servers)."""
+        """Set whether this server may lead. Only an unsealed one may (develop/architecture.md: sealed servers)."""
 
     async def transfer_leadership(self, to: str | None = None, timeout: float = 10.0) -> None:
         """Transfer leadership to `to`, or to the most up-to-date unsealed voter. Raises StorageError on failure."""
@@ -349,7 +349,7 @@ class CertificateFingerprints:
 class PortCertificates(Protocol):
     """The certificates with which the servers of a Raft cluster authenticate each other.
 
-    The manual has the details (architecture.md: cluster port).
+    The manual has the details (develop/architecture.md: cluster port).
     """
 
     def trusted(self) -> tuple[str, ...]:

@@ -3,7 +3,7 @@
 
 Timestamps come from `time.perf_counter`. Recorded durations are in milliseconds, as in OpenBao.
 
-See docs/monitoring.md.
+See docs/operate/monitoring.md.
 """
 
 from __future__ import annotations

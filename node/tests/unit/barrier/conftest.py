@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The recorded OpenBao snapshot, read by a minimal reader of its archive format (reference/formats.md: Archive)."""
+"""The recorded OpenBao snapshot, read by a minimal reader of its archive format (develop/formats.md: Archive)."""
 
 from __future__ import annotations
 

@@ -99,7 +99,7 @@ async def test_a_second_cluster_is_refused(tmp_path: Path) -> None:
         await second.transaction({}, {"k": b"2"})
     table: Any = second._table
     assert not await table.reserve("other")
-    (tmp_path / "shared" / "cluster").unlink()  # as docs/storage.md says, when every Raft directory is lost
+    (tmp_path / "shared" / "cluster").unlink()  # as docs/reference/storage.md says, when every Raft directory is lost
     assert await table.reserve("new")
     await table.give_back("new")
     late = await server(tmp_path, Raft(1, "other"))  # its terms begin anew

@@ -271,7 +271,7 @@ def test_every_series_is_named_with_its_job() -> None:
 
 
 def test_the_manual_has_every_alert() -> None:
-    manual = (MONITORING.parent / "docs" / "monitoring.md").read_text()
+    manual = (MONITORING.parent / "docs/operate/monitoring.md").read_text()
     assert set(re.findall(r"`(Holdfast\w+)`", manual)) == {rule["alert"] for rule in rules()}
     marked = set(re.findall(r"(?m)^\| `(Holdfast\w+)`.*\| holdfast only \|$", manual))
     assert marked == {rule["alert"] for rule in rules() if rule["labels"].get("only") == "holdfast"}

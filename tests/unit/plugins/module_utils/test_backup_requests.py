@@ -22,7 +22,7 @@ FOLDER = "/backups/prod/"
 
 
 class Bucket(http.server.BaseHTTPRequestHandler):
-    """The handler of a server with `objects` and `requests`. It allows only what docs/scheduled-snapshots.md lists."""
+    """A handler with `objects` and `requests`. It allows only what docs/operate/scheduled-snapshots.md lists."""
 
     protocol_version = "HTTP/1.1"
 

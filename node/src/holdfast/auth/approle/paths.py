@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The routes and handlers of the AppRole auth method (docs/auth-methods.md)."""
+"""The routes and handlers of the AppRole auth method (docs/use/auth-methods.md)."""
 
 from __future__ import annotations
 

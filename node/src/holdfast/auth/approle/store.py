@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Storage of roles and secret IDs under the same keys as OpenBao uses (reference/formats.md: Logins and wrapping).
+"""Storage of roles and secret IDs under the same keys as OpenBao uses (develop/formats.md: Logins and wrapping).
 
 Only the HMAC of a secret ID is stored. A role is written in one transaction with its role ID index entry, and a secret
 ID in one transaction with its accessor index entry.

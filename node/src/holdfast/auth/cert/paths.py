@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The routes of the cert auth method, its login and its check of renewals (docs/auth-methods.md)."""
+"""The routes of the cert auth method, its login and its check of renewals (docs/use/auth-methods.md)."""
 
 from __future__ import annotations
 

@@ -1,2 +1,2 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The JWT and OIDC auth method, for CI jobs and for people with a browser (docs/single-sign-on.md)."""
+"""The JWT and OIDC auth method, for CI jobs and for people with a browser (docs/use/single-sign-on.md)."""

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Token roles, which set the policies and limits of the tokens created with them (docs/tokens-and-policies.md).
+"""Token roles, which set the policies and limits of the tokens created with them (docs/operate/tokens-and-policies.md).
 
 A role is a record with OpenBao's fields. This module does not access the storage.
 """

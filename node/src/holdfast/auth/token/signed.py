@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Vault's signed tokens, which clients still hold after a move from Vault (reference/formats.md: Conversion)."""
+"""Vault's signed tokens, which clients still hold after a move from Vault (develop/formats.md: Conversion)."""
 
 from __future__ import annotations
 

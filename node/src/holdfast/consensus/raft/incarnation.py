@@ -2,7 +2,7 @@
 """Incarnations: the periods of a cluster's history between recoveries from quorum loss. This module does no I/O.
 
 Each incarnation has its own range of 2**20 terms. Elections stay within that range, and only a recovery moves to the
-next one, so a term tells whether its sender has seen a recovery (consensus.md: Recovery from quorum loss).
+next one, so a term tells whether its sender has seen a recovery (develop/consensus.md: Recovery from quorum loss).
 """
 
 from __future__ import annotations

@@ -2,8 +2,8 @@
 """The adapter for pysyncobj, and the only module that imports it. It contains no Raft logic.
 
 pysyncobj 0.3.17 keeps its Raft state in name-mangled private attributes and has no way to inject a log, clock or
-poller. Unmodified, it loses acknowledged writes and unpickles data from the network (docs/consensus.md lists the faults
-B1-B12). Therefore:
+poller. Unmodified, it loses acknowledged writes and unpickles data from the network (docs/develop/consensus.md lists
+the faults B1-B12). Therefore:
 
 - Its source is compared with known hashes before use, and any other source is rejected.
 - Its module-level names for pickle, the poller, log creation and the clock are replaced. Every pickle function raises.

@@ -10,7 +10,7 @@ Invariants:
 - Only one round is in flight at a time.
 
 A leader lease (§6.4.1) avoids the round but depends on clocks. It is disabled unless `lease_reads` is set
-(consensus.md).
+(develop/consensus.md).
 """
 
 from __future__ import annotations

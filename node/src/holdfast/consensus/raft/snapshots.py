@@ -2,7 +2,7 @@
 """Management of a server's state files: log compaction, snapshot installation and restores.
 
 Invariant: a file is deleted only after the record that makes it obsolete is durable, and never while it is being sent
-(architecture.md: restores; consensus.md: B4, B9).
+(develop/architecture.md: restores; develop/consensus.md: B4, B9).
 """
 
 from __future__ import annotations

@@ -35,8 +35,8 @@ Callback = Callable[[Any, int], None]
 class RaftState(SyncObjAdapter):
     """The base class of `Raft`.
 
-    While `eligible` is False, the server is sealed. It replicates and votes but never campaigns (architecture.md:
-    sealed servers).
+    While `eligible` is False, the server is sealed. It replicates and votes but never campaigns
+    (develop/architecture.md: sealed servers).
     """
 
     log: RaftLog

@@ -2,8 +2,8 @@
 """Elections: campaigning, granting and counting votes, and accepting a leadership transfer (Raft §5.2, §5.4).
 
 Upstream pysyncobj grants and counts the votes. This module filters what reaches it, to enforce leader stickiness,
-pre-vote and one vote per voter (consensus.md: B8). A vote request, a vote and the candidate's own vote take effect only
-once the term is durable.
+pre-vote and one vote per voter (develop/consensus.md: B8). A vote request, a vote and the candidate's own vote take
+effect only once the term is durable.
 """
 
 from __future__ import annotations

@@ -2,8 +2,8 @@
 """The driver that runs `Raft` on the event loop, with coalesced steps, a timer and a writer thread.
 
 The write-ahead log (WAL) is written and synced in its own thread, one batch at a time, so that a slow disk blocks
-neither heartbeats nor HTTP (architecture.md: WAL thread). Records that accumulate meanwhile form the next batch (group
-commit).
+neither heartbeats nor HTTP (develop/architecture.md: WAL thread). Records that accumulate meanwhile form the next
+batch (group commit).
 
 A failed write or sync stops the server permanently. If disk space or file descriptors run out, the batch waits instead,
 as it would on a slow disk.

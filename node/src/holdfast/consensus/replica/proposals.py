@@ -2,7 +2,7 @@
 """Submission of proposals to Raft, and delivery of their results.
 
 Proposals made in the same iteration of the event loop share one log entry (group commit). Every wait has its own
-timeout, because pysyncobj's callbacks may never fire (consensus.md).
+timeout, because pysyncobj's callbacks may never fire (develop/consensus.md).
 """
 
 from __future__ import annotations

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The leader's part of a snapshot restore (architecture.md: restores).
+"""The leader's part of a snapshot restore (develop/architecture.md: restores).
 
 A quorum must hold the file before the RESTORE entry is logged.
 """

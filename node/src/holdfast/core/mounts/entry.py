@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The stored form of mounts: one barrier entry for each, as in OpenBao (reference/formats.md: Barrier)."""
+"""The stored form of mounts: one barrier entry for each, as in OpenBao (develop/formats.md: Barrier)."""
 
 from __future__ import annotations
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The request pipeline, which has two phases (architecture.md: Request flow).
+"""The request pipeline, which has two phases (develop/architecture.md: Request flow).
 
 The head phase runs before the body is read. It normalizes the path, finds the route and checks that the token exists. A
 standby runs it too, on the state that it has applied. The second phase needs the whole body: it decodes the body,

@@ -42,7 +42,8 @@ def read_policy(text: str, paths: Paths) -> tuple[list[Rule], list[str]]:
     """Return the rules of a policy, and a warning for each rule that can never apply. Raises PolicySyntaxError."""
     rules = all_rules(text, paths)
     warnings = [
-        f'the rule for path "{path}" never applies, because {name} is not an identity template; see docs/identity.md'
+        f'the rule for path "{path}" never applies, because {name} is not an identity template; '
+        "see docs/use/identity.md"
         for path, _ in rules
         for name in templates.unknown(path)[:1]
     ]

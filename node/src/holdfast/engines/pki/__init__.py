@@ -1,2 +1,2 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The PKI secrets engine: certificate authorities, roles, certificates and their revocation (docs/pki.md)."""
+"""The PKI secrets engine: certificate authorities, roles, certificates and their revocation (docs/use/pki.md)."""

@@ -50,7 +50,7 @@ _LOG_REPEAT_INTERVAL_S = 10.0  # before the same error is logged again
 _OPEN_RETRY_DELAY_S = 1.5  # between connection attempts at startup
 _CLUSTERS = (
     "this database belongs to servers with ha_storage or ha_enabled, so a server without it is not unsealed: "
-    "use the same setting as the other servers (docs/storage.md says how to leave a cluster for good)"
+    "use the same setting as the other servers (docs/reference/storage.md says how to leave a cluster for good)"
 )
 _FOREIGN = (
     "the table {} is not empty and was not written by holdfast (OpenBao or Vault may have initialised it); "

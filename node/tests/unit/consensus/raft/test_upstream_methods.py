@@ -16,7 +16,7 @@ from pysyncobj.syncobj import SyncObj
 from holdfast.consensus.raft import pysyncobj_adapter
 from tests.sim import scenario
 
-DECISION = Path(__file__).parents[5] / "docs" / "decisions" / "0005-stock-methods.md"
+DECISION = Path(__file__).parents[5] / "docs/decisions/0005-pysyncobj-methods.md"
 
 
 def running(wanted: set[str]) -> set[str]:

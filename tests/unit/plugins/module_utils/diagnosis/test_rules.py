@@ -697,7 +697,7 @@ def test_each_fault_has_one_cause_and_its_commands(name: str) -> None:
 def test_every_rule_has_a_case_and_a_row_in_the_manual() -> None:
     names = [rule.name for rule in RULES]
     assert {found.split()[0] for _facts, expected, _commands in CASES.values() for found in expected} == set(names)
-    rows = re.findall(r"(?m)^\| `(\w+)` \| (problem|warning) \|", (ROOT / "docs" / "status.md").read_text())
+    rows = re.findall(r"(?m)^\| `(\w+)` \| (problem|warning) \|", (ROOT / "docs/operate/status.md").read_text())
     assert sorted(rows) == sorted((rule.name, rule.severity) for rule in RULES)
 
 

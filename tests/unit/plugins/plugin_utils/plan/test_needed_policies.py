@@ -58,7 +58,7 @@ def test_the_configuration_needs_a_policy_of_the_users_own() -> None:
 
 def test_the_policies_are_those_of_the_manual() -> None:
     rows = re.findall(
-        r"(?m)^\| ((?:`\w+`,? )+)\| (`holdfast-.*?) \|", (ROOT / "docs" / "tokens-and-policies.md").read_text()
+        r"(?m)^\| ((?:`\w+`,? )+)\| (`holdfast-.*?) \|", (ROOT / "docs/operate/tokens-and-policies.md").read_text()
     )
     documented = {
         name: tuple(re.findall(r"holdfast-(\w+)", policies))
