@@ -78,6 +78,7 @@ NAVIGATION = {
         "docs/operate/change-address",
         "docs/operate/load-balancer",
         "docs/operate/restart-and-upgrade",
+        "docs/operate/upgrade-notes",
         "docs/operate/backup-and-restore",
         "docs/operate/scheduled-snapshots",
         "docs/operate/drill",
@@ -125,6 +126,7 @@ NAVIGATION = {
         "docs/reference/api",
         "docs/reference/security",
         "docs/reference/performance",
+        "docs/reference/support",
         "Changelog <CHANGELOG>",
     ],
     "Develop": [
