@@ -22,6 +22,8 @@ pytestmark = pytest.mark.gate
 TASKS = (
     "tokens-and-policies",
     "playbooks",
+    "leaks",
+    "maintenance",
     "add-remove-servers",
     "seal",
     "rekey",
@@ -122,6 +124,7 @@ class Reader:
                 "VAULT_TOKEN": str(session.headers["X-Vault-Token"]),
                 "ROOT_TOKEN": made.json()["auth"]["client_token"],  # The command revokes this token.
             }
+            own["LEAKED_TOKEN"] = own["ROOT_TOKEN"]
         return subprocess.run(
             command,
             shell=True,
