@@ -65,6 +65,31 @@ _RELEASED = {
     (4, "jwt"): "config=ru role=l role/:name=rud",
     (4, "oidc"): "config=ru role=l role/:name=rud",
     (4, "kubernetes"): "config=ru role=l role/:name=rud",
+    # A path that only names a missing feature grants nothing, so it is listed. Remove it when it begins to work.
+    (5, "pki"): """
+        roles=l roles/:name=rupd issue/:role=u issuer/:issuer_ref/issue/:role=u sign/:role=u
+        issuer/:issuer_ref/sign/:role=u sign-verbatim=u issuer/:issuer_ref/sign-verbatim=u sign-verbatim/:role=u
+        issuer/:issuer_ref/sign-verbatim/:role=u root/generate/:type=u root/rotate/:type=u issuers/generate/root/:type=u
+        intermediate/generate/:type=u issuers/generate/intermediate/:type=u intermediate/cross-sign=u
+        root/sign-intermediate=u issuer/:issuer_ref/sign-intermediate=u intermediate/set-signed=u config/ca=u
+        issuers/import/bundle=u issuers/import/cert=u keys/generate/:type=u keys/import=u keys=l issuer/:issuer_ref=rupd
+        issuer/:issuer_ref/revoke=u key/:key_ref=rud config/issuers=ru config/keys=ru root/replace=u root=d certs=l
+        certs/revoked=l revoke=u revoke-with-key=u crl/rotate=r tidy=u tidy-status=r config/auto-tidy=ru config/urls=ru
+        config/cluster=ru config/crl=ru crl/delta=rudl crl/delta/pem=rudl
+        crl/rotate-delta=rudl issuer/:issuer_ref/crl/delta=rudl config/acme=rudl acme/*path=rudl eab=rudl cel/*path=rudl
+    """,
+    (5, "ssh"): """
+        config/ca=rud roles=l roles/*role=rud sign/*role=u issue/*role=u creds/*role=rudl verify=rudl lookup=rudl
+        config/zeroaddress=rudl issuers=rudl issuers/*path=rudl issuer/*path=rudl config/issuers=rudl
+    """,
+    (5, "transit"): """
+        keys=l keys/:name=rud keys/:name/rotate=u keys/:name/config=u keys/:name/trim=u export/:use/:name=r
+        export/:use/:name/:version=r backup/:name=r restore=u restore/:name=u encrypt/:name=u decrypt/:name=u
+        rewrap/:name=u datakey/:output/:name=u hmac/:name=u hmac/:name/:urlalgorithm=u sign/:name=u
+        sign/:name/:urlalgorithm=u verify/:name=u verify/:name/:urlalgorithm=u hash=u hash/:urlalgorithm=u random=u
+        random/:source=u random/:source/:urlbytes=u config/keys=ru wrapping_key=rudl keys/:name/import=rudl
+        keys/:name/import_version=rudl byok-export/*path=rudl cache-config=rudl
+    """,
 }
 _FORMATS = {
     (kind, path, letter): number

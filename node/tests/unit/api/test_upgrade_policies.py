@@ -91,3 +91,17 @@ async def test_only_a_token_that_may_finish_the_upgrade_sees_rules(leader: Any) 
         assert (await leader.call("GET", UPGRADE, token=token))[0] == 200
         assert (await leader.call("GET", UPGRADE, {"policies": "true"}, token))[0] == status
     assert (await leader.call("GET", UPGRADE, {"policies": "maybe"}))[0] == 400
+
+
+async def test_the_engines_of_format_5_gain_only_their_later_paths(leader: Any) -> None:
+    for kind in ("pki", "ssh", "transit"):
+        await leader.done("POST", f"sys/mounts/{kind}", {"type": kind})
+    await write(leader, "client", dict.fromkeys(("pki/issue/web", "ssh/sign/ops", "transit/encrypt/app"), WRITE))
+    await write(leader, "all", {"*": '["read", "update", "patch", "delete", "list", "sudo"]'})
+    found = await report(leader, 5)
+    assert list(found) == ["all"]
+    assert {text.split(" on ")[1] for text in found["all"]["rules"][0]["allows"]} == {
+        "pki/certs/detailed",
+        "pki/issuer/:issuer_ref/sign-self-issued",
+        "pki/root/sign-self-issued",
+    }
