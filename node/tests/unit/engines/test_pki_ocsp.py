@@ -161,6 +161,13 @@ async def test_other_paths_that_are_named_ocsp_need_a_token(pki: Mounted) -> Non
     assert await kv.read("ocsp") == {"secret": "value"}
 
 
+@pytest.mark.parametrize("token", ["", "expired"])
+async def test_the_body_for_such_a_path_is_not_decoded_without_a_token(pki: Mounted, token: str) -> None:
+    for path in ("pki/roles/ocsp", "pki/cert/ocsp", "none/ocsp"):
+        request = Request(None, f"/v1/{path}", method="POST", body=b"{", token=token)
+        assert (await Application(Context(pki.node.pipeline)).answer(request)).status == 403, path
+
+
 async def test_a_full_queue_delays_only_ocsp(pki: Mounted) -> None:
     await pki.write("root/generate/internal", common_name="Slow", key_bits=3072, issuer_name="slow")
     released = threading.Event()

@@ -238,6 +238,9 @@ class Pipeline:
                     return
             else:
                 request.auth_requirement = route.token
+            is_unchecked = request.client is None and request.auth_requirement is not AuthRequirement.NONE
+            if is_unchecked and route.maybe_public and request.body:  # The path only looked public in the head phase.
+                request.client = await self._look_up_token(state, request)
         decoded = route.form is BodyFormat.ENVELOPE or route.struct
         if decoded and (request.query or request.operation not in _READS):  # A read has its fields in the query.
             request.data = await decode(request)
