@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import asyncio
 import base64
+import json
 import re
 from collections.abc import Callable, Iterable, Mapping
 from datetime import datetime
@@ -226,6 +227,8 @@ async def _decode_backup(data: Mapping[str, Any]) -> Record:
     content = b"".join(chunks)
     if pending.strip("=") or value_count * _MIN_BYTES_PER_VALUE > len(content):
         raise ValueError
+    if (encoding := json.detect_encoding(content)) != "utf-8":
+        content = content.decode(encoding).encode()
     backup: Record = await run_in_slices(stepwise.decode(content))
     return backup
 
