@@ -73,6 +73,25 @@ async def test_names_that_the_role_ignores_may_be_malformed(pki: Mounted) -> Non
     assert hosts_in(await pki.write("sign/web", csr=csr)) == {"www.example.com"}
 
 
+@pytest.mark.parametrize(("number", "name"), [(14, "subject key identifier"), (15, "key usage")])
+async def test_an_extension_that_makes_a_certificate_unusable_is_not_copied(
+    pki: Mounted, number: int, name: str
+) -> None:
+    csr = der.csr(der.extension(number, "0102"))
+    assert hosts_in(await pki.write("sign/web", csr=csr)) == {"www.example.com"}
+    for path in ("sign-verbatim", "root/sign-intermediate"):
+        assert f"its {name} is malformed" in await pki.refusal(path, csr=csr, ttl="1h", use_csr_values=True)
+
+
+@pytest.mark.parametrize(("number", "value"), [(14, "04020102"), (15, "030205a0")])
+async def test_padding_after_such_an_extension_is_left_out(pki: Mounted, number: int, value: str) -> None:
+    response = await pki.write("sign-verbatim", csr=der.csr(der.extension(number, value + "00")), ttl="1h")
+    assert der.extension(number, value) in first_public_block(response["certificate"], "pem")
+    for truncated in (value[:-2], ""):
+        csr = der.csr(der.extension(number, truncated))
+        assert "is malformed" in await pki.refusal("sign-verbatim", csr=csr, ttl="1h")
+
+
 async def test_an_unusual_csr_cannot_make_itself_a_ca(pki: Mounted) -> None:
     response = await pki.write("sign-verbatim", csr=der.csr(der.extension(19, "3003010101")), ttl="1h")
     assert der.oid("2.5.29.19") not in first_public_block(response["certificate"], "pem")

@@ -103,10 +103,8 @@ class Draft:
         """Take the subject and the extensions from a CSR, except the one that could make it a CA."""
         self.subject = csr.subject
         self.extensions.pop(x509.SubjectAlternativeName.oid, None)
-        for requested in csr.extensions:
-            is_empty = requested.oid == x509.SubjectAlternativeName.oid and not csr.alternatives
-            if requested.oid != x509.BasicConstraints.oid and not is_empty:
-                self.extensions[requested.oid] = requested
+        for requested in csr.copyable_extensions():
+            self.extensions[requested.oid] = requested
 
     async def sign(
         self, public: PublicKey, valid: Validity, issuer: Issuer | None, key: PrivateKey

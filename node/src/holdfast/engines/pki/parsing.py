@@ -7,7 +7,7 @@ The library then reads a strict copy. Signatures are always verified over the or
 from __future__ import annotations
 
 import contextlib
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from typing import Any, NamedTuple, cast
 
@@ -26,7 +26,7 @@ from holdfast.logical.response import ApiError
 
 _EXTENSION_REQUEST = x509.ObjectIdentifier("1.2.840.113549.1.9.14")
 _MICROSOFT_EXTENSION_REQUEST = x509.ObjectIdentifier("1.3.6.1.4.1.311.2.1.14")
-_NEEDED_OF_A_CA = {
+_ESSENTIAL = {
     ExtensionOID.BASIC_CONSTRAINTS: "basic constraints",
     ExtensionOID.KEY_USAGE: "key usage",
     ExtensionOID.SUBJECT_KEY_IDENTIFIER: "subject key identifier",
@@ -81,6 +81,20 @@ class Csr:
     def alternative(self, kind: type[x509.GeneralName]) -> list[Any]:
         """Return the subject alternative names of one type."""
         return [name for name in self.alternatives if type(name) is kind]
+
+    def copyable_extensions(self) -> Iterator[x509.Extension[x509.ExtensionType]]:
+        """Yield the extensions, except the one that could make it a CA. Raises ApiError 400 for an unusable one."""
+        for extension in self.extensions:
+            is_empty = extension.oid == ExtensionOID.SUBJECT_ALTERNATIVE_NAME and not self.alternatives
+            if extension.oid == ExtensionOID.BASIC_CONSTRAINTS or is_empty:
+                continue
+            if extension.oid in _ESSENTIAL and isinstance(extension.value, x509.UnrecognizedExtension):
+                raise ApiError(
+                    400,
+                    f"invalid csr: its {_ESSENTIAL[extension.oid]} is malformed, and clients would reject a copy; "
+                    "use sign/ROLE, or sign-intermediate without use_csr_values",
+                )
+            yield extension
 
 
 def checked_name(name: x509.Name, field: str) -> x509.Name:
@@ -247,10 +261,8 @@ def _strict_copy(der: bytes, field: str) -> x509.Certificate:
         parts.append(join([join(extension.der for extension in extensions)], FOURTH_FIELD))
         is_ca = any(getattr(extension.parsed.value, "ca", False) for extension in extensions)
         for parsed, strict in extensions:
-            if not strict and parsed.oid in _NEEDED_OF_A_CA and (is_ca or parsed.oid == ExtensionOID.BASIC_CONSTRAINTS):
-                raise ApiError(
-                    400, f"invalid {field}: the extension for its {_NEEDED_OF_A_CA[parsed.oid]} is malformed"
-                )
+            if not strict and parsed.oid in _ESSENTIAL and (is_ca or parsed.oid == ExtensionOID.BASIC_CONSTRAINTS):
+                raise ApiError(400, f"invalid {field}: the extension for its {_ESSENTIAL[parsed.oid]} is malformed")
     return x509.load_der_x509_certificate(join([join(parts), algorithm, signature]))
 
 

@@ -107,6 +107,10 @@ def extension_value(kind: x509.ObjectIdentifier, value: bytes) -> bytes:
         fields = split(value)
         is_leaf = not fields or fields[0][0] == INTEGER or not asn1.decode_der(bool, fields[0])
         return join([]) if is_leaf else value
+    if kind in (ExtensionOID.KEY_USAGE, ExtensionOID.SUBJECT_KEY_IDENTIFIER):
+        first_element = element(value[0], content(value))
+        if value.startswith(first_element):  # Clients ignore what follows it.
+            value = first_element
     if kind == ExtensionOID.KEY_USAGE:
         first_bits = asn1.decode_der(asn1.BitString, value).as_bytes()[0]
         if not first_bits & _KEY_AGREEMENT:  # encipherOnly and decipherOnly only restrict that usage.
