@@ -219,7 +219,7 @@ def test_quorum_loss_is_reported(lab: Lab) -> None:
     for node_id in ("m2", "m3"):
         lab.nodes[node_id].stop()
     with pytest.raises(
-        ModuleFailed, match=r"no leader found:.*no member can be removed any more.*docs/quorum-loss\.md"
+        ModuleFailed, match=r"no leader found:.*no member can be removed any more.*docs/operate/quorum-loss\.md"
     ):
         run(lab.params(cluster, node_ids=["m2", "m3"], state="absent", force=True, wait_timeout=1))
 
