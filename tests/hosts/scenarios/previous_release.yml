@@ -15,14 +15,14 @@ steps:
     variables: {holdfast_snapshot_file: previous.snap}
   - release: this
   - play: status
-    prints: &previous_version '(True True 0\.3\.0 .*){3}'
+    prints: &previous_version '(True True 0\.4\.0 .*){3}'
   - play: upgrade
     away: 1
   - play: status
-    prints: &this_version '(True True (?!0\.3\.0)\d.*){3}'
+    prints: &this_version '(True True (?!0\.4\.0)\d.*){3}'
   - play: configure
-    variables: &new_engine
-      holdfast_config: [{path: sys/mounts/transit, data: {type: transit}}]
+    variables: &new_auth_method
+      holdfast_config: [{path: sys/auth/cert, data: {type: cert}}]
     fails: until the upgrade is finished
   - snapshots: 1
     kept: 99
@@ -38,7 +38,7 @@ steps:
     variables: {holdfast_finish_upgrade: true}
     away: 1
   - play: configure
-    variables: *new_engine
+    variables: *new_auth_method
   # Now a rollback must fail, and leave every server in service.
   - release: previous
   - play: upgrade
