@@ -814,3 +814,335 @@ releases:
       name: secret_recovery
       namespace: ''
     release_date: '2026-12-28'
+  0.5.0:
+    changes:
+      breaking_changes:
+      - api_objects, configure - a new root CA could get a shorter lifetime than its
+        ``ttl``, or lack a declared name constraint, and still count as in place.
+        Such an entry is now refused before the CA is made. Raise the mount's ``max_lease_ttl``,
+        or correct the entry.
+      - api_objects, configure - on some paths, a write silently reset the fields
+        that its entry does not declare, such as a PKI issuer's name or the settings
+        of a JWT auth method. They are now kept. To reset one, declare its empty or
+        default value. KV secrets are still replaced whole, and PKI and SSH roles
+        are still reset.
+      - build - an imported ``build`` silently ignored settings in ``group_vars``
+        and ``host_vars`` beside the importing playbook, because Ansible hides them
+        from it. Now a new cluster is refused, and an existing one gets a warning.
+        Move the settings beside the inventory, and review them with ``--check --diff``.
+      - build, renew_certificates, rolling_restart - a certificate could be replaced
+        by one without the server's address, which clients then rejected. That is
+        now refused. To change to certificates with only the service's name, set ``holdfast_tls_server_name``
+        and run ``build``.
+      - build, rolling_restart - servers on several machines could get loopback addresses,
+        which locked their clients out. That is now refused. Instead of SSH tunnels,
+        use the servers' own addresses and set ``holdfast_proxy`` to ``ssh``.
+      - build, rolling_restart, upgrade - a server whose seal did not work was restarted,
+        and stayed sealed. Now the run stops first, unless it changes the seal's settings.
+        It also stops if the leader fails to send the snapshot on which the unseal
+        keys are verified. Repair the cause, or set ``holdfast_force=true`` if the
+        restart is the repair.
+      - drill, raft_drill - a drill passed although a mount served nothing, no server
+        started with a supported seal, or the key service rejected the server's own
+        credentials or key. It now fails. Repair the seal, give the servers the missing
+        plugin, or disable the mount.
+      - 'holdfast_node - without a certificate from the controller, ``tls_cert_file``
+        in ``listener_settings`` was ignored, and the listener had no TLS. It now
+        uses that certificate. To keep plain HTTP, add ``tls_disable: true``.'
+      - holdfast_node, playbooks - an upgrade succeeded although the new version lacked
+        the type of a mount, as OpenBao 2.7 lacks LDAP, Kerberos and RADIUS. A version
+        without the type of a mount or of the seal is now refused before the first
+        restart. Give it the plugins, as ``docs/start/releases.md`` describes, or
+        set ``holdfast_force=true``.
+      - migrate - after a move from Vault to OpenBao, clients could backdate certificates.
+        PKI roles now get ``not_before_bound=forbid``. Add that to the roles in ``holdfast_config``,
+        or accept ``not-before`` to go without it.
+      - migrate, restore - a conversion to or from holdfast silently switched off
+        autopilot's ``cleanup_dead_servers``. It is now kept. Check that setting in
+        a cluster that has moved earlier.
+      - migrate, restore - a move missed some changes of behaviour, and lost settings
+        below ``sys/``. It now asks for consent to them, also between Vault and OpenBao
+        and between versions of one product. Change the data, or add the name from
+        the report, such as ``list-rules``, to ``holdfast_leave_behind``. After an
+        earlier move, check the cluster against the table in ``docs/compatibility.md``.
+      - modules - a module that failed after a change reported none, as ``raft_join``
+        with ``replace`` did after it had removed the old member. It now returns ``changed=true``,
+        and lists what was done. Review conditions that read ``changed`` from a failed
+        task.
+      - modules, playbooks - keys, a CA, snapshots and generated passwords could be
+        written into an installed collection, whose next update deleted them. That
+        is now refused. Start such paths from ``inventory_dir`` instead of ``playbook_dir``.
+        Keys that are there already are still read, and each playbook prints the command
+        that moves them.
+      - playbooks - ``-e NAME=VALUE`` cut a value at its first space, and the run
+        went on with that part. It is now refused. Use the quoting that the error
+        shows.
+      - raft_join - check mode with ``replace`` passed although the real run could
+        not remove the old member. It now fails too. Remove the cause that the error
+        names.
+      - recover_secrets - a deleted secret got the snapshot's value although the cluster
+        still had a newer one, so a retired password could become current. Such a
+        secret is now left alone. Use the ``kv undelete`` or ``kv rollback`` command
+        from the report, or set ``holdfast_items_overwrite=true``.
+      - recover_secrets - a time such as ``14.30`` in ``holdfast_items_before`` was
+        read as 14:00. It now means 14:30, and other fractions of an hour are refused.
+        Write ``14:30``, and check the time that the report repeats.
+      - recover_secrets - recovered versions were numbered from 1, so a number could
+        stand for another value. They now keep their numbers, and a deleted version
+        is undeleted instead of copied. Give the token ``update`` on the mount's ``destroy/``
+        and ``undelete/`` paths, and ``read`` on its ``config``. The old policy still
+        works, but leaves skipped versions empty instead of destroyed.
+      - status - some faults got the wrong finding. A running server whose port rejects
+        the controller is now ``port_blocked`` instead of ``stopped``. A server whose
+        host shows why it is down is ``cannot_start`` instead of ``stopped``, ``not_responding``
+        or ``certificate_rejected``. Add the new names to anything that matches findings.
+      - 'status, raft_info - some broken clusters were called healthy. These are now
+        problems: a dead seal or mount, members that cannot reach each other, a probe
+        with an unknown error, a server that would not survive a restart (``restart_would_fail``),
+        and a certificate file without the server''s address (``certificate_lacks_address``).
+        Apply the printed remedy before you restart a server.'
+      - status, raft_info - the failure tolerance could be too high, and differ between
+        the two. It now leaves out a server that has just failed, and is never higher
+        than autopilot's. Review alerts that use it.
+      - status, raft_info, playbooks - with two leaders after a recovery, ``status``
+        could advise removing the recovered servers. Two leaders are now a problem,
+        also among retired hosts, and the playbooks refuse changes until one is left.
+        Run ``recover_quorum`` again to stop the old servers.
+      bugfixes:
+      - api_objects, build, configure - a limit without effect that the cluster has
+        already, such as ``max_versions`` in a mount's ``options``, gets a warning
+        instead of stopping the run. A new one is still refused. ``upgrade`` no longer
+        validates ``holdfast_config``, which it does not apply.
+      - awx - ``configure.yml`` keeps changes that were made in AWX to the pod and
+        to the image's pull policy. It reports a credential of the wrong kind in ``holdfast_awx_credentials``
+        before it changes anything.
+      - awx - the pod of a new container group gets ``fsGroup`` 1000, so that jobs
+        can write to a new volume. ``holdfast_awx_fs_group`` chooses another group.
+        An existing pod keeps its own.
+      - build - after a failed change of address, the server is unsealed at its previous
+        address. Its certificate, key and logrotate file are rolled back with its
+        configuration.
+      - build - it no longer fails at its end if the keys and certificates are outside
+        a ``holdfast_home`` that does not exist.
+      - build, raft_peer, recover_quorum, restore - a cluster no longer ends with
+        other voters than the inventory has. That could happen after several changes
+        of roles, and with OpenBao after a restore or the recovery of a non-voter.
+      - build, rekey, rolling_restart, upgrade - a restart that failed before it changed
+        anything no longer undoes an earlier, successful run.
+      - config_export, export_config - an empty cluster accepts an export with ACME
+        settings or with the CRL of a certificate auth method. PKI roles refer to
+        their issuers by name, other generated IDs are listed, and an ``ocsp_expiry``
+        of one hour is no longer left out.
+      - configure, policies, recover_secrets, snapshot_schedule - these wait for another
+        run that changes the cluster, because a ``restore`` could undo their changes.
+        ``upgrade`` and ``decommission`` wait before they save their snapshot. Playbooks
+        of your own that can run at once must take several clusters in the same order.
+      - drill, migrate, recover_secrets - the sandbox gets the server's plugins, and
+        Vault leaves no temporary directory behind.
+      - holdfast_node - ``cluster_name`` and ``cluster_addr`` in ``settings`` replace
+        the module's own lines instead of repeating them. A server that has one of
+        them restarts once.
+      - holdfast_node - a release is downloaded only for a host that lacks its version,
+        so repairs work with an empty cache and without the release site. A new URL
+        for an installed version is no longer compared with the installation.
+      - holdfast_node - an administrator's own needrestart file with the product's
+        name is no longer replaced or removed.
+      - holdfast_node - without systemd, OpenBao and Vault start on a host with Python
+        3.8, and a crashed server no longer counts as ready.
+      - migrate - it asks the new OpenBao cluster for its types of mounts, instead
+        of assuming those of 2.6. The report no longer calls objects "left behind"
+        that move and behave differently.
+      - migrate, recover_secrets - a 404 from a load balancer or a broken mount no
+        longer counts as a missing secret.
+      - modules - key files are read whole if a key has a note, if other lines surround
+        the JSON, or if they have the YAML of ``operator init``.
+      - modules - with Python 3.13 or later, they accept the same server certificates
+        as with older Pythons, such as those of a CA without a key usage.
+      - modules, roles - the examples name the CA, and start their paths from ``inventory_dir``.
+        The errors for a missing CA and for ``yes`` or ``no`` in a server's settings
+        name the option.
+      - node - PKI accepts CSRs and CAs that are not in strict DER, CSRs with SHA-1,
+        and common names with unusual spaces or the form ``Name (address)``. Such
+        a CA needs a finished upgrade.
+      - node - PKI imports every CA that it can generate, and revokes large bundles
+        that it has issued. A certificate or CSR may follow its private key in one
+        file.
+      - node - a login, token, secret ID, change of password, KV write or mount with
+        an unknown limit, such as ``max_ttl``, succeeds again with a warning, where
+        0.4.0 responded with 400. Roles, users, groups and policies still refuse a
+        restriction that they would ignore.
+      - node - autopilot no longer undoes the demotion of a server that it was about
+        to promote.
+      - node - the command line reads files in UTF-16 or with a byte order mark, and
+        the server ignores such a mark before a policy or the input of transit. ``KEY=@FILE``
+        converts UTF-16 with a warning, and still sends UTF-8 unchanged.
+      - node - the errors for a PKCS 7 chain, an SSH key in another form, too much
+        JSON and too many versions of a transit key name the remedy.
+      - node - the leader cancels a large forwarded request that its standby has abandoned.
+      - node - transit restores every backup that it makes, and decrypts every batch
+        that it encrypts. An ECDSA key signs a ``prehashed`` input of any SHA-2 size
+        without ``hash_algorithm``.
+      - node - with ``ha_storage``, a leader that has just started no longer steps
+        down at its first failed check of the storage.
+      - node - writing back a policy, entity, group, alias, mount or KV metadata as
+        it was read gets 204 again instead of 200 with a warning. An unknown field
+        with the value ``"0"``, ``"0s"`` or ``"false"`` counts as empty.
+      - playbooks - ``drill``, ``recover_quorum``, ``rekey``, ``rolling_restart``
+        and ``rotate_certificates`` warn and use the installed holdfast server if
+        the collection's newer one cannot be built.
+      - playbooks - a playbook that is imported twice validates its variables both
+        times, and a condition can skip ``migrate``. A variable that does not work
+        in the ``vars`` of an import gets a warning, and one that cannot be templated
+        is reported with its entry and file. The role ``holdfast_node`` warns of misspelt
+        variables in every state.
+      - playbooks, raft_host_info - a server is found although its configuration was
+        deleted, and values with a backslash or several lines in its environment file
+        are read as systemd reads them.
+      - recover_quorum - it no longer waits ten seconds for the lost leader. Its firewall
+        rules let the lost members of holdfast connect, so that they stop serving.
+      - recover_secrets - a secret that cannot be read or written no longer stops
+        the others, and the run fails at its end. Names that end with a space are
+        recovered, and the report points to older snapshots for items that may be
+        incomplete.
+      - recover_secrets - without ``holdfast_items_overwrite``, a write no longer
+        removes versions through ``max_versions``.
+      known_issues:
+      - awx - OpenShift may reject the ``fsGroup`` 1000 of a new container group.
+        Set ``holdfast_awx_fs_group`` to ``auto`` there.
+      - migrate, restore - the path of a certificate auth method in ``holdfast_leave_behind``
+        no longer keeps it out of a move to or from holdfast. Disable the method in
+        the new cluster if you do not want it there.
+      - modules - a key file is refused if a line such as ``Unseal Key 5`` has a damaged
+        key with a note, or a note that looks like a key. Version 0.4.0 skipped that
+        line. Correct it, or start it with ``#``.
+      - node - a ``max_path_length`` that is empty or ``null`` gives a new CA the
+        path length 0 with a warning, as in OpenBao. Version 0.4.0 set no limit. For
+        that, leave the field out or send ``-1``. Existing CAs do not change.
+      major_changes:
+      - adopt - the new playbook takes over an OpenBao or Vault that a package or
+        another role has installed. It writes the inventory, proves that no setting
+        changes, and can give the servers back. See ``docs/start/adopt.md``.
+      - node - clients can log in with TLS certificates (``auth/cert``, ``holdfast
+        login -method=cert``). This needs a finished upgrade, and a listener with
+        ``tls_cert_logins`` and ``tls_client_ca_file``. See ``docs/use/auth-methods.md``.
+      - playbooks - a cluster can have a standby site. ``holdfast_zone`` names what
+        fails together, and ``holdfast_active_zone`` chooses the site that votes.
+        ``build`` switches over, and ``recover_quorum`` fails over. See ``docs/operate/sites.md``.
+      - 'playbooks - with ``holdfast_proxy: ssh``, the controller reaches each server''s
+        API through SSH, also behind a bastion. That variable, and the option ``proxy``
+        of the modules and the inventory plugin, also take the URL of an HTTP or SOCKS5
+        proxy. See ``docs/start/bastion.md``.'
+      - rebuild - the new playbook brings a lost cluster back on empty hosts, from
+        its saved keys and its newest snapshot or a given one. See ``docs/operate/rebuild.md``.
+      minor_changes:
+      - api_objects, configure - ``MOUNT/intermediate/generate/internal`` with ``signed_by``
+        declares an intermediate CA. An existing CA whose lifetime, key or constraints
+        differ from its entry gets a warning.
+      - audit_devices - the new return value ``present`` lists the enabled devices.
+      - awx - ``holdfast_awx_repository_credential`` and ``holdfast_awx_registry_credential``
+        name the credentials for a private repository and registry.
+      - awx - there are job templates for ``adopt`` and ``rebuild``, and the execution
+        environment has ``gpgv``.
+      - build - the summary says so if nothing changed.
+      - build, grow, rekey, rolling_restart, rotate_certificates - a run that changes
+        the servers' version first saves a snapshot, and reports both versions. If
+        it cannot save one, it warns and goes on.
+      - config_export, export_config - the settings of autopilot and of key rotation
+        are exported.
+      - documentation - the pages are grouped in folders below ``docs/``, so update
+        your bookmarks. New pages cover maintenance of a host, leaked tokens and keys,
+        and the examples ``examples/own-repository`` and ``examples/own-playbook``.
+      - drill, migrate, recover_secrets - large clusters are read faster, and long
+        work shows its progress.
+      - holdfast_node - a download is retried after a transient failure. A mirror
+        may hold the publisher's key, which is checked against the pinned fingerprint.
+        An AWX job caches releases in ``holdfast_home``.
+      - holdfast_node - the new options ``storage_path``, ``unit`` and ``unit_settings``
+        name the exact data directory and the systemd unit, and add directives to
+        that unit. ``backup_id`` ties a rollback to one restart. The results include
+        ``api_addr``, ``cluster_addr`` and ``network_id``.
+      - holdfast_node role - a change that waits for a restart gets a warning, appears
+        in ``--diff``, and sets ``holdfast_node_restart_pending``.
+      - migrate - a cluster can move while its clients keep logging in, with ``new-logins``
+        and ``token-renewals`` in ``holdfast_leave_behind``. Other writes are now
+        found before the old cluster stops.
+      - migrate, restore - certificate auth methods move to and from holdfast with
+        their roles, CRLs and tokens, and so do PKI mounts with ``ocsp_servers`` or
+        ``generate_lease``. The report asks for ``cert-listener`` or ``certificate-leases``
+        where they then behave differently.
+      - migration_check - the new options ``to_version`` and ``types`` describe the
+        new cluster, and ``known_secrets`` saves a reading. ``snapshot convert`` has
+        ``--to-version``.
+      - modules - a playbook made of the roles and modules passes check mode on new
+        hosts. A warning names what could not be checked.
+      - monitoring - the new alert ``HoldfastNoStandby`` fires when only one site
+        has the latest writes.
+      - node - PKI mounts have an OCSP responder that needs no token; ``ocsp_disable``
+        in ``config/crl`` switches it off. They also have ``sign-self-issued`` and
+        ``certs/detailed``, and ``pki health-check`` works.
+      - node - RSA keys of the transit engine sign and verify with ``hash_algorithm=none``.
+      - node - ``sys/seal-status?test_seal=true`` tests the seal, and autopilot's
+        state names the voters that are not connected.
+      - node - once the upgrade is finished, PKI mounts accept ``ocsp_servers``, and
+        ``generate_lease`` with a warning that no lease is made. Writing a PKI role
+        warns if its issuer does not exist.
+      - playbooks - beside other plays, an imported playbook is skipped instead of
+        failing if ``--limit`` or the inventory leaves it no host. A run that has
+        no other purpose still fails.
+      - playbooks - the keys of the CA, hosts and clients, and saved old keys, may
+        be encrypted with Ansible Vault, and a replacement keeps the vault ID. The
+        file ``env`` works in every clone of a repository. See ``docs/operate/keys-in-git.md``.
+      - playbooks - with ``holdfast_pki=false``, a host needs no certificate from
+        the controller if ``holdfast_node_listener_settings`` names its own, or has
+        ``tls_disable``.
+      - raft_host_info - the new option ``connect_to`` tries connections to other
+        members. The results include ``connections``, ``obstacles``, ``next_start``,
+        ``failed_probes`` and ``not_checked``.
+      - raft_info, raft_join, raft_peer - the new options are ``nodes_only`` and ``read_snapshot``
+        in ``raft_info``, ``keep_role`` in ``raft_join``, and ``non_voters`` in ``raft_peer``.
+      - raft_snapshot - ``state=checked`` returns the snapshot's product, seal and
+        numbers of keys.
+      - recover_quorum - a later run takes the lost hosts back, and keeps their last
+        data aside. If the survivors are non-voters, a warning says how to promote
+        them.
+      - status - logs in to the hosts of every product, unless ``holdfast_status_hosts``
+        is false. It warns of a unit that is disabled, or was edited and not loaded,
+        and prints more of the commands that repair a server.
+      release_summary: This version adopts an existing OpenBao or Vault, rebuilds
+        a lost cluster with one command, survives the loss of a site, and works through
+        a bastion. ``status`` finds more faults, and the holdfast server gains certificate
+        logins and OCSP. **Before you update the collection, look for your own files
+        inside it.** Earlier versions stored unseal keys and snapshots there if a
+        path began with ``playbook_dir``, and an update deletes them. ``docs/operate/upgrade-notes.md``
+        has the command, and the steps after the update.
+      security_fixes:
+      - migrate - a move from Vault 1.21 or later to OpenBao did not say that ``denied_parameters``
+        no longer applies to the items of a list. Check such policies if you have
+        moved already.
+      - migrate, restore - a conversion out of holdfast did not say that clients can
+        avoid a rule for an entity or group by writing its name in capitals. Check
+        such policies if you have moved already.
+      - node - slow clients without a token could use up the memory, because each
+        held a copy of a CRL. Large responses to such clients now share their memory,
+        and have a limit together.
+      - playbooks - if the key file had the text of ``operator init``, the file ``env``
+        put all of it, with the unseal keys, into ``BAO_TOKEN``. The next ``build``
+        rewrites ``env``.
+    fragments:
+    - 0.5.0.yml
+    modules:
+    - description: Internal. Describe an unmanaged OpenBao or Vault server as inventory
+        variables
+      name: adoption_info
+      namespace: ''
+    - description: Internal. The action plugin of all modules that call the API
+      name: api_action
+      namespace: ''
+    - description: Internal. List the plugins that a cluster's mounts need
+      name: mount_info
+      namespace: ''
+    - description: Internal. Check that a server's replaced program has the types
+        of its mounts and seal
+      name: program_check
+      namespace: ''
+    release_date: '2026-12-31'
