@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""CSRs and CAs with correct signatures and unusual encodings. The collection's live tests send them to OpenBao too."""
+"""CSRs, CAs and CRLs with correct signatures and unusual encodings. Live tests send the first two to OpenBao too."""
 
 from __future__ import annotations
 
@@ -16,6 +16,7 @@ KEY_PEM = KEY.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption()).d
 PUBLIC = KEY.public_key().public_bytes(Encoding.DER, PublicFormat.SubjectPublicKeyInfo)
 UTF8, PRINTABLE, TELETEX, BMP, DNS = 0x0C, 0x13, 0x14, 0x1E, 0x82
 FALSE = asn1.encode_der(False)
+TIME = element(0x17, b"250101000000Z")
 SHA256 = "1.2.840.10045.4.3.2", hashes.SHA256()
 
 
@@ -71,6 +72,14 @@ def ca(
     return _signed("CERTIFICATE", sequence(*head, subject, validity, subject, PUBLIC, tail))
 
 
+def revoked(serial: int, extensions: bytes = b"") -> bytes:
+    return sequence(asn1.encode_der(serial), TIME, extensions)
+
+
+def crl(*entries: bytes, version: bytes = asn1.encode_der(1), times: bytes = TIME + TIME, tail: bytes = b"") -> str:
+    return _signed("X509 CRL", sequence(version, sequence(oid(SHA256[0])), name(), times, sequence(*entries), tail))
+
+
 SUBJECTS = {
     "& in a PrintableString": name(value(10, b"AT&T", PRINTABLE)),
     "Latin-1 in a TeletexString": name(value(7, "München".encode("latin-1"), TELETEX)),
@@ -98,4 +107,13 @@ CAS = {
     **{case: ca(subject=subject) for case, subject in SUBJECTS.items()},
     **{case: ca(odd) for case, odd in EXTENSIONS.items()},
     "a time without seconds": ca(start=b"2001010000Z"),
+}
+# Each names the serial number 5.
+CRLS = {
+    "no version": crl(revoked(5), version=b""),
+    "version 1 written out": crl(revoked(5), version=asn1.encode_der(0)),
+    "no next update": crl(revoked(5), times=TIME),
+    "a time without seconds": crl(revoked(5), times=TIME + element(0x17, b"2501020000Z")),
+    "critical FALSE": crl(revoked(5), tail=sequence(sequence(extension(20, "020101", FALSE)), tag=0xA0)),
+    "critical FALSE in an entry": crl(revoked(5, sequence(extension(21, "0a0101", FALSE)))),
 }

@@ -41,11 +41,12 @@ class Service:
     """A client with a thread for each call, so that a silent service delays only the logins that need it.
 
     `ca` replaces the system's CAs, and `ca_setting` names it in errors. Redirects are not followed, so requests go
-    only where the settings say.
+    only where the settings say. A response may have `max_bytes`.
     """
 
-    def __init__(self, ca: str, ca_setting: str) -> None:
+    def __init__(self, ca: str, ca_setting: str, max_bytes: int = _MAX_RESPONSE_BYTES) -> None:
         self._tls, self._ca_setting = TlsMaterial(ca=ca), ca_setting
+        self._max_bytes = max_bytes
         self._calls = asyncio.Semaphore(_MAX_CALLS)
 
     async def fetch(self, url: str, body: bytes | None, headers: Mapping[str, str]) -> tuple[int, bytes]:
@@ -91,7 +92,7 @@ class Service:
         except TlsMaterialError:
             raise RemoteError(f"{self._ca_setting} is not a usable PEM certificate") from None
         method = "GET" if body is None else "POST"
-        status, _, text = client.send(method, url, body, headers, sockets, _MAX_RESPONSE_BYTES + 1)
-        if len(text) > _MAX_RESPONSE_BYTES:
-            raise RemoteError(f"its response has more than {_MAX_RESPONSE_BYTES} bytes")
+        status, _, text = client.send(method, url, body, headers, sockets, self._max_bytes + 1)
+        if len(text) > self._max_bytes:
+            raise RemoteError(f"its response has more than {self._max_bytes} bytes")
         return status, text

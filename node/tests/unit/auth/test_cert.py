@@ -9,7 +9,10 @@ from typing import Any
 
 import pytest
 
+from holdfast.engines.pki.encoding import element
+from holdfast.remote.client import RemoteClient
 from holdfast.remote.service import Service
+from holdfast.storage.types import EntryTooLarge
 from tests import unusual_der
 from tests.cert_logins import CA, CRL, MIDDLE, OTHER, PLAIN, ROOT, SERVERS_ONLY, TABLE, WEB, Holder
 
@@ -143,6 +146,10 @@ async def test_it_waits_for_the_end_of_an_upgrade(leader: Any) -> None:
     status, response = await leader.call("POST", "sys/auth/cert", {"type": "cert"})
     assert status == 400
     assert "finish-upgrade" in response["errors"][0]
+    assert not await leader.stored("core/format-6")
+    leader.cluster.format = 6
+    await leader.done("POST", "sys/auth/cert", {"type": "cert"})
+    assert await leader.stored("core/format-6")
 
 
 @pytest.mark.parametrize("case", unusual_der.SUBJECTS)
@@ -158,3 +165,56 @@ async def test_the_certificates_and_crls_of_a_ca_in_loose_der(node: Any, case: s
     await node.done("POST", "pki/revoke", {"serial_number": issued["serial_number"]})
     await node.done("POST", CRL_PATH, {"crl": (await node.done("GET", "pki/cert/crl"))["data"]["certificate"]})
     assert (await node.call("POST", "auth/cert/login", token="", chain=chain))[0] == 400
+
+
+async def test_a_role_reads_a_block_with_the_label_trusted_certificate(node: Any) -> None:
+    await node.done("POST", ROLE, {"certificate": WEB.pem.replace(" CERTIFICATE", " TRUSTED CERTIFICATE") + ROOT.pem})
+    assert "client_token" in await send(node, WEB)
+    assert "invalid certificate" in await send(node, PLAIN)
+
+
+@pytest.mark.parametrize("case", unusual_der.CRLS)
+async def test_a_crl_may_be_unusual_in_the_parts_that_do_not_count(node: Any, case: str) -> None:
+    await node.done("POST", CRL_PATH, {"crl": unusual_der.CRLS[case]})
+    assert (await node.done("GET", CRL_PATH))["data"]["serials"] == {"5": {}}
+
+
+@pytest.mark.parametrize(
+    "crl",
+    [
+        unusual_der.crl(unusual_der.revoked(5), unusual_der.revoked(6)[:-1]),
+        unusual_der.crl(unusual_der.sequence(unusual_der.TIME)),
+        unusual_der.crl(unusual_der.revoked(5), times=b""),
+        ROOT.pem.replace("CERTIFICATE", "X509 CRL"),
+    ],
+    ids=["a truncated entry", "no serial number", "no time", "a certificate"],
+)
+async def test_a_damaged_crl_does_not_replace_the_stored_one(node: Any, crl: str) -> None:
+    await node.done("POST", CRL_PATH, {"crl": ROOT.crl(WEB)})
+    assert "failed to parse CRL" in (await node.call("POST", CRL_PATH, {"crl": crl}))[1]["errors"][0]
+    assert "a CRL names it" in await send(node, WEB)
+
+
+@pytest.mark.parametrize("field", ["crl", "url"])
+async def test_a_large_crl_counts_and_a_larger_one_is_told_the_way_out(node: Any, monkeypatch: Any, field: str) -> None:
+    async def write(padding: int) -> tuple[int, Any]:
+        comment = unusual_der.sequence(unusual_der.extension(100, element(0x04, bytes(padding))))
+        crl = unusual_der.crl(unusual_der.revoked(WEB.certificate.serial_number, comment))
+        monkeypatch.setattr(RemoteClient, "send", lambda *arguments: (200, {}, crl.encode()[: arguments[-1]]))
+        return await node.call("POST", CRL_PATH, {field: crl if field == "crl" else "http://127.0.0.1/crl"})
+
+    assert (await write(6_000_000))[0] == 204
+    assert "a CRL names it" in await send(node, WEB)
+    status, response = await write(6_300_000)
+    assert status == 400
+    assert "more than 8388608 bytes; " in response["errors"][0]
+
+
+async def test_a_crl_that_outgrows_the_storage_is_told_the_way_out(node: Any, monkeypatch: Any) -> None:
+    async def refuse(*_arguments: Any) -> None:
+        raise EntryTooLarge("too large")
+
+    monkeypatch.setattr(node.storage, "transaction", refuse)
+    status, response = await node.call("POST", CRL_PATH, {"crl": CRL})
+    assert status == 413
+    assert "raise max_entry_size" in response["errors"][0]

@@ -16,6 +16,7 @@ from holdfast.logical.response import ApiError
 E = TypeVar("E", bound=x509.ExtensionType)
 
 PARSE_ERRORS = (ApiError, *MALFORMED)
+_LABELS = ("CERTIFICATE", "TRUSTED CERTIFICATE")
 _CLIENT_USAGES = frozenset({ExtendedKeyUsageOID.CLIENT_AUTH, ExtendedKeyUsageOID.ANY_EXTENDED_KEY_USAGE})
 _STRING_ENCODINGS = {
     b"\x0c": "utf-8",  # UTF8String
@@ -87,7 +88,7 @@ class Certificate:
 
 def from_pem(text: str) -> list[Certificate]:
     """Return the certificates in `text`. Raises one of PARSE_ERRORS if there is none, or one is unreadable."""
-    blocks = [der for label, der in encoding.pem_blocks(text, "certificate") if label == "CERTIFICATE"]
+    blocks = [der for label, der in encoding.pem_blocks(text, "certificate") if label in _LABELS]
     if not blocks:
         raise ValueError("there is no certificate")
     return [Certificate(der) for der in blocks]

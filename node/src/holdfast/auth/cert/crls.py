@@ -7,9 +7,11 @@ import asyncio
 import contextlib
 import logging
 from base64 import b64decode
+from collections.abc import Mapping
 from datetime import UTC, datetime
+from typing import NamedTuple
 
-from cryptography import x509
+from cryptography.hazmat import asn1
 
 from holdfast.auth.cert.certificate import PARSE_ERRORS
 from holdfast.engines.pki import encoding, strict_der
@@ -24,16 +26,31 @@ from holdfast.storage.types import EntryTooLarge, PreconditionFailed, Version
 
 PREFIX = "crls/"
 _PEM_START = b"-----BEGIN X509 CRL-----"
+_MAX_BYTES = 8_388_608  # About 150,000 certificates in PEM. Loading more could block the event loop.
+_SHORTEN = "have the CA remove expired certificates from the CRL"
 _LOG = logging.getLogger("holdfast.auth")
 
 
-def _parse(der: bytes) -> x509.CertificateRevocationList:
-    """Parse a CRL without its issuer's name, which is not needed and may not be strict DER."""
-    body, *signature = strict_der.split(der)
-    parts = strict_der.split(body)
-    has_version = parts[0][0] != encoding.SEQUENCE
-    parts[2 if has_version else 1] = strict_der.join([])
-    return x509.load_der_x509_crl(strict_der.join([strict_der.join(parts), *signature]))
+class _Crl(NamedTuple):
+    """The decimal serial numbers in a CRL, and the Unix time from which it is out of date."""
+
+    serials: list[str]
+    next_update: float
+
+
+def _parse(der: bytes) -> _Crl:
+    """Read only the parts of a CRL that count, because the others may not be strict DER."""
+    body, _algorithm, _signature = strict_der.split(der)
+    _algorithm, _issuer, this_update, *optional = (
+        part for part in strict_der.split(body) if part[0] not in (encoding.INTEGER, strict_der.FIRST_FIELD)
+    )
+    entries = encoding.children(optional.pop()) if optional and optional[-1][0] == encoding.SEQUENCE else []
+    times = [strict_der.unix_time(part) for part in (this_update, *optional)]
+    serials = []
+    for entry in entries:
+        asn1.decode_der(asn1.TLV, entry)  # This checks its length.
+        serials.append(str(asn1.decode_der(int, encoding.children(entry)[0])))
+    return _Crl(serials, times[-1])
 
 
 def _to_record(content: bytes, url: str = "") -> bytes:
@@ -41,11 +58,11 @@ def _to_record(content: bytes, url: str = "") -> bytes:
     try:
         blocks = [b64decode(block.partition(b"-----END")[0]) for block in content.split(_PEM_START)[1:]]
         crls = [_parse(der) for der in blocks or [content]]
-        serials: Record = {str(entry.serial_number): {} for crl in crls for entry in crl}
-        next_update = min(crl.next_update_utc or crl.last_update_utc for crl in crls)
+        serials: Record = {serial: {} for crl in crls for serial in crl.serials}
+        next_update = min(crl.next_update for crl in crls)
     except PARSE_ERRORS:
         raise ApiError(400, "failed to parse CRL: it must be an X.509 CRL in PEM, or in DER at a URL") from None
-    source = {"url": url, "valid_until": fields.format_time(next_update.timestamp())} if url else None
+    source = {"url": url, "valid_until": fields.format_time(next_update)} if url else None
     return encode({"cdp": source, "serials": serials})
 
 
@@ -54,7 +71,7 @@ class Crls:
 
     def __init__(self, view: View) -> None:
         self._view = view
-        self._service = Service("", "the system's CA file")
+        self._service = Service("", "the system's CA file", _MAX_BYTES)
         self._serials: dict[str, tuple[Version, frozenset[str]]] = {}
 
     async def revoked(self) -> list[frozenset[str]]:
@@ -79,14 +96,16 @@ class Crls:
         return record
 
     async def write(self, name: str, pem: str, url: str) -> None:
-        """Store the CRL in `pem`, or else the one at `url`. Raises ApiError 400."""
+        """Store the CRL in `pem`, or else the one at `url`. Raises ApiError 400 or EntryTooLarge."""
+        if len(pem) > _MAX_BYTES:
+            raise ApiError(400, f"crl has more than {_MAX_BYTES} bytes; {_SHORTEN}")
         if pem:
             value = await asyncio.to_thread(_to_record, pem.encode(errors="replace"))
         elif url:
             value = await self._download(url)
         else:
             raise ApiError(400, "one of 'crl' or 'url' must be provided")
-        await self._view.transaction({}, {PREFIX + name: value})
+        await self._store({}, PREFIX + name, value)
 
     async def delete(self, name: str) -> None:
         """Delete a CRL. Raises ApiError 400 if there is none."""
@@ -106,10 +125,16 @@ class Crls:
             try:
                 value = await self._download(source["url"])
                 with contextlib.suppress(PreconditionFailed):  # An operator has replaced or deleted it meanwhile.
-                    await self._view.transaction({key: version}, {key: value})
+                    await self._store({key: version}, key, value)
             except (ApiError, EntryTooLarge) as error:
                 details = {"crl": name, "reason": str(error)}
                 _LOG.warning("a CRL for certificate logins is out of date", extra={"fields": details})
+
+    async def _store(self, preconditions: Mapping[str, Version], key: str, value: bytes) -> None:
+        try:
+            await self._view.transaction(preconditions, {key: value})
+        except EntryTooLarge as error:
+            raise EntryTooLarge(f"{error}; raise max_entry_size, or {_SHORTEN}") from None
 
     async def _download(self, url: str) -> bytes:
         if not is_url(url):

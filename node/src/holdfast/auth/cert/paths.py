@@ -22,7 +22,7 @@ from holdfast.framework.routes import DELETE, LIST, LOGIN_LIMITS, READ, UPDATE, 
 from holdfast.framework.schema import Schema, flag, number
 from holdfast.framework.view import View, repeated
 from holdfast.logical import fields
-from holdfast.logical.path_spec import STORAGE_LIMIT, Grants, Parameter
+from holdfast.logical.path_spec import Grants, Parameter
 from holdfast.logical.response import ApiError, Response
 from holdfast.logical.ttl import TtlLimits
 
@@ -32,6 +32,7 @@ CONFIG = Schema(
     flag("enable_identity_alias_metadata", "Copy the metadata of a login to its entity alias."),
     number("ocsp_cache_size", "Has no effect."),
 )
+_MAX_CRL_CHARS = 1 << 30  # The handler has a lower limit, whose error names the way out.
 _NO_CERTIFICATE = (
     "no client certificate found: send one in the TLS handshake, to a listener that has tls_cert_logins = true"
 )
@@ -199,7 +200,7 @@ class Cert(AuthMethod):
             {READ: _read_crl, UPDATE: _write_crl, DELETE: _delete_crl},
             "Write a CRL, read its serial numbers, or remove it.",
             parameters=(
-                Parameter("crl", help="The CRL in PEM.", longest=STORAGE_LIMIT),
+                Parameter("crl", help="The CRL in PEM.", longest=_MAX_CRL_CHARS),
                 Parameter("url", help="Where to download the CRL, now and whenever it is out of date."),
             ),
             caseless=frozenset({"name"}),

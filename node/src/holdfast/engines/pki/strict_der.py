@@ -92,13 +92,18 @@ def algorithm(der: bytes) -> bytes:
 
 def time(der: bytes) -> bytes:
     """Return a time in UTC, with its seconds."""
+    return der_time(unix_time(der))
+
+
+def unix_time(der: bytes) -> float:
+    """Decode a time, which may lack its seconds or have a time zone."""
     text = content(der).decode("ascii")
     if der[0] == UTC_TIME:
         text = ("19" if text >= "50" else "20") + text
     match = re.fullmatch(r"(\d{12})(\d\d)?(Z|[+-]\d{4})", text)
     if not match:
         raise ValueError("no time")
-    return der_time(datetime.strptime(match[1] + (match[2] or "00") + match[3], "%Y%m%d%H%M%S%z").timestamp())
+    return datetime.strptime(match[1] + (match[2] or "00") + match[3], "%Y%m%d%H%M%S%z").timestamp()
 
 
 def extension_value(kind: x509.ObjectIdentifier, value: bytes) -> bytes:
