@@ -296,6 +296,18 @@ async def test_a_key_that_outgrows_the_storage_is_told_to_trim(transit: Mounted,
     assert answer["errors"] == ["too large; remove old versions with keys/app/trim, or raise max_entry_size"]
 
 
+@pytest.mark.parametrize("force", [False, True])
+async def test_a_backup_that_does_not_fit_is_told_the_setting(transit: Mounted, monkeypatch, force: bool) -> None:
+    async def refuse(*_arguments: Any) -> None:
+        raise EntryTooLarge("too large")
+
+    await transit.write("keys/app", exportable=True, allow_plaintext_backup=True)
+    body = {**await transit.read("backup/app"), "force": force}
+    monkeypatch.setattr(transit.node.storage, "transaction", refuse)
+    _, answer = await transit.node.call("POST", "transit/restore/copy", body)
+    assert answer["errors"] == ["too large; raise max_entry_size, or trim the key before its backup"]
+
+
 async def test_the_largest_batch_can_be_decrypted(transit: Mounted) -> None:
     batch = [{"plaintext": zeros(MIB * 3 // 4 - 12)}] * 8
     results = (await transit.write("encrypt/app", batch_input=batch))["batch_results"]

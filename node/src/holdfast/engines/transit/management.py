@@ -202,10 +202,13 @@ async def _restore(engine: KeyEngine, request: MountRequest) -> None:
         except AttributeError:
             raise ValueError from None
         entries = key.entries(key.record["name"])
-    if fields.boolean(request.data, "force"):
-        await engine.view.transaction({}, entries)
-    elif not await add(engine, key):  # Clients expect OpenBao's status.
-        raise ApiError(500, f'key "{key.record["name"]}" already exists; choose another name, or set force')
+    try:
+        if fields.boolean(request.data, "force"):
+            await engine.view.transaction({}, entries)
+        elif not await add(engine, key):  # Clients expect OpenBao's status.
+            raise ApiError(500, f'key "{key.record["name"]}" already exists; choose another name, or set force')
+    except EntryTooLarge as error:
+        raise EntryTooLarge(f"{error}; raise max_entry_size, or trim the key before its backup") from None
 
 
 async def _decode_backup(data: Mapping[str, Any]) -> Record:
