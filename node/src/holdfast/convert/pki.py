@@ -114,7 +114,7 @@ def _issuer(draft: Draft, authority: Authority, issuer: Issuer) -> None:
     record = issuer.record
     can_sign_crls = issuer.can_sign_crls
     if parsing.is_loose(issuer.certificate):
-        draft.move.formats.add(CERTIFICATES_FORMAT)
+        draft.formats.add(CERTIFICATES_FORMAT)
     if record["key_id"] and authority.keys[record["key_id"]].private.public_key() != issuer.certificate.public_key():
         refuse("its key does not match its certificate")
     if issuer.behavior == "always_enforce_err" and draft.move.target is OPENBAO:

@@ -12,6 +12,7 @@ from holdfast.convert.products import HOLDFAST, OPENBAO, VAULT, Product
 from holdfast.core.upgrade_guard import FORMAT_MARKERS
 from holdfast.engines.pki import crl
 from holdfast.framework.records import Record
+from tests import unusual_der
 from tests.unit.convert.engines import KEY, LEAF, OTHER_PRIVATE, PRIVATE, PUBLIC, Mount, pki, ssh, transit
 from tests.unit.convert.snapshots import Snapshot
 
@@ -114,3 +115,11 @@ async def test_ocsp_addresses_and_generate_lease_move_as_format_6(records: dict[
     assert (FORMAT_MARKERS[6] in new.values) == bool(records)
     for name, record in records.items():
         assert record.items() <= new.get(data + name).items()
+
+
+async def test_a_ca_in_loose_der_needs_format_6_only_if_its_mount_moves() -> None:
+    old = await Snapshot.of(OPENBAO)
+    loose = {"certificate": unusual_der.CAS["critical FALSE"]}
+    pki({"config/issuer/i": loose, "config/key/k": {"private_key": unusual_der.KEY_PEM}})(old)
+    for named in ([], ["m"]):
+        assert (FORMAT_MARKERS[6] in (await old.converted(HOLDFAST, named)).values) == (not named)
