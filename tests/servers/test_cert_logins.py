@@ -141,9 +141,9 @@ def test_roles_crls_and_tokens_move(pair, inward):
     assert not new.auth(cases.Holder("CN=db", cases.ROOT))
     if inward:
         snapshot, keys = saved(old)
-        assert (
-            "cert-listener" not in convert(snapshot, "holdfast", keys, "--dry-run", "--leave-behind=auth/cert/").stdout
-        )
+        output = convert(snapshot, "holdfast", keys, "--dry-run", "--leave-behind=auth/cert/").stdout
+        assert "you have named it" in output
+        assert "cert-listener" not in output
         assert b"core/format-6" in gzip.decompress(new.request("GET", "sys/storage/raft/snapshot").content)
 
 

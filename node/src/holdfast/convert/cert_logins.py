@@ -9,6 +9,7 @@ from holdfast.convert import differences, logins, role_methods
 from holdfast.convert.behaviour import rows
 from holdfast.convert.foreign_tokens import LEASES
 from holdfast.convert.move import Move
+from holdfast.convert.report import NAMED_BY_OPERATOR
 from holdfast.core.mounts.entry import MountEntry
 from holdfast.framework.records import Record
 
@@ -18,10 +19,12 @@ _HARMLESS_IN_ROLE = ("OcspMaxRetries", "OcspThisUpdateMaxAge")
 
 
 def obstacle(move: Move, mount: MountEntry) -> str:
-    """Return why a mount cannot move, or "" if it can."""
+    """Return why a mount does not move, or "". One that the operator has named stays behind even if it could move."""
     if problem := role_methods.mount_problem(move, mount, (roles.PREFIX, crls.PREFIX)):
         return problem
-    return move.unknown_settings(_config(move, mount), {*CONFIG.new(), *_HARMLESS_IN_CONFIG})
+    if problem := move.unknown_settings(_config(move, mount), {*CONFIG.new(), *_HARMLESS_IN_CONFIG}):
+        return problem
+    return NAMED_BY_OPERATOR if move.report.accepts(mount.prefix) else ""
 
 
 def convert(move: Move, mount: MountEntry) -> None:
@@ -45,8 +48,7 @@ def convert(move: Move, mount: MountEntry) -> None:
         rows.CERT_RENEWAL: is_bound and has_tokens,
         rows.LATER_CERT_RENEWAL: is_bound and not has_tokens,
     }
-    if mount.prefix.strip("/") not in move.report.accepted:  # Version 0.4 asked for consent to lose the whole mount.
-        differences.check(move, mount.prefix, applies)
+    differences.check(move, mount.prefix, applies)
     stores.carry_below(mount.data)
     move.formats.add(Cert.since)
 

@@ -12,7 +12,7 @@ from collections.abc import Callable, Collection, Iterator, Mapping
 from holdfast.convert import differences
 from holdfast.convert.behaviour.model import Difference
 from holdfast.convert.move import Move
-from holdfast.convert.report import listed
+from holdfast.convert.report import NAMED_BY_OPERATOR, listed
 from holdfast.core.mounts.entry import MountEntry
 from holdfast.engines import asymmetric
 from holdfast.engines.key_engine import KeyEngine
@@ -100,7 +100,7 @@ def obstacle(rule: Rule, move: Move, mount: MountEntry) -> str:
     if draft.obstacles:
         return f"{move.target.title} cannot take over {listed(draft.obstacles)}"
     if move.report.accepts(mount.prefix):
-        return "you have named it; without that, it would move"
+        return NAMED_BY_OPERATOR
     return ""
 
 

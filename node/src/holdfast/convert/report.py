@@ -8,6 +8,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field
 from typing import Any
 
+NAMED_BY_OPERATOR = "you have named it; without that, it would move"  # why a mount stays behind
 _MAX_LISTED = 10
 
 
