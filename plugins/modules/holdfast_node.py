@@ -423,6 +423,7 @@ pending_diff:
   sample: ["-ui = false", "+ui = true"]
   type: list
   elements: str
+  version_added: 0.5.0
 server:
   description: The product, with its version if O(archive) is a release file. With O(state=absent), the product that was
     installed.

@@ -358,8 +358,7 @@ SETTINGS = {
     "holdfast_status_fail": Setting("bool", "Fail when something is wrong.", default="true"),
     "holdfast_status_hosts": Setting(
         "bool",
-        "Log in to the hosts to look for the cause of a failure. The playbook `status` always does for OpenBao and "
-        "Vault.",
+        "Log in to the hosts to look for the cause of a failure. The playbook `status` does so even if nothing fails.",
         default="true",
     ),
     "holdfast_certificate_days": Setting(
@@ -471,6 +470,7 @@ ADDED_AFTER_0_2 = (
     "holdfast_node_previous_seal_key_src",
     "holdfast_node_audit_log_days",
     "holdfast_node_hcl",
+    "holdfast_node_restart_pending",
     "holdfast_node_rollback",
     "holdfast_node_storage_path",
     "holdfast_node_unit",

@@ -61,3 +61,8 @@ def test_the_collections_own_variables_get_no_warning() -> None:
 def test_suggestions_and_the_reference_name_real_variables() -> None:
     common = (ROOT / "docs" / "variables.md").read_text().partition("## All variables")[0]
     assert set(re.findall(r"holdfast_\w+", " ".join([common, *GUESSES.values()]))) - known() == set()
+
+
+def test_a_name_near_a_variable_that_the_role_sets_is_not_refused() -> None:
+    """Version 0.4.0 did not have holdfast_node_restart_pending, and accepted this name."""
+    assert variable_errors({"holdfast_node_restarts_pending": "x"}) == []
