@@ -349,7 +349,7 @@ releases:
       - holdfast_node - ``holdfast_node_hcl`` appends plain HCL to the configuration.
         Its values stay out of diffs and errors. In ``holdfast_node_settings``, ``listener``,
         ``plugin``, ``service_registration`` and ``user_lockout`` are written as blocks
-        with labels, and ``plugin_directory`` is created. See docs/openbao.md, which
+        with labels, and ``plugin_directory`` is created. See docs/start/openbao.md, which
         has a complete inventory for OpenBao.
       - holdfast_node - the new ``state=configured`` installs and configures a server
         without starting it.
@@ -359,10 +359,10 @@ releases:
       - modules - key files and token files can be encrypted with Ansible Vault.
       - monitoring - the alert rules and the dashboard also work with OpenBao and
         Vault. Alerts that only holdfast can raise have the label ``only=holdfast``.
-        For Vault, add ``follow_redirects`` from the example in docs/monitoring.md
+        For Vault, add ``follow_redirects`` from the example in docs/operate/monitoring.md
         to the scrape configuration.
       - node - Terraform and OpenTofu can manage auth methods, roles and users. Set
-        ``vault_version_override`` in the provider, as docs/terraform.md describes.
+        ``vault_version_override`` in the provider, as docs/use/terraform.md describes.
       - node - ``holdfast operator raft recover`` makes a stopped server the only
         voter after quorum loss, and keeps its whole log. Former members that return
         stop serving as soon as they hear from the recovered cluster. Those that run
@@ -526,7 +526,7 @@ releases:
         it to the place that the error names.
       - api_objects - an entry whose values the server renames, completes, masks or
         normalises no longer counts as changed. Hashes of such values are stored in
-        ``holdfast-config/record``, and that mount is enabled if necessary. ``docs/configure.md``
+        ``holdfast-config/record``, and that mount is enabled if necessary. ``docs/use/configure.md``
         lists the permissions for this.
       - awx - ``configure.yml`` adds schedules that run ``status`` every hour and
         renew certificates every week. You can switch them off in AWX.
@@ -690,7 +690,7 @@ releases:
         Python. It removes the files of interrupted uploads.
       - status - the remedy for a cluster that has lost all its data led to a procedure
         that failed on OpenBao and Vault. It now names "Rebuild a lost cluster" in
-        ``docs/backup-and-restore.md``, which works for all three products.
+        ``docs/operate/backup-and-restore.md``, which works for all three products.
       - status, build - verifying the keys no longer counts as a saved snapshot on
         holdfast 0.2.0, or through a standby.
       deprecated_features:
@@ -826,6 +826,9 @@ releases:
         of a JWT auth method. They are now kept. To reset one, declare its empty or
         default value. KV secrets are still replaced whole, and PKI and SSH roles
         are still reset.
+      - awx - jobs could not write to the new volume of a new container group. Its pod
+        now gets ``fsGroup`` 1000, and an existing pod keeps its own. On OpenShift,
+        set ``holdfast_awx_fs_group`` to ``auto``.
       - build - an imported ``build`` silently ignored settings in ``group_vars``
         and ``host_vars`` beside the importing playbook, because Ansible hides them
         from it. Now a new cluster is refused, and an existing one gets a warning.
@@ -869,11 +872,16 @@ releases:
         with ``replace`` did after it had removed the old member. It now returns ``changed=true``,
         and lists what was done. Review conditions that read ``changed`` from a failed
         task.
+      - modules - a damaged unseal key with a note after it was skipped without a message.
+        Now the error names its line. Correct the line, or start it with ``#``.
       - modules, playbooks - keys, a CA, snapshots and generated passwords could be
         written into an installed collection, whose next update deleted them. That
         is now refused. Start such paths from ``inventory_dir`` instead of ``playbook_dir``.
         Keys that are there already are still read, and each playbook prints the command
         that moves them.
+      - node - an empty or ``null`` ``max_path_length`` made a CA without a limit, where
+        OpenBao makes one that cannot sign other CAs. It now means 0, with a warning.
+        For no limit, leave the field out or send ``-1``. Existing CAs do not change.
       - playbooks - ``-e NAME=VALUE`` cut a value at its first space, and the run
         went on with that part. It is now refused. Use the quoting that the error
         shows.
@@ -916,9 +924,6 @@ releases:
       - awx - ``configure.yml`` keeps changes that were made in AWX to the pod and
         to the image's pull policy. It reports a credential of the wrong kind in ``holdfast_awx_credentials``
         before it changes anything.
-      - awx - the pod of a new container group gets ``fsGroup`` 1000, so that jobs
-        can write to a new volume. ``holdfast_awx_fs_group`` chooses another group.
-        An existing pod keeps its own.
       - build - after a failed change of address, the server is unsealed at its previous
         address. Its certificate, key and logrotate file are rolled back with its
         configuration.
@@ -1006,18 +1011,6 @@ releases:
         incomplete.
       - recover_secrets - without ``holdfast_items_overwrite``, a write no longer
         removes versions through ``max_versions``.
-      known_issues:
-      - awx - OpenShift may reject the ``fsGroup`` 1000 of a new container group.
-        Set ``holdfast_awx_fs_group`` to ``auto`` there.
-      - migrate, restore - the path of a certificate auth method in ``holdfast_leave_behind``
-        no longer keeps it out of a move to or from holdfast. Disable the method in
-        the new cluster if you do not want it there.
-      - modules - a key file is refused if a line such as ``Unseal Key 5`` has a damaged
-        key with a note, or a note that looks like a key. Version 0.4.0 skipped that
-        line. Correct it, or start it with ``#``.
-      - node - a ``max_path_length`` that is empty or ``null`` gives a new CA the
-        path length 0 with a warning, as in OpenBao. Version 0.4.0 set no limit. For
-        that, leave the field out or send ``-1``. Existing CAs do not change.
       major_changes:
       - adopt - the new playbook takes over an OpenBao or Vault that a package or
         another role has installed. It writes the inventory, proves that no setting
