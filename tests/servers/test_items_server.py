@@ -99,7 +99,8 @@ def test_readable_versions_keep_their_numbers(server):
 def test_a_deleted_secret_comes_back(server, way, note, newest):
     run = Run(server, "secret/team/")
     server.call(f"secret/{way}/team/db", versions=[3])
-    assert "it was already deleted" in Run(server, "secret/team/db").found["secret/team/db"]["absent"]
+    reason = Run(server, "secret/team/db").found["secret/team/db"]["absent"]
+    assert "it was already deleted, or has expired since" in reason
     assert run() == [f"deleted: secret/team/db (recovered; {note})"]
     assert history(server) == ["value-1", "value-2", *newest]
 
