@@ -469,7 +469,7 @@ if LIVE:
             settles(server, entry("sys/mounts/transit", type="transit"), entry("transit/keys/a"))
             assert apply(server, entry("totp/keys/a", **key | {"issuer": "c"}), resend=["totp/keys/a"])["changed"]
             # The server ignores this write.
-            with pytest.raises(ModuleFailed, match='type is "aes256-gcm96" on the server'):
+            with pytest.raises(ModuleFailed, match='type is "aes256-gcm96" in the existing transit key; a key keeps'):
                 apply(server, entry("transit/keys/a", type="ed25519"))
 
     @pytest.mark.live
