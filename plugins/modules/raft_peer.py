@@ -184,7 +184,7 @@ def run(module: AnsibleModule) -> dict[str, object]:
         _module.warn(module, warning)
     voter_count = len(outcome.after.voters)
     if outcome.steps and voter_count % 2 == 0:
-        module.warn(f"{voter_count} voters tolerate no more failures than {voter_count - 1} voters")
+        module.warn(f"{voter_count} voters tolerate no more failures than {voter_count - 1}")
 
     removed_ids = [step.node_id for step in outcome.steps if step.action == "remove"]
     changes = _module.changes(outcome.before.summary(), outcome.after.summary())

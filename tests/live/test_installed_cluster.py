@@ -59,7 +59,7 @@ def test_playbooks_that_install_or_remove_servers_are_refused(cluster: Installed
         done = cluster.play(playbook, "-e", "holdfast_clean=production", "-e", "holdfast_confirm=production")
         assert (
             done.status,
-            "and this playbook installs and removes servers of holdfast; nothing was changed" in done.text,
+            "and this playbook installs and removes servers; nothing was changed. The playbook adopt" in done.text,
         ) == (2, True)
     bare = {host: {**values, "holdfast_service": ""} for host, values in cluster.group["hosts"].items()}
     kept, cluster.group["hosts"] = cluster.group["hosts"], bare

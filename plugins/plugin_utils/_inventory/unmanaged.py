@@ -36,8 +36,8 @@ def unmanaged_error(group: str, explicit_group: str, service: str, installs: boo
     if service and installs:
         return (
             f"somebody else has installed the servers of the group {group} (holdfast_service={service}), and this "
-            "playbook installs and removes servers of holdfast; nothing was changed. These playbooks work with "
-            f"unmanaged servers: {UNMANAGED_PLAYBOOKS}"
+            "playbook installs and removes servers; nothing was changed. The playbook adopt takes them over. These "
+            f"playbooks work with unmanaged servers: {UNMANAGED_PLAYBOOKS}"
         )
     if not service and not explicit_group and group in PRODUCT_GROUPS:
         return (
