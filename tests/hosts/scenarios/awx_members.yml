@@ -1,16 +1,10 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-about: the job templates of awx/ that rebuild the cluster, change its members, and move it to Vault or OpenBao
+about: the job templates of awx/ that change the members, and move the cluster to Vault or OpenBao
 outage: .inf
 steps:
   - hosts: {vault1: bookworm}
   - job: build
-  - job: snapshot
-    answers: {holdfast_snapshot_file: /var/lib/holdfast-controller/a.snap}
-  - lose: vault1
-  - hosts: {vault1: bookworm}
-  - job: rebuild
-    answers: {holdfast_snapshot_file: /var/lib/holdfast-controller/a.snap, holdfast_confirm: production}
   - hosts: {vault2: bookworm, vault3: bookworm}
   - job: grow
   - members: [vault1, vault2]

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-about: the job templates of awx/ for routine work, and a renewal that applies no pending change
+about: the job templates of awx/ for routine work and a rebuild, and a renewal that applies no pending change
 outage: .inf
 steps:
   - hosts: {vault1: bookworm}
@@ -62,3 +62,11 @@ steps:
   - job: unseal
   - release: next
   - job: upgrade
+
+  # The check for lost writes knows only the last restore, so no other may follow.
+  - job: snapshot
+    answers: {holdfast_snapshot_file: /var/lib/holdfast-controller/a.snap}
+  - lose: vault1
+  - hosts: {vault1: bookworm}
+  - job: rebuild
+    answers: {holdfast_snapshot_file: /var/lib/holdfast-controller/a.snap, holdfast_confirm: production}
