@@ -328,8 +328,9 @@ def test_an_existing_command_of_the_same_name_is_kept(host: Host, monkeypatch: p
 
 def test_the_data_of_a_running_process_is_not_removed(host: Host) -> None:
     host.run()
-    command = [sys.executable, "-c", "input()", f"-config={host.root}/config/a/holdfast.hcl"]
-    with subprocess.Popen(command, stdin=subprocess.PIPE) as process:
+    command = [sys.executable, "-c", "input('ready\\n')", f"-config={host.root}/config/a/holdfast.hcl"]
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as process:
+        process.stdout.readline()  # Popen can return before /proc shows the arguments.
         with pytest.raises(ModuleFailed, match=f"the node still runs .PID {process.pid}."):
             host.run("absent")
         assert (host.root / "data" / "a").exists()

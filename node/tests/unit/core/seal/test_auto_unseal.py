@@ -27,6 +27,7 @@ from holdfast.seals.types import (
 )
 from tests.pocket import PocketSettings
 from tests.polling import eventually
+from tests.shares import strange_share
 
 NewNode = Callable[..., Any]
 OLD, NEW = b"\7" * 32, b"\10" * 32
@@ -148,7 +149,7 @@ async def test_a_manually_sealed_server_waits_for_recovery_keys(pocket: Any) -> 
     node = await pocket("raft1")
     await initialised(node)
     assert (await node.call("PUT", "sys/seal"))[0] == 204
-    status, body = await give(node, *node.keys[:2], "00" * 32 + "01")
+    status, body = await give(node, *node.keys[:2], strange_share(node.keys))
     assert (status, "these key shares do not combine to" in body["errors"][0]) == (400, True), body
     assert node.core.sealed()
     assert (await give(node, *node.keys[:3]))[1]["sealed"] is False

@@ -272,7 +272,10 @@ def test_one_inspection_has_all_obstacles_and_differences(host):
 def test_the_files_must_describe_the_running_process(host):
     server = OldServer.read(host.layout.unit_file, text_of(host.layout.unit_file))
     assert "not running" in PROCESS_OBSTACLES(server, 0)[0]
-    with subprocess.Popen(["/bin/cat", "-"], stdin=subprocess.PIPE, env={"A": "1"}) as process:
+    pipe = subprocess.PIPE
+    with subprocess.Popen(["/bin/cat", "-"], stdin=pipe, stdout=pipe, bufsize=0, env={"A": "1"}) as process:
+        process.stdin.write(b"ready\n")
+        process.stdout.readline()  # Popen can return before /proc shows the arguments and the environment.
         assert "another program" in PROCESS_OBSTACLES(server, process.pid)[0]
         server.command = ["/bin/cat", "-"]
         assert PROCESS_OBSTACLES(server, process.pid) == []
