@@ -26,6 +26,7 @@
       holdfast.raft.acl_policy:
         namespace: ""
         policies: "{{ dict(_hf_policy_names | zip(_hf_policy_texts)) }}"
+      register: _hf_policies
       run_once: true
       vars:
         _hf_jobs: [status, snapshot, restore, members, upgrade, certificates, seal, rekey, root-token, metrics]
@@ -33,3 +34,10 @@
         _hf_policy_files: >-
           {{ _hf_jobs | map('regex_replace', '(.+)', 'policies/\1.hcl') | list }}
         _hf_policy_texts: "{{ query('ansible.builtin.file', *_hf_policy_files) }}"
+
+    - name: Show the result
+      ansible.builtin.debug:
+        msg: "{{ _hf_changes if _hf_policies.written else 'The policies are up to date' }}"
+      run_once: true
+      vars:
+        _hf_changes: "{{ 'To write' if ansible_check_mode else 'Written' }}: {{ _hf_policies.written | join(', ') }}"

@@ -89,12 +89,12 @@
     - name: Check the types of the mounts and the seal
       ansible.builtin.include_tasks: ../tasks/check_types.yml
 
-- name: Save a snapshot before the version changes
+- name: Save a snapshot for a rollback
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='saving_first') }}"
   strategy: linear
   gather_facts: false
   any_errors_fatal: true
   vars_files: [../vars/plan.yml]
   tasks:
-    - name: Save a snapshot for a rollback
+    - name: Save the snapshot
       ansible.builtin.include_tasks: ../tasks/rollback_snapshot.yml

@@ -255,8 +255,10 @@ def inspect_data(directory: str, info: HostInfo) -> None:
 
 def inspect_open_files(pid: int, info: HostInfo) -> None:
     """Add a process's number of open files, and its soft and hard limits."""
+    directory = f"/proc/{pid}/fd"
     try:
-        info["open_files"] = len(os.listdir(f"/proc/{pid}/fd"))
+        # From Linux 6.2, the size is the count. Unlike the list, every account may read it.
+        info["open_files"] = os.stat(directory).st_size or len(os.listdir(directory))
     except (FileNotFoundError, ProcessLookupError):  # It has ended.
         return
     limits = re.search(r"^Max open files\s+(\d+)\s+(\d+)", facts.text_of(f"/proc/{pid}/limits"), re.MULTILINE)

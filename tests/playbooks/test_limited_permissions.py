@@ -20,8 +20,10 @@ pytestmark = pytest.mark.gate
 @pytest.fixture(scope="module", autouse=True)
 def built(cluster: LocalCluster) -> None:
     cluster.play("build")
-    assert cluster.play("policies").changed == 1
-    assert cluster.play("policies").changed == 0
+    first, second = cluster.play("policies"), cluster.play("policies")
+    assert (first.changed, second.changed) == (1, 0)
+    assert "Written: holdfast-" in first.output
+    assert "The policies are up to date" in second.output
     given(cluster, "restore")  # Create this token before the snapshot, because a restore removes newer tokens.
 
 

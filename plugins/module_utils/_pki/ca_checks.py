@@ -91,8 +91,10 @@ def check(ca: ControllerCa, hosts: t.Sequence[HostCertificates], proxy: Proxy | 
     missing = _missing(ca)
     if built_hosts and missing:
         names = ", ".join(evidence.host for evidence in built_hosts)
-        consequence = ", and a new CA would be made that no client trusts" if ca.key else ""
-        raise Refused(f"{names}: the cluster has a CA, but {missing} on this controller{consequence}; {ADVICE}")
+        cause = f"{names}: the cluster has a CA, but {missing} on this controller"
+        if ca.key:
+            raise Refused(f"{cause}, and a new CA would be made that no client trusts; {ADVICE}")
+        raise Refused(f"{cause}; nothing was changed. Set holdfast_ca_cert to a file with the CA's certificate")
     for evidence in built_hosts:
         reason = _difference(ca, evidence)
         if not reason and served.get(evidence.url) == FOREIGN:

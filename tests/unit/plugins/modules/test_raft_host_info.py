@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 import json
+import os
 import pathlib
 import socket
 import subprocess
@@ -45,6 +46,18 @@ def test_a_running_server_is_described(tmp_path: pathlib.Path) -> None:
     assert 3 <= result["open_files"] < result["open_files_limit"]
     assert result["free_bytes"] > 0
     assert result["log"] == [f"line {number}" for number in range(19950, 20000)]
+
+
+def test_open_files_are_counted_without_permission_to_list_them() -> None:
+    """holdfast makes its process non-dumpable, so its own account may not list them either."""
+    info: dict[str, int] = {}
+    with mock.patch("os.listdir", side_effect=PermissionError), mock.patch("os.stat") as stat:
+        stat.return_value.st_size = 12
+        raft_host_info.inspect_open_files(os.getpid(), info)
+        assert info["open_files"] == 12
+        stat.return_value.st_size = 0  # Linux before 6.2
+        with pytest.raises(PermissionError):
+            raft_host_info.inspect_open_files(os.getpid(), info)
 
 
 def test_connections_are_tried(tmp_path: pathlib.Path) -> None:

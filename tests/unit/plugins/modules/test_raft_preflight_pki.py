@@ -87,6 +87,14 @@ def test_no_ca_is_made_for_a_cluster_that_has_one(
     assert pki.run()["initialized"] is (evidence == "state")
 
 
+def test_a_missing_external_ca_is_not_to_be_replaced(pki: Build, tmp_path: pathlib.Path) -> None:
+    (tmp_path / "ca.pem").unlink()
+    pki.options["ca_key"] = ""
+    sentence = pki.refused()
+    assert "holdfast_ca_cert" in sentence
+    assert "holdfast_pki_new_ca" not in sentence
+
+
 @pytest.mark.parametrize("evidence", ["files", "certificate", "listener"])
 def test_another_ca_is_refused(pki: Build, tmp_path: pathlib.Path, evidence: str) -> None:
     for name in ("ca.pem", "ca.key"):

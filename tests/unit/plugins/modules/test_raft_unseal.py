@@ -106,6 +106,19 @@ def test_key_files_in_common_formats_are_accepted(
     assert not lab.nodes["n2"].sealed
 
 
+def test_a_damaged_key_with_a_note_gets_a_warning_and_the_others_are_used(
+    lab: Lab, cluster: FakeCluster, tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Version 0.4.0 skipped such a line, and unsealed."""
+    warnings: list[str] = []
+    monkeypatch.setattr(raft_unseal._module, "warn", lambda _module, text: warnings.append(text))
+    damaged = "Ab1/" * 10 + "c"
+    (tmp_path / "init").write_text(f"Our keys\nUnseal Key 9: {damaged} (safe B)\n{printed(cluster)}")
+    assert run(params(lab, shares_file=str(tmp_path / "init")))["changed"]
+    assert not lab.nodes["n2"].sealed
+    assert [("line 2" in text, damaged in text) for text in warnings] == [(True, False)]
+
+
 @pytest.mark.parametrize(
     "content", ["the shares are 1 in the safe", "cXE=\ncXE=\ncXE=\n", '{"keys": ["%s"]}' % ("ab" * 300)]
 )
