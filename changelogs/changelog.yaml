@@ -831,8 +831,8 @@ releases:
         set ``holdfast_awx_fs_group`` to ``auto``.
       - build - an imported ``build`` silently ignored settings in ``group_vars``
         and ``host_vars`` beside the importing playbook, because Ansible hides them
-        from it. Now a new cluster is refused, and an existing one gets a warning.
-        Move the settings beside the inventory, and review them with ``--check --diff``.
+        from it. Now a new cluster is refused if ``build`` reads one of them. Other
+        runs get a warning. Move the settings beside the inventory, and review them with ``--check --diff``.
       - build, renew_certificates, rolling_restart - a certificate could be replaced
         by one without the server's address, which clients then rejected. That is
         now refused. To change to certificates with only the service's name, set ``holdfast_tls_server_name``
@@ -872,8 +872,6 @@ releases:
         with ``replace`` did after it had removed the old member. It now returns ``changed=true``,
         and lists what was done. Review conditions that read ``changed`` from a failed
         task.
-      - modules - a damaged unseal key with a note after it was skipped without a message.
-        Now the error names its line. Correct the line, or start it with ``#``.
       - modules, playbooks - keys, a CA, snapshots and generated passwords could be
         written into an installed collection, whose next update deleted them. That
         is now refused. Start such paths from ``inventory_dir`` instead of ``playbook_dir``.
@@ -960,7 +958,8 @@ releases:
       - migrate, recover_secrets - a 404 from a load balancer or a broken mount no
         longer counts as a missing secret.
       - modules - key files are read whole if a key has a note, if other lines surround
-        the JSON, or if they have the YAML of ``operator init``.
+        the JSON, or if they have the YAML of ``operator init``. A damaged key with
+        a note gets a warning that names its line.
       - modules - with Python 3.13 or later, they accept the same server certificates
         as with older Pythons, such as those of a CA without a key usage.
       - modules, roles - the examples name the CA, and start their paths from ``inventory_dir``.

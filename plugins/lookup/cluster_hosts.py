@@ -145,10 +145,9 @@ class LookupModule(LookupBase):  # type: ignore[misc]
         use_cache()  # Every playbook begins with this lookup.
         # Imported after the version check, because these modules need features that an old ansible-core lacks.
         # pylint: disable=import-outside-toplevel
-        from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.extra_vars import cut_value_errors
+        from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.extra_vars import refusal_of
         from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.invocation import read_invocation
         from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.unmanaged import group_of
-        from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.variables import variable_errors
 
         play_variables = variables or {}
         groups: dict[str, list[str]] = play_variables.get("groups") or {}
@@ -169,8 +168,8 @@ class LookupModule(LookupBase):  # type: ignore[misc]
                 return [",".join(wanted)]  # The first task validates the variables.
             Display().warning(f"The playbooks of holdfast.raft are skipped, because {_no_hosts_error(group, groups)}")
             return [NO_HOSTS]
-        if errors := cut_value_errors() or variable_errors(play_variables):
-            raise AnsibleLookupError(f"{'; '.join(errors)}. Nothing was changed")
+        if refusal := refusal_of(play_variables):
+            raise AnsibleLookupError(refusal)
         self._require(group, wanted, groups, str(play_variables.get("ansible_limit") or ""))
         return [",".join(wanted)]
 

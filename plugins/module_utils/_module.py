@@ -43,6 +43,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources im
     has_recovery_keys,
     share_bytes,
     shares_in,
+    skipped_line,
     token_in,
     word,
 )
@@ -240,12 +241,12 @@ def shares_of(module: AnsibleModule) -> list[str]:
 
     They are masked in the module's output.
     """
-    keys = read_shares(module.params)
+    keys = read_shares(module.params, lambda text: warn(module, text))
     mask(module, keys)
     return keys
 
 
-def read_shares(params: t.Mapping[str, t.Any]) -> list[str]:
+def read_shares(params: t.Mapping[str, t.Any], show_warning: t.Callable[[str], None]) -> list[str]:
     """Return the keys that the options `shares`, `shares_file` or `shares_command` supply.
 
     Raise KeyStoreError if they are unusable.
@@ -284,6 +285,8 @@ def read_shares(params: t.Mapping[str, t.Any]) -> list[str]:
             f"{source} gives unseal keys that are encrypted or damaged{location}: each must be in hexadecimal or "
             "base64, one per line or as operator init prints them"
         )
+    if keys and (line := skipped_line(content)):
+        show_warning(f"{source} has a damaged key in line {line}, which is not used. Correct it, or start it with #")
     return keys
 
 

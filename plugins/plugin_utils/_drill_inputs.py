@@ -12,6 +12,8 @@ import os
 import time
 import typing as t
 
+from ansible.utils.display import Display
+
 from ansible_collections.holdfast.raft.plugins.module_utils._backup.names import CHECKSUM
 from ansible_collections.holdfast.raft.plugins.module_utils._drill.selection import Selection
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import KeyStoreError, RaftError, Refused
@@ -59,7 +61,8 @@ def keys(loader: t.Any, options: Values) -> Values:
     try:
         file = options["shares_file"]
         vault_files.use_passwords(loader)
-        shares = read_shares({"shares": None, "shares_file": file, "shares_command": options["shares_command"]})
+        sources = {"shares": None, "shares_file": file, "shares_command": options["shares_command"]}
+        shares = read_shares(sources, Display().warning)
         return {
             "shares": list({share_bytes(share): share for share in shares}.values()),
             "seal_keys": _seal_keys(loader, options),

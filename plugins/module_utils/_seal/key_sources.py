@@ -96,6 +96,15 @@ def damaged_line(content: bytes | None) -> int:
     return 0
 
 
+def skipped_line(content: bytes | None) -> int:
+    """Return the number of the first line that has a damaged key after the label of `operator init`, or 0."""
+    for number, line in enumerate(_text_of(content).splitlines(), 1):
+        keys = [key for label in KEY_LABEL.finditer(line) for key in _labelled_key(label)]
+        if not line.lstrip().startswith("#") and not all(map(share_bytes, keys)):
+            return number
+    return 0
+
+
 def _words(text: str) -> list[str]:
     """Split non-JSON text into words, dropping quotes, commas and variable names."""
     if any(line.lstrip().startswith("{") for line in text.splitlines()):
@@ -251,15 +260,21 @@ def _yaml(text: str) -> dict[str, t.Any] | None:
 
 
 def _printed(text: str) -> dict[str, t.Any] | None:
-    """Parse the text of `operator init`, to which people may have added notes."""
+    """Parse the text of `operator init`, to which people may have added notes.
+
+    A damaged key in an edited line is skipped if there are valid keys, because versions before 0.5 unsealed with those.
+    """
     lines = [line.strip() for line in text.splitlines() if not line.lstrip().startswith("#")]
     labels = [label for line in lines for label in KEY_LABEL.finditer(line)]
     unedited = [label for label in labels if UNEDITED_KEY.fullmatch(label.string)]
     unedited_names = {label.group(1, 2) for label in unedited}
+    has_valid_key = any(share_bytes(key) for label in labels for key in _labelled_key(label))
     keys: dict[str, list[str]] = {"unseal": [], "recovery": []}
     for label in labels:
-        if label in unedited or label.group(1, 2) not in unedited_names:  # Otherwise it is a note on a former key.
+        if label in unedited:
             keys[label[1].lower()] += _labelled_key(label)
+        elif label.group(1, 2) not in unedited_names:  # Otherwise it is a note on a former key.
+            keys[label[1].lower()] += [key for key in _labelled_key(label) if share_bytes(key) or not has_valid_key]
     token = _root_token(text)
     if not token and not any(keys.values()):
         return None

@@ -17,12 +17,21 @@ import typing as t
 from ansible import context
 from ansible.parsing.splitter import parse_kv, split_args
 
-from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.variables import PREFIX, known
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.variables import PREFIX, known, variable_errors
 
 ASSIGNMENT = re.compile(r"[A-Za-z_][\w.-]*=")
 # These values may consist of NAME=VALUE pairs, which Ansible takes for further variables.
 PAIRS = re.compile(r"holdfast_(auto_join|\w*postgresql\w*_url)=\w+=")
 MAY_BE_SECRET = re.compile(r"_(token|url|command|seal|environment|config|join|schedule|audit|settings|hcl|api)$")
+
+
+def refusal_of(variables: t.Mapping[str, t.Any]) -> str:
+    """Return the error for a run with a cut value or an invalid variable, or an empty string."""
+    causes = "; ".join(cut_value_errors() or variable_errors(variables))
+    if not causes:
+        return ""
+    full_stop = "" if causes.endswith("?") else "."
+    return f"{causes}{full_stop} Nothing was changed"
 
 
 def cut_value_errors() -> list[str]:

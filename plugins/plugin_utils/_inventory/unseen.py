@@ -54,13 +54,16 @@ def import_warnings(names: t.Collection[str]) -> list[str]:
 class UnseenVariables:
     """The variables that the user's own plays get, and ours do not.
 
-    `has_settings` is true if one of them is a setting of the playbooks, or is used by one.
+    `has_settings` is true if one of them is in `read_names`, which the running playbook reads, or is used by one.
     """
 
-    def __init__(self, loader: DataLoader, hostvars: t.Any, play_variables: Variables) -> None:
+    def __init__(
+        self, loader: DataLoader, hostvars: t.Any, play_variables: Variables, read_names: t.AbstractSet[str]
+    ) -> None:
         self._loader = loader
         self._hostvars = hostvars
         self._play_variables = play_variables
+        self._read_names = set(read_names)
         self._names_by_file: dict[str, set[str]] = {}
         self._unreadable_files: set[str] = set()
         self.has_settings = False
@@ -95,6 +98,7 @@ class UnseenVariables:
             intended.update(visible)
         intended = {**intended, **self._play_variables}
         settings = _with_references(known() - NOT_SETTINGS, intended)
+        own_settings = _with_references(self._read_names - NOT_SETTINGS, intended)
         for name, value in intended.items():
             if name in self._play_variables or name in NOT_SETTINGS or name == "playbook_dir":
                 continue
@@ -102,7 +106,7 @@ class UnseenVariables:
                 continue
             if name in visible and _is_equal(value, visible[name]):
                 continue
-            self.has_settings |= name in settings
+            self.has_settings |= name in own_settings
             sources = [file for file, content in files.items() if name in content]
             # Another vars plugin has loaded it.
             for file in sources or [f"the group_vars or host_vars of {directory}"]:

@@ -14,13 +14,12 @@ from ansible.parsing.dataloader import DataLoader
 from ansible.utils.vars import load_extra_vars
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
-from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.extra_vars import cut_value_errors
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.extra_vars import refusal_of
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.invocation import read_invocation
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.templates import check_templates
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.unknown import ignored_variable_warnings
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.unseen import UnseenVariables, import_warnings
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import Variables
-from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.variables import variable_errors
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
 
 
@@ -40,8 +39,8 @@ class TaskVariables:
         Raise RaftError if one is invalid, or if one in `names` cannot be templated for a host of the play.
         """
         run_variables = {**self.import_variables, **load_extra_vars(self.loader)}
-        if errors := cut_value_errors() or variable_errors(run_variables):
-            raise RaftError(f"{'; '.join(errors)}. Nothing was changed")
+        if refusal := refusal_of(run_variables):
+            raise RaftError(refusal)
         for warning in import_warnings(self.import_variables):
             self.warn(warning)
         # A direct call has no playbook of the user's, but a site.yml in the working directory would get these
@@ -66,7 +65,9 @@ class TaskVariables:
 
     def _unseen(self, plan: Plan, directories: t.Iterable[str]) -> UnseenVariables:
         hosts = [*plan.play_hosts, *plan.groups.get(plan.old_group, ())]
-        unseen = UnseenVariables(self.loader, self.values["hostvars"], self.import_variables)
+        unseen = UnseenVariables(
+            self.loader, self.values["hostvars"], self.import_variables, plan.playbook.all_variables
+        )
         for directory in directories:
             unseen.search(directory, hosts)
         return unseen

@@ -15,6 +15,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources im
     from_file,
     share_bytes,
     shares_in,
+    skipped_line,
     token_in,
 )
 
@@ -111,11 +112,20 @@ def test_an_edited_file_is_read_whole_and_can_be_rekeyed(form: str, encoding: st
     assert replace_shares(replaced, list(map(base64.b64decode, SHARES)), 2) == content
 
 
-@pytest.mark.parametrize("value", [f"{B[:-3]} (safe B)", f"{B[:24]} {B[24:]}", "lost"])
-def test_the_line_of_a_damaged_printed_key_is_named(value: str) -> None:
-    content = f"Unseal Key 1: {A}\nUnseal Key 2: {value}\n".encode()
+@pytest.mark.parametrize(
+    ("first", "second"),
+    [(A, B[:-3]), (A, "lost"), ("with Ann", f"{B[:-3]} (safe B)"), ("with Ann", f"{B[:24]} {B[24:]}")],
+)
+def test_the_line_of_a_damaged_printed_key_is_named(first: str, second: str) -> None:
+    content = f"Unseal Key 1: {first}\nUnseal Key 2: {second}\n".encode()
     assert not all(map(share_bytes, shares_in(content)))
     assert damaged_line(content) == 2
+
+
+@pytest.mark.parametrize("value", [f"{B[:-3]} (safe B)", f"{B[:24]} {B[24:]}"])
+def test_a_damaged_key_in_an_edited_line_is_skipped_if_there_are_others(value: str) -> None:
+    content = f"# Unseal Key 1: {value}\nUnseal Key 1: {A}\nUnseal Key 2: {value}\n".encode()
+    assert (shares_in(content), skipped_line(content)) == ([A], 3)
 
 
 @pytest.mark.parametrize(("text", "line"), [(KUBECTL + INIT_JSON[:40], 4), (f"{INIT_JSON}\n{INIT_JSON}", 9)])
@@ -143,6 +153,7 @@ def test_the_line_of_incomplete_or_repeated_json_is_named(text: str, line: int) 
 def test_a_note_changes_nothing(note: str) -> None:
     content = f"{note}\nUnseal Key 1: {A}\nUnseal Key 2: {B}\nUnseal Key 3: {C}\nInitial Root Token: s.root\n".encode()
     assert (shares_in(content), token_in(content), damaged_line(content)) == (SHARES, "s.root", 0)
+    assert skipped_line(content) == 0
     new_keys = [bytes([number]) * 33 for number in (201, 202, 203)]
     assert list(map(share_bytes, shares_in(replace_shares(content, new_keys, 2)))) == new_keys
 

@@ -8,7 +8,7 @@ import shlex
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.extra_vars import cut_value_error
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.extra_vars import cut_value_error, refusal_of
 
 
 @pytest.mark.parametrize(
@@ -61,3 +61,15 @@ def test_a_secret_is_not_repeated(option):
 )
 def test_whole_values_and_other_variables_are_accepted(option):
     assert cut_value_error(option) == ""
+
+
+@pytest.mark.parametrize(
+    ("variables", "ending"),
+    [
+        ({"holdfast_forc": True}, "did you mean holdfast_force? Nothing was changed"),
+        ({"holdfast_secret_shares": 0}, "at least 1, not 0. Nothing was changed"),
+    ],
+)
+def test_a_refusal_ends_each_sentence_once(variables, ending):
+    assert refusal_of(variables).endswith(ending)
+    assert refusal_of({}) == ""

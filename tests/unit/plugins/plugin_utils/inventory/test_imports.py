@@ -15,7 +15,9 @@ from ansible.vars.manager import VariableManager
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.invocation import read_invocation
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.paths import PLAYBOOKS
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.unseen import UnseenVariables, import_warnings
+from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks import find_playbook
 
+BUILD_VARIABLES = find_playbook("build").all_variables
 BUILD = {"ansible.builtin.import_playbook": "holdfast.raft.build"}
 PLAY = {"hosts": "web"}
 SEVEN = {"holdfast_secret_shares": 7}
@@ -71,7 +73,7 @@ def search(directory, files, import_variables):
     for host in ("n1", "n2"):
         inventory.add_host(host, group="holdfast")
     manager = VariableManager(loader, inventory)
-    unseen = UnseenVariables(loader, HostVars(inventory, manager, loader), import_variables)
+    unseen = UnseenVariables(loader, HostVars(inventory, manager, loader), import_variables, BUILD_VARIABLES)
     unseen.search(str(directory), ["n1", "n2"])
     assert loader.get_basedir() == str(PLAYBOOKS)
     return unseen
@@ -95,6 +97,7 @@ def search(directory, files, import_variables):
         ({"group_vars/all.yml": ENCRYPTED, "group_vars/holdfast.yml": SEVEN}, "holdfast_secret_shares in", True),
         ({"group_vars/all.yml": ENCRYPTED}, "all.yml, which cannot be read", False),
         ({"group_vars/all.yml": {"holdfast_of_my_own": 1}}, "holdfast_of_my_own in", False),
+        ({"group_vars/all.yml": {"holdfast_snapshot_keep": 7}}, "holdfast_snapshot_keep in", False),
     ],
 )
 def test_an_unseen_variable_is_named_with_its_file(tmp_path, files, finding, has_settings):
