@@ -33,8 +33,8 @@ Options take one dash or two, so `-format=json` and `--format json` are equivale
 Add `-help` to any command for its usage.
 
 The client reads the server's address from `BAO_ADDR`, the CA from `BAO_CACERT` and the token from `BAO_TOKEN`.
-Without that variable,
-it uses the token that `holdfast login` saved. Each `BAO_` variable can also be spelled with `VAULT_`.
+Without that variable, it uses the token that `holdfast login` saved.
+Each `BAO_` variable can also be spelled with `VAULT_`.
 
 | Exit status | Meaning |
 |---|---|
@@ -70,7 +70,8 @@ def option_rows(context: click.Context) -> list[str]:
     rows = []
     for parameter in context.command.params:
         if isinstance(parameter, click.Option) and (record := parameter.get_help_record(context)):
-            cells = [f"`{record[0].replace('--', '-')}`", escape(record[1])]
+            signature = record[0].replace("--", "-").replace("INTEGER RANGE", "INTEGER")
+            cells = [f"`{signature}`", escape(record[1])]
             rows.append("| " + " | ".join(cell.replace("|", r"\|") for cell in cells) + " |")
     return rows
 
@@ -80,30 +81,70 @@ def table(rows: list[str]) -> str:
     return "\n".join(["| Option | Meaning |", "|---|---|", *rows])
 
 
-def section(context: click.Context, shared: list[str], common: list[str]) -> list[str]:
-    """Return the paragraphs that describe one command. The `shared` and `common` options are explained elsewhere."""
-    command = context.command
-    level = "##" if context.parent is context.find_root() else "###"
-    paragraphs = [f"{level} {context.command_path}"]
-    paragraphs += [
-        escape(text) for text in inspect.cleandoc(command.help or "").replace("\b", "").split("\n\n") if text
-    ]
-    if isinstance(command, click.Group):
+def link(command_path: str) -> str:
+    """Return a link to the section of a command."""
+    return f"[`{command_path.removeprefix('holdfast ')}`](#{command_path.replace(' ', '-')})"
+
+
+def ignores_format(row: str) -> bool:
+    """Tell whether a row is the `-format` of a command that has only one format."""
+    return row.startswith("| `-format NAME` |")
+
+
+class Sections:
+    """The sections of the commands. Each links to an earlier one instead of repeating its notes or its options."""
+
+    def __init__(self, shared: list[str], common: list[str]) -> None:
+        """Take the rows of the connection options and the common options, which have their own tables."""
+        self.shared = shared
+        self.common = common
+        self.command_by_notes: dict[tuple[str, ...], str] = {}
+        self.rows_by_command: dict[str, list[str]] = {}
+
+    def render(self, context: click.Context) -> list[str]:
+        """Return the paragraphs that describe one command."""
+        command = context.command
+        path = context.command_path
+        level = "##" if context.parent is context.find_root() else "###"
+        help_text = inspect.cleandoc(command.help or "").replace("\b", "")
+        summary, *notes = [escape(text) for text in help_text.split("\n\n") if text]
+        paragraphs = [f"{level} {path}", summary, *self.notes(path, notes)]
+        if isinstance(command, click.Group):
+            return paragraphs
+        rows = option_rows(context)
+        is_client = set(self.shared) <= set(rows)
+        names = [f"[{option_name(row)}]" for row in rows if row in self.common]
+        explained = self.common + self.shared if is_client else self.common
+        own_rows = [row for row in rows if row not in explained and not ignores_format(row)]
+        pieces = [piece for piece in command.collect_usage_pieces(context) if own_rows or piece != "[OPTIONS]"]
+        paragraphs.append(f"`{' '.join([path, *names, *pieces])}`")
+        if own_rows:
+            paragraphs.append(self.options(path, own_rows))
+        if not is_client:
+            paragraphs.append("It takes no connection options.")
         return paragraphs
-    rows = option_rows(context)
-    is_client = set(shared) <= set(rows)
-    names = [f"[{option_name(row)}]" for row in rows if row in common]
-    paragraphs.append(f"`{' '.join([context.command_path, *names, *command.collect_usage_pieces(context)])}`")
-    if own := [row for row in rows if row not in common and not (is_client and row in shared)]:
-        paragraphs.append(table(own))
-    if not is_client:
-        paragraphs.append("It takes no connection options.")
-    return paragraphs
+
+    def notes(self, path: str, notes: list[str]) -> list[str]:
+        """Return the paragraphs after a command's summary, or a link if an earlier command has the same ones."""
+        first_path = self.command_by_notes.setdefault(tuple(notes), path)
+        if len(notes) < 2 or first_path == path:
+            return notes
+        return [f"The notes on {link(first_path)} apply."]
+
+    def options(self, path: str, rows: list[str]) -> str:
+        """Return the table of a command's own options, or a link if an earlier table has all of them."""
+        for earlier_path, earlier_rows in self.rows_by_command.items():
+            if len(rows) > 2 and set(rows) <= set(earlier_rows):
+                lacking = ", ".join(f"`{option_name(row)}`" for row in earlier_rows if row not in rows)
+                exception = f", except {lacking}" if lacking else ""
+                return f"It takes the options of {link(earlier_path)}{exception}."
+        self.rows_by_command[path] = rows
+        return table(rows)
 
 
 def option_name(row: str) -> str:
     """Return the first name of the option in a table row."""
-    return re.findall(r"-[\w-]+", row)[0]
+    return str(re.findall(r"-[\w-]+", row)[0])
 
 
 def common_rows(commands: list[list[str]], shared: list[str]) -> list[str]:
@@ -128,6 +169,7 @@ def page() -> str:
     common = common_rows(clients, shared)
     names = [context.info_name for context in contexts if context.parent is context.find_root()]
     paragraphs = ["Commands: " + ", ".join(f"[`{name}`](#holdfast-{name})" for name in names) + "."]
+    one_format = [context.command_path for context in contexts if any(map(ignores_format, option_rows(context)))]
     paragraphs += [
         "## Connection options",
         "Every command that contacts a server accepts these options.",
@@ -135,9 +177,12 @@ def page() -> str:
         "## Common options",
         "A command accepts those that its usage names.",
         table(common),
+        "These commands have only one format, and accept `-format` for compatibility with `bao`: "
+        f"{', '.join(map(link, one_format))}.",
     ]
+    sections = Sections(shared, common)
     for context in contexts:
-        paragraphs += section(context, shared, common)
+        paragraphs += sections.render(context)
     return INTRODUCTION + "\n" + "\n\n".join(paragraphs) + "\n"
 
 
