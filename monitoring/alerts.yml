@@ -33,7 +33,7 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} cannot be scraped: it is down or sealed, or the token has ended"
+          summary: "{{ $labels.instance }} cannot be scraped: it is down or sealed, or the token has expired"
           description: Ask its /v1/sys/health, or run the playbook status.
 
       - alert: HoldfastSealed
@@ -164,7 +164,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} has no audit device that records its requests"
-          description: Read its log, and make room for the audit log.
+          description: Read its log, and free disk space for the audit log.
 
       - alert: HoldfastSnapshotOld
         # This counts downloads, even if their upload fails. A cluster with scheduled snapshots has the next alert
@@ -196,15 +196,15 @@ groups:
         for: 10m
         labels: {severity: warning, only: holdfast}
         annotations:
-          summary: "The certificate of {{ $labels.instance }} ends in less than 14 days"
-          description: Renew it with the playbook rotate_certificates.
+          summary: "The certificate of {{ $labels.instance }} expires in less than 14 days"
+          description: Renew it with the playbook renew_certificates.
 
       - alert: HoldfastClusterCaEnds
         expr: min by (job) (holdfast_cluster_ca_expiry_timestamp_seconds{job=~"holdfast.*"}) - time() < 90 * 86400
         for: 10m
         labels: {severity: warning, only: holdfast}
         annotations:
-          summary: "The CA of the cluster port of {{ $labels.job }} ends in less than 90 days"
+          summary: "The CA of the cluster port of {{ $labels.job }} expires in less than 90 days"
           description: Replace it with the playbook rotate_certificates.
 
       - alert: HoldfastDiskFills
@@ -215,4 +215,4 @@ groups:
         labels: {severity: warning, only: holdfast}
         annotations:
           summary: "The disk of {{ $labels.instance }} is nearly full"
-          description: Make room before writes are refused.
+          description: Free disk space before writes are refused.
