@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The configuration as frozen dataclasses.
 
-Names and defaults are OpenBao's (reference/api.md: Configuration) unless noted.
+Names and defaults are OpenBao's (generated/server.md: Configuration) unless noted.
 """
 
 from __future__ import annotations

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Settings from environment variables. BAO_… is tried before VAULT_… (reference/api.md: Configuration)."""
+"""Settings from environment variables. BAO_… is tried before VAULT_… (generated/server.md: Configuration)."""
 
 from __future__ import annotations
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The settings of a listener. Names and defaults are OpenBao's (reference/api.md: Configuration) unless noted."""
+"""The settings of a listener. Names and defaults are OpenBao's (generated/server.md: Configuration) unless noted."""
 
 from __future__ import annotations
 

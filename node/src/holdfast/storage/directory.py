@@ -63,7 +63,7 @@ def checked_id(text: str) -> str:
 
 
 def node_id_of(folder: Path, configured: str) -> str:
-    """Return the configured node ID, or else the one in `<folder>/node-id` (reference/api.md: Configuration).
+    """Return the configured node ID, or else the one in `<folder>/node-id` (generated/server.md: Configuration).
 
     The file is generated on first use. Raises StorageError.
     """
