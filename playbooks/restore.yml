@@ -43,7 +43,7 @@
   vars_files: [vars/plan.yml]
   tasks:
     - name: Find a token that the cluster accepts
-      holdfast.raft.cluster_plan: &plan
+      holdfast.raft.cluster_plan:
         playbook: restore
         step: plan
       register: holdfast_plan
@@ -167,7 +167,9 @@
       when: _hf_restored.other_product | default(false)
 
     - name: Find a token that the restored cluster accepts
-      holdfast.raft.cluster_plan: *plan
+      holdfast.raft.cluster_plan:
+        playbook: restore
+        step: plan_report
       register: holdfast_plan
 
     - name: Give the members the roles that they had before

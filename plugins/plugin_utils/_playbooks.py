@@ -165,7 +165,12 @@ RESTORE = Playbook[Plan](
         validation.check_schedule,
     ),
     policies=("restore",),
-    steps={"plan": restore.restore, "plan_repair": restore.plan_repair, "report_restore": restore.report_restore},
+    steps={
+        "plan": restore.restore,
+        "plan_repair": restore.plan_repair,
+        "plan_report": restore.restore,  # The checks that belong to `plan` must not stop a run that has restored.
+        "report_restore": restore.report_restore,
+    },
     written_paths=written_paths.of_restore,
     proves_keys=True,
 )

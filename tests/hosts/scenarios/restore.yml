@@ -18,4 +18,6 @@ steps:
       holdfast_snapshot_file: ../first/kept.snap
       holdfast_restore_shares_file: ../first/.holdfast/production/secrets/init.json
     unsealed: true
+  # The first cluster still runs on the retired hosts, which status would report as a second leader.
+  - members: [vault4, vault5, vault6]
   - play: status

@@ -142,6 +142,13 @@ def test_nothing_is_changed_while_a_retired_host_leads_too(playbook, name):
         run_step(run, name, {"playbook": playbook}, Servers(statuses=leading("n1", "n2")))
 
 
+def test_a_restore_finishes_although_it_has_made_a_copy_of_a_retired_cluster():
+    run = plan("restore", groups={"holdfast_retired": ["n1"]})
+    earlier = {"playbook": "restore", "source": {}, "roles_before": {}}
+    servers = Servers(statuses=leading("n1", "n2"), raft_info=members("n2", "n3"))
+    assert run_step(run, "plan_report", earlier, servers)["has_token"]
+
+
 def test_shrink_removes_only_the_old_side():
     servers = Servers(statuses=leading("n1", "n2"), raft_info=members("n2", "n3"))
     result = step("shrink", "plan")(plan("shrink", holdfast_remove="n1"), servers, {})
