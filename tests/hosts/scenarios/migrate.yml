@@ -38,7 +38,8 @@ steps:
     variables:
       holdfast_migrate_from: old
       holdfast_confirm: second
-      holdfast_leave_behind: [ssh/]
+      # The first move has given the role a not_before_bound, which Vault lacks.
+      holdfast_leave_behind: [ssh/, "pki/roles/web:not_before_bound"]
       # The converter is part of it, and this controller has no package index.
       holdfast_node_archive: "{{ server_archive }}"
     prints: equal in a copy that Vault has opened in a sandbox.* has taken over
