@@ -271,10 +271,13 @@ def _printed(text: str) -> dict[str, t.Any] | None:
     has_valid_key = any(share_bytes(key) for label in labels for key in _labelled_key(label))
     keys: dict[str, list[str]] = {"unseal": [], "recovery": []}
     for label in labels:
-        if label in unedited:
-            keys[label[1].lower()] += _labelled_key(label)
-        elif label.group(1, 2) not in unedited_names:  # Otherwise it is a note on a former key.
-            keys[label[1].lower()] += [key for key in _labelled_key(label) if share_bytes(key) or not has_valid_key]
+        is_edited = label not in unedited
+        if is_edited and label.group(1, 2) in unedited_names:
+            continue  # This is a note on a former key.
+        labelled_keys = _labelled_key(label)
+        if is_edited and has_valid_key:
+            labelled_keys = [key for key in labelled_keys if share_bytes(key)]
+        keys[label[1].lower()] += labelled_keys
     token = _root_token(text)
     if not token and not any(keys.values()):
         return None

@@ -98,7 +98,7 @@ class UnseenVariables:
             intended.update(visible)
         intended = {**intended, **self._play_variables}
         settings = _with_references(known() - NOT_SETTINGS, intended)
-        own_settings = _with_references(self._read_names - NOT_SETTINGS, intended)
+        read_settings = _with_references(self._read_names - NOT_SETTINGS, intended)
         for name, value in intended.items():
             if name in self._play_variables or name in NOT_SETTINGS or name == "playbook_dir":
                 continue
@@ -106,7 +106,7 @@ class UnseenVariables:
                 continue
             if name in visible and _is_equal(value, visible[name]):
                 continue
-            self.has_settings |= name in own_settings
+            self.has_settings |= name in read_settings
             sources = [file for file, content in files.items() if name in content]
             # Another vars plugin has loaded it.
             for file in sources or [f"the group_vars or host_vars of {directory}"]:
