@@ -55,7 +55,9 @@ class Balancer:
         (place / "haproxy.cfg").write_text(text)
 
     def __enter__(self) -> Balancer:
-        self.process = subprocess.Popen([str(HAPROXY), "-db", "-f", "haproxy.cfg"], cwd=self.place)
+        # HAProxy makes its standard output non-blocking, so it must not share pytest's with later tests.
+        with open(self.place / "haproxy.log", "ab") as log:
+            self.process = subprocess.Popen([str(HAPROXY), "-db", "-f", "haproxy.cfg"], cwd=self.place, stdout=log)
         return self
 
     def __exit__(self, *_error: object) -> None:

@@ -57,7 +57,9 @@ def test_ansible_reads_each_value_as_the_server_has_it(tmp_path):
     command = [str(pathlib.Path(sys.executable).with_name("ansible")), "-i", str(tmp_path / "new.yml"), "n2"]
     arguments = f"dest={tmp_path}/values.json content='{{{{ {values} | to_json }}}}'"
     command += ["-c", "local", "-e", json.dumps({"ansible_python_interpreter": sys.executable})]
-    subprocess.run([*command, "-m", "copy", "-a", arguments], stdin=subprocess.DEVNULL, check=True)
+    command += ["-m", "copy", "-a", arguments]
+    done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done.stdout + done.stderr
     seal = {"transit": {"token": f"{SECRET} n2"}}
     assert json.loads((tmp_path / "values.json").read_text()) == [seal, settings, "192.0.2.2:8200", SECRET]
 
