@@ -168,7 +168,7 @@ RESTORE = Playbook[Plan](
     steps={
         "plan": restore.restore,
         "plan_repair": restore.plan_repair,
-        "plan_report": restore.restore,  # The checks that belong to `plan` must not stop a run that has restored.
+        "plan_report": restore.plan_report,
         "report_restore": restore.report_restore,
     },
     written_paths=written_paths.of_restore,

@@ -17,6 +17,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._products import OPE
 from ansible_collections.holdfast.raft.plugins.module_utils._results import ClusterInfo
 from ansible_collections.holdfast.raft.plugins.module_utils._secret_files import same_content
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.registered import Registered
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import leaders
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule, raft_info
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import (
@@ -155,6 +156,20 @@ def report_restore(plan: Plan, _run_module: RunModule, earlier: PlanResult) -> M
         "retired_keys": bool(result.get("retired_keys")) and not plan.check_mode,
         "unused_database": plan.in_database and result.get("unsealed") == [] and not plan.check_mode,
     }
+
+
+def plan_report(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
+    """Plan the tasks after a restore, and warn if the snapshot's own cluster still runs on retired hosts.
+
+    Two leaders stop a run only before it has changed anything.
+    """
+    warnings = []
+    if rivals := leaders.rivals(plan, run_module, [*plan.wanted, *plan.leavers]):
+        warnings.append(
+            f"{' and '.join(rivals)} each lead a copy of the cluster, and accept writes that the other never gets. "
+            "Stop all servers of the side that you give up. Until then, most playbooks refuse to run"
+        )
+    return {**restore(plan, run_module, earlier), "warnings": warnings}
 
 
 def plan_repair(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:

@@ -18,6 +18,7 @@ steps:
       holdfast_snapshot_file: ../first/kept.snap
       holdfast_restore_shares_file: ../first/.holdfast/production/secrets/init.json
     unsealed: true
+    prints: each lead a copy of the cluster
   # The first cluster still runs on the retired hosts, which status would report as a second leader.
   - members: [vault4, vault5, vault6]
   - play: status

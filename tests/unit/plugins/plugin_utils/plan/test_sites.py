@@ -142,11 +142,14 @@ def test_nothing_is_changed_while_a_retired_host_leads_too(playbook, name):
         run_step(run, name, {"playbook": playbook}, Servers(statuses=leading("n1", "n2")))
 
 
-def test_a_restore_finishes_although_it_has_made_a_copy_of_a_retired_cluster():
+@pytest.mark.parametrize(("leaders", "warned"), [(("n1", "n2"), [True]), (("n2",), [])])
+def test_a_restore_finishes_and_warns_if_it_has_made_a_copy_of_a_retired_cluster(leaders, warned):
     run = plan("restore", groups={"holdfast_retired": ["n1"]})
     earlier = {"playbook": "restore", "source": {}, "roles_before": {}}
-    servers = Servers(statuses=leading("n1", "n2"), raft_info=members("n2", "n3"))
-    assert run_step(run, "plan_report", earlier, servers)["has_token"]
+    servers = Servers(statuses=leading(*leaders), raft_info=members("n2", "n3"))
+    result = run_step(run, "plan_report", earlier, servers)
+    assert result["has_token"]
+    assert ["n1 and n2 each lead a copy" in warning for warning in result["warnings"]] == warned
 
 
 def test_shrink_removes_only_the_old_side():
