@@ -21,6 +21,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources im
     json_span,
     share_bytes,
     shares_in,
+    skipped_line,
 )
 
 BYTE_ORDER_MARKS = ((codecs.BOM_UTF16_LE, "utf-16-le"), (codecs.BOM_UTF16_BE, "utf-16-be"))
@@ -67,11 +68,15 @@ def check_replaceable(content: bytes, place: str, count: int, threshold: int) ->
         fits = {share_bytes(share) for share in read_back} == set(trial)
     except ValueError:
         fits = False
-    if not fits:
-        raise KeyStoreError(
-            f"{place} cannot take {count} new shares of the key without losing its format or notes; nothing was "
-            "changed. Keep the number of shares that the file has, or put them into a file with one share on each line"
-        )
+    if fits:
+        return
+    advice = "Keep the number of shares that the file has, or put them"
+    if line := skipped_line(content):
+        advice = f"The key in line {line} is damaged. Correct it, or put the valid shares"
+    raise KeyStoreError(
+        f"{place} cannot take {count} new shares of the key without losing its format or notes; nothing was "
+        f"changed. {advice} into a file with one share on each line"
+    )
 
 
 def _encoded(share: bytes, like: str) -> str:

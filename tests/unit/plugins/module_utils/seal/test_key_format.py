@@ -99,3 +99,10 @@ def test_notes_allow_only_the_same_number_of_shares(template: str) -> None:
     assert replace_shares(old, new, 1) == template.format(*b64(new)).encode()
     with pytest.raises(KeyStoreError, match=r"^keys cannot take 4 new shares .* nothing was changed"):
         check_replaceable(old, "keys", 4, 2)
+
+
+def test_a_damaged_key_is_named_as_the_reason_for_a_missing_share() -> None:
+    first, second, third = b64(shares("old", 3))
+    content = f"Unseal Key 1: {first} (Eva)\nUnseal Key 2: {second[:-3]} (Tom)\nUnseal Key 3: {third} (Ann)\n".encode()
+    with pytest.raises(KeyStoreError, match=r"The key in line 2 is damaged. Correct it, or put the valid shares"):
+        check_replaceable(content, "keys", 3, 2)
