@@ -7,6 +7,7 @@ import gc
 import os
 import pathlib
 import sys
+import typing as t
 
 import pytest
 
@@ -32,6 +33,17 @@ def pytest_configure(config: pytest.Config) -> None:
     gc.set_threshold(100_000)  # Collecting the tests creates many objects, and little garbage.
     for marker in MARKERS:
         config.addinivalue_line("markers", marker)
+
+
+def pytest_collection_finish() -> None:
+    gc.freeze()  # Otherwise each full collection would walk through all modules and tests.
+
+
+@pytest.fixture(scope="module", autouse=True)
+def _close_unused_connections() -> t.Iterator[None]:
+    """Collect garbage after each file. A module leaves its connections to its exit, which never comes in a test."""
+    yield
+    gc.collect()
 
 
 def pytest_itemcollected(item: pytest.Item) -> None:

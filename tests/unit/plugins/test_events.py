@@ -87,6 +87,7 @@ def test_no_event_has_a_secret(lab: Lab, tmp_path: pathlib.Path) -> None:
         verbosity=3,
         envvars=environment,
         quiet=True,
+        cancel_callback=lambda: False,  # Otherwise it keeps SIGINT and SIGTERM for the rest of the test run.
     )
     events = list(run.events)
     text = "\n".join(path.read_text(errors="replace") for path in (tmp_path / "artifacts").rglob("*") if path.is_file())
