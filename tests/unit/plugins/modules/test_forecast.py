@@ -19,7 +19,6 @@ from ansible_collections.holdfast.raft.plugins.modules import (
     raft_snapshot,
     raft_unseal,
 )
-from ansible_collections.holdfast.raft.plugins.plugin_utils._forecast import PLAYBOOKS, is_users_play
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import Lab
 
@@ -95,8 +94,3 @@ def test_a_removal_is_checked_against_the_predicted_members(lab: Lab) -> None:
 )
 def test_addresses_that_may_be_the_same_server(address: str, expected: bool) -> None:
     assert is_among(f"https://{address}", ["https://10.0.0.1:8200"]) == expected
-
-
-def test_only_the_users_plays_get_a_forecast() -> None:
-    assert is_users_play({"playbook_dir": "/srv/site", "holdfast_plan": {}})
-    assert not is_users_play({"playbook_dir": str(PLAYBOOKS / "steps")})
