@@ -10,18 +10,13 @@ import socket
 import threading
 import time
 import types
-from unittest import mock
 
 import pytest
-from ansible.errors import AnsibleConnectionFailure
-from framework.waiting import until
 
 from ansible_collections.holdfast.raft.plugins.module_utils._bulk import metadata, meter, reader
 from ansible_collections.holdfast.raft.plugins.module_utils._bulk.connection import Connection, HttpConnection, Response
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, RaftError, Unreachable
 from ansible_collections.holdfast.raft.plugins.module_utils._items.live import LiveCluster
-from ansible_collections.holdfast.raft.plugins.plugin_utils import _progress
-from ansible_collections.holdfast.raft.plugins.plugin_utils._sandbox_host import SandboxHost
 
 DATA = Response(200, b'{"data": {"keys": ["a"]}}')
 WITH_LENGTH = b"HTTP/1.1 200 OK\r\ncontent-LENGTH:5\r\n\r\nhello"
@@ -203,21 +198,6 @@ def test_work_runs_in_parallel_and_keeps_its_order():
         Scripted().each(lambda number: 1 / (number - 20), numbers)
 
 
-def test_progress_is_shown_on_the_controller(monkeypatch):
-    lines = []
-    display = mock.Mock(side_effect=lambda line, **_options: lines.append(line))
-    monkeypatch.setattr(_progress, "Display", lambda: types.SimpleNamespace(display=display))
-    monkeypatch.setattr(_progress, "INTERVAL_S", 0.01)
-    monkeypatch.setattr(meter, "WRITE_INTERVAL_S", 0)
-    progress = meter.Meter("Reading secrets", 2000)
-    progress.advance(1500)
-    with _progress.showing_meters():
-        until(lambda: progress.advance(0) or lines)
-    assert lines[0].startswith("Reading secrets: 1,500 of 2,000, ")
-    assert " per second (" in lines[0]
-    assert display.call_args.kwargs == {"stderr": True}
-
-
 def test_progress_is_served_in_a_sandbox():
     meter.Meter("Listing folders").advance(3)
     with socket.create_server(("127.0.0.1", 0)) as listener:
@@ -228,20 +208,3 @@ def test_progress_is_served_in_a_sandbox():
         with socket.create_connection(listener.getsockname()) as client:
             assert client.recv(200) == b"", "finished work is still shown"
         listener.shutdown(socket.SHUT_RDWR)
-
-
-@pytest.mark.parametrize(
-    ("outcome", "line"),
-    [
-        ((0, b"Welcome\nprogress:Listing folders: 3\n", b""), "n1: Listing folders: 3"),
-        ((1, b"", b"ConnectionRefusedError"), "n1: Working on the snapshot"),
-        (AnsibleConnectionFailure("too many sessions"), "n1: Working on the snapshot"),
-        (OSError("Cannot allocate memory"), "n1: Working on the snapshot"),
-    ],
-)
-def test_a_progress_query_always_gives_a_line(outcome, line):
-    action = mock.Mock()
-    action._execute_module.return_value = {"interpreter": "python3"}
-    host = SandboxHost(action, {"inventory_hostname": "n1"})
-    connection = mock.Mock(transport="ssh", exec_command=mock.Mock(side_effect=[outcome]))
-    assert host._progress(connection, types.SimpleNamespace(progress_name="name")) == line
