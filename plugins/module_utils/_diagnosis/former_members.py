@@ -16,7 +16,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.finding i
     only_if,
     playbook,
 )
-from ansible_collections.holdfast.raft.plugins.module_utils._raft.split_brain import rival_leaders
+from ansible_collections.holdfast.raft.plugins.module_utils._raft.split_brain import describe_rivals, rival_leaders
 
 TAKE_BACK = "The playbook recover_quorum stops the old members, keeps their data aside, and joins those of the group"
 
@@ -50,7 +50,7 @@ def two_leaders(evidence: Evidence) -> t.Iterator[Diagnosis]:
     if len(recovered) != 1:
         yield Diagnosis(
             "",
-            f"{' and '.join(leaders)} each lead a copy of the cluster, and accept writes that the other never gets",
+            describe_rivals(leaders),
             "No record of a recovery shows which side is the old one. Stop all servers of the side that you give up, "
             "and run the playbook status again (docs/operate/quorum-loss.md)",
         )

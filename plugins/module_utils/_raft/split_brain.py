@@ -23,6 +23,11 @@ def rival_leaders(nodes: t.Iterable[Node]) -> list[Node]:
     return [node for node in leaders if any(_are_rivals(node, other) for other in leaders)]
 
 
+def describe_rivals(names: t.Iterable[str]) -> str:
+    """Return the sentence that names the rival leaders and the harm that they do."""
+    return f"{' and '.join(names)} each lead a copy of the cluster, and accept writes that the other never gets"
+
+
 def _are_rivals(one: Node, other: Node) -> bool:
     """Return whether two leaders are different servers of one cluster.
 

@@ -10,7 +10,11 @@ import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._api.models import Node
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._raft.split_brain import rival_leaders, still_lost
+from ansible_collections.holdfast.raft.plugins.module_utils._raft.split_brain import (
+    describe_rivals,
+    rival_leaders,
+    still_lost,
+)
 from ansible_collections.holdfast.raft.plugins.module_utils._results import NodeStatus, Preflight
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.hosts import api_address
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.evidence import from_mapping
@@ -55,6 +59,18 @@ def check_one_leader(plan: Plan, run_module: RunModule, hosts: t.Iterable[str]) 
     """Raise RaftError if two of the hosts lead. The run would reach only one of them, and maybe the wrong one."""
     if leaders := rivals(plan, run_module, hosts):
         raise two_leaders_error(leaders)
+
+
+def warnings(plan: Plan, run_module: RunModule, hosts: t.Iterable[str]) -> list[str]:
+    """Return a warning if two of the hosts lead, or if the check fails. This is for a run that must not stop now."""
+    try:
+        leaders = rivals(plan, run_module, hosts)
+    except RaftError as exc:
+        return [f"The check for a second leader failed, so run the playbook status afterwards: {exc}"]
+    if not leaders:
+        return []
+    remedy = "Stop all servers of the side that you give up. Until then, most playbooks refuse to run"
+    return [f"{describe_rivals(leaders)}. {remedy}"]
 
 
 def lost_members(plan: Plan, preflight: Preflight) -> set[str]:

@@ -163,12 +163,7 @@ def plan_report(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanR
 
     Two leaders stop a run only before it has changed anything.
     """
-    warnings = []
-    if rivals := leaders.rivals(plan, run_module, [*plan.wanted, *plan.leavers]):
-        warnings.append(
-            f"{' and '.join(rivals)} each lead a copy of the cluster, and accept writes that the other never gets. "
-            "Stop all servers of the side that you give up. Until then, most playbooks refuse to run"
-        )
+    warnings = leaders.warnings(plan, run_module, [*plan.wanted, *plan.leavers])
     return {**restore(plan, run_module, earlier), "warnings": warnings}
 
 

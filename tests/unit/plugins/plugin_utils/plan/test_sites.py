@@ -152,6 +152,21 @@ def test_a_restore_finishes_and_warns_if_it_has_made_a_copy_of_a_retired_cluster
     assert ["n1 and n2 each lead a copy" in warning for warning in result["warnings"]] == warned
 
 
+def test_a_restore_finishes_and_warns_if_the_check_for_a_second_leader_fails():
+    servers = Servers(raft_info=members("n2", "n3"))
+
+    def run_module(module, **options):
+        if options.get("nodes_only"):
+            raise RaftError("the proxy has closed the connection")
+        return servers(module, **options)
+
+    run = plan("restore", groups={"holdfast_retired": ["n1"]})
+    result = run_step(run, "plan_report", {"playbook": "restore", "source": {}, "roles_before": {}}, run_module)
+    assert result["has_token"]
+    (warning,) = result["warnings"]
+    assert warning.endswith("run the playbook status afterwards: the proxy has closed the connection")
+
+
 def test_shrink_removes_only_the_old_side():
     servers = Servers(statuses=leading("n1", "n2"), raft_info=members("n2", "n3"))
     result = step("shrink", "plan")(plan("shrink", holdfast_remove="n1"), servers, {})
