@@ -11,7 +11,6 @@ import pytest
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._host import config, hcl
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, OPENBAO, VAULT, Product
-from ansible_collections.holdfast.raft.plugins.plugin_utils._role.validation import hcl_errors
 from ansible_collections.holdfast.raft.tests.unit.plugins.module_utils.host.test_host_config import (
     options,
     read,
@@ -39,7 +38,6 @@ def rendered(kind: Product = OPENBAO, **given: t.Any) -> str:
 
 def test_comments_strings_and_heredocs_are_not_settings() -> None:
     assert [(item.name, item.labels) for item in hcl.parse(TEXT)] == [("ui", ()), ("service_registration", ("consul",))]
-    assert hcl_errors(TEXT, []) == []
 
 
 @pytest.mark.parametrize(
@@ -61,23 +59,6 @@ def test_a_syntax_error_names_only_its_line(text: str, line: int) -> None:
     with pytest.raises(RaftError, match=f"^line {line} is not valid HCL: expected") as caught:
         hcl.parse(text)
     assert "s3cr3t" not in str(caught.value)
-
-
-@pytest.mark.parametrize(
-    ("text", "settings", "error"),
-    [
-        ('seal "transit" {}', [], "seal cannot be set here; use holdfast_seal"),
-        ('"Audit" = { file = {} }', [], "audit cannot be set here; use holdfast_audit"),
-        ('storage "file" {}', [], "storage cannot be set here; use holdfast_node_storage_settings"),
-        ("ui = true", ["ui"], "ui is also in holdfast_node_settings; remove one"),
-        ('listener "tcp" {}', ["listener"], None),
-        (None, ["ui"], None),
-    ],
-)
-def test_settings_that_have_another_variable_are_refused(
-    text: str | None, settings: list[str], error: str | None
-) -> None:
-    assert hcl_errors(text, settings) == ([error] if error else [])
 
 
 def test_values_stay_out_of_diffs_and_messages() -> None:

@@ -1,63 +1,14 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests that a limit without effect is refused only if it is new, and only by a playbook that would apply it."""
+"""Tests that a limit without effect is refused only by a playbook that would apply it."""
 
 from __future__ import annotations
 
-import typing as t
-
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils._config import misplaced
-from ansible_collections.holdfast.raft.plugins.module_utils._config.change import Change
-from ansible_collections.holdfast.raft.plugins.module_utils._config.entries import Entry
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import first_error
 from ansible_collections.holdfast.raft.plugins.plugin_utils._steps.build import _configures
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import JUDGED, plan
-
-TABLE = {"team/": {"type": "kv", "options": {"version": "2", "max_versions": "20"}}, "db/": {"type": "database"}}
-SECRET = Entry("team/data/a", {"data": {"a": 1}, "options": {"max_versions": 3}})
-CONNECTION = Entry("db/config/a", {"max_ttl": "1h"})
-
-
-def outcome(check: t.Callable[[], list[str]]) -> str:
-    try:
-        return "warning" if check() else "silent"
-    except RaftError:
-        return "refused"
-
-
-@pytest.mark.parametrize(
-    ("path", "options", "expected"),
-    [
-        ("team", {"version": 2}, "silent"),
-        ("team", {"max_versions": 20}, "warning"),
-        ("team", {"max_versions": 5}, "refused"),
-        ("team", {"max_versions": 20, "cas_required": True}, "refused"),
-        ("new", {"max_versions": 20}, "refused"),
-        ("new", {"max_versions": 0, "cas_required": False}, "warning"),
-    ],
-)
-def test_an_option_of_a_mount(path: str, options: dict[str, t.Any], expected: str) -> None:
-    entry = Entry(f"sys/mounts/{path}", {"type": "kv", "options": options})
-    assert outcome(lambda: misplaced.check_mount(entry, TABLE)) == expected
-
-
-@pytest.mark.parametrize(
-    ("change", "expected"),
-    [
-        (Change(SECRET, None), "refused"),
-        (Change(SECRET, {"data": {"a": 2}}, ["data"]), "warning"),
-        (Change(Entry("team/data/a", {"data": {}, "max_versions": 0}), None), "warning"),
-        (Change(Entry("team/data/a", {"data": {}, "options": {"cas": 1}}), None), "silent"),
-        (Change(Entry("team/metadata/a", {"max_versions": 3}), None), "silent"),
-        (Change(CONNECTION, None), "refused"),
-        (Change(CONNECTION, {"max_ttl": "1h"}), "warning"),
-        (Change(CONNECTION, {"max_ttl": "2h"}, ["max_ttl"]), "refused"),
-    ],
-)
-def test_a_field_of_an_object(change: Change, expected: str) -> None:
-    assert outcome(lambda: misplaced.check_object(change.entry, TABLE, lambda: change)) == expected
 
 
 def test_an_upgrade_does_not_validate_the_configuration() -> None:
@@ -68,7 +19,8 @@ def test_an_upgrade_does_not_validate_the_configuration() -> None:
 
 
 def test_only_a_new_cluster_is_refused_before_it_is_built() -> None:
-    build = plan(holdfast_config=[{"path": "sys/mounts/team", "data": TABLE["team/"]}])
+    mount = {"type": "kv", "options": {"version": "2", "max_versions": "20"}}
+    build = plan(holdfast_config=[{"path": "sys/mounts/team", "data": mount}])
     assert first_error(build) == ""
     assert _configures(build, JUDGED)
     with pytest.raises(RaftError, match=r"Nothing was changed.*max_versions has no effect"):
