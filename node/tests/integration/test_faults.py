@@ -351,7 +351,8 @@ def test_a_removal_that_would_need_a_full_disk_is_refused(
         return str(answer.json["errors"][0])
 
     wait_for(
-        lambda: leader.get("sys/storage/raft/autopilot/state").data["failure_tolerance"] == 0, "n3 counts as failed"
+        lambda: not leader.get("sys/storage/raft/autopilot/state").data["servers"]["n3"]["healthy"],
+        "n3 counts as failed",
     )
     assert refusal() == "only 1 of 2 voters would have free disk space: free some space on n3, or remove it first"
     assert put(leader, "a", "still served") == 200

@@ -291,6 +291,22 @@ def test_a_change_that_needs_a_full_disk_is_refused_unless_one_is_needed_already
     assert leader.raft.history.latest.voters == {leader.id, small}
 
 
+def test_a_short_silence_does_not_allow_a_change_that_needs_a_full_disk() -> None:
+    stage = Stage(19, random.Random(19), 3)
+    world, leader = stage.world, stage.leader
+    small, silent = stage.others(leader.id)
+    full(world.nodes[small])
+    stage.run(1.0)
+    world.drops.append(lambda source, _target, _message: source == silent)
+    stage.run(0.3)
+    with pytest.raises(RefusedError, match="only 1 of 2 voters would have free disk space"):
+        leader.raft.propose_change(lambda old: membership.remove(old, silent), lambda _result, _reason: None)
+    stage.run(1.0)
+    world.change(leader, lambda old: membership.remove(old, silent))
+    stage.run(1.0)
+    assert leader.raft.history.latest.voters == {leader.id, small}
+
+
 @pytest.mark.parametrize("seed", range(20, 26))
 def test_leaders_rejected_by_one_server_do_not_trade_leadership_rapidly(seed: int) -> None:
     """Two servers were removed and re-added while it was down. It rejects both, so a third must bring it up to date."""

@@ -119,7 +119,7 @@ class Leadership:
         server returns.
 
         The change also must not break up a quorum of voters with free disk space. If there is no such quorum now, the
-        change is allowed, because it may help to create one.
+        change is allowed, because it may help to create one. A voter that has only just fallen silent still counts.
         """
         raft, limit = self.raft, self.raft.timing.heartbeat * 3
         here = {peer for peer, p in self.progress.items() if p.reachable(now, limit)} | {raft.node_id}
@@ -129,7 +129,7 @@ class Leadership:
             return f"{reach}: bring {gone} back, or remove it first"
         roomy = {peer for peer, p in self.progress.items() if p.writable} | ({raft.node_id} if raft.roomy() else set())
         able = here & roomy
-        if quorum.reached(voters, able) or not quorum.reached(raft.history.latest.voters, able):
+        if quorum.reached(voters, able) or not self.has_room(now, own=raft.roomy()):
             return None
         room = f"only {len(voters & able)} of {len(voters)} voters would have free disk space"
         return f"{room}: free some space on {', '.join(sorted(voters - able))}, or remove it first"
