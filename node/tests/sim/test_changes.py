@@ -251,7 +251,8 @@ def test_a_re_added_server_remembers_its_membership_across_a_restart() -> None:
     assert not target.raft.removed
 
 
-def test_a_change_that_too_few_voters_could_commit_is_refused() -> None:
+@pytest.mark.parametrize("learners", [(), ("n7",)])
+def test_a_change_that_too_few_voters_could_commit_is_refused(learners: tuple[str, ...]) -> None:
     """The change would take effect at once.
 
     The leader would step down, and none could be elected until a dead server returns.
@@ -259,6 +260,10 @@ def test_a_change_that_too_few_voters_could_commit_is_refused() -> None:
     stage = Stage(19, random.Random(19), 3)
     world, leader = stage.world, stage.leader
     dead, alive = stage.others(leader.id)
+    for name in learners:
+        world.add(name)
+        world.change(leader, add_learner(name))
+        assert stage.until(stage.agreed, 3)
     world.nodes[dead].kill()
     stage.run(1.0)
     for change in (
@@ -268,41 +273,30 @@ def test_a_change_that_too_few_voters_could_commit_is_refused() -> None:
         with pytest.raises(RefusedError, match=f"only 1 of 2 voters would be reachable: bring {dead} back") as refusal:
             leader.raft.propose_change(change, lambda _result, _reason: None)
         assert refusal.value.passing
+    before = leader.raft.history.latest_index
     world.change(leader, lambda old: membership.remove(old, dead))
-    assert stage.until(lambda: leader.raft.commit >= leader.raft.history.latest_index > 2, 2)
+    assert stage.until(lambda: leader.raft.commit >= leader.raft.history.latest_index > before, 2)
     assert leader.raft.history.latest.voters == {leader.id, alive}
 
 
-def test_a_change_that_needs_a_full_disk_is_refused_unless_one_is_needed_already() -> None:
+@pytest.mark.parametrize("silence", [0.0, 0.3])
+def test_a_change_that_needs_a_full_disk_is_refused_unless_one_is_needed_already(silence: float) -> None:
     """Removing a healthy server would block all writes if a remaining voter has a full disk (seed 709644)."""
     stage = Stage(19, random.Random(19), 3)
     world, leader = stage.world, stage.leader
     small, alive = stage.others(leader.id)
     full(world.nodes[small])
     stage.run(1.0)
+    world.drops.append(lambda source, _target, _message: source == alive)
+    stage.run(silence)
     with pytest.raises(
         RefusedError, match=f"only 1 of 2 voters would have free disk space: free some space on {small}"
     ):
         leader.raft.propose_change(lambda old: membership.remove(old, alive), lambda _result, _reason: None)
+    world.drops.clear()
     full(world.nodes[alive])
     stage.run(1.0)
     world.change(leader, lambda old: membership.remove(old, alive))
-    stage.run(1.0)
-    assert leader.raft.history.latest.voters == {leader.id, small}
-
-
-def test_a_short_silence_does_not_allow_a_change_that_needs_a_full_disk() -> None:
-    stage = Stage(19, random.Random(19), 3)
-    world, leader = stage.world, stage.leader
-    small, silent = stage.others(leader.id)
-    full(world.nodes[small])
-    stage.run(1.0)
-    world.drops.append(lambda source, _target, _message: source == silent)
-    stage.run(0.3)
-    with pytest.raises(RefusedError, match="only 1 of 2 voters would have free disk space"):
-        leader.raft.propose_change(lambda old: membership.remove(old, silent), lambda _result, _reason: None)
-    stage.run(1.0)
-    world.change(leader, lambda old: membership.remove(old, silent))
     stage.run(1.0)
     assert leader.raft.history.latest.voters == {leader.id, small}
 

@@ -52,7 +52,7 @@ def leaders_hand_over_to_sealed_servers(patch: Patch) -> None:
 
 @mutant("who counts")
 def learners_could_commit_a_change(patch: Patch) -> None:
-    edit(patch, Leadership, "change_refusal", "quorum.reached(voters, here)", "len(here) >= quorum.majority(voters)")
+    edit(patch, Leadership, "change_refusal", "quorum.reached(voters, ", "quorum.majority(voters) <= len(", times=2)
 
 
 @mutant("who counts")

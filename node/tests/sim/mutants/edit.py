@@ -13,12 +13,12 @@ from typing import Any
 from tests.sim.mutants.registry import Patch
 
 
-def edit(patch: Patch, owner: Any, name: str, old: str, new: str) -> None:
-    """Replace `old` with `new` in the source of `owner.name`. Raise LookupError unless `old` occurs exactly once."""
+def edit(patch: Patch, owner: Any, name: str, old: str, new: str, times: int = 1) -> None:
+    """Replace `old` with `new` in the source of `owner.name`. Raise LookupError unless `old` occurs `times` times."""
     plain = inspect.getattr_static(owner, name)
     function: Any = plain.fget if isinstance(plain, property) else getattr(plain, "__func__", plain)
     source = textwrap.dedent(inspect.getsource(function))
-    if source.count(old) != 1:
+    if source.count(old) != times:
         raise LookupError(f"{name} has changed: {old!r} is in it {source.count(old)} times")
     module = sys.modules[function.__module__]
     made: dict[str, Any] = {}
