@@ -1006,6 +1006,9 @@ releases:
       - playbooks, raft_host_info - a server is found although its configuration was
         deleted, and values with a backslash or several lines in its environment file
         are read as systemd reads them.
+      - raft_snapshot, restore - if an OpenBao or Vault leader with unseal keys seals
+        itself because the restore has failed, the run says so at once instead of
+        timing out.
       - recover_quorum - it no longer waits ten seconds for the lost leader. Its firewall
         rules let the lost members of holdfast connect, so that they stop serving.
       - recover_secrets - a secret that cannot be read or written no longer stops

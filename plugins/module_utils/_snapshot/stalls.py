@@ -63,3 +63,14 @@ def silent_leader(url: str, seconds: float) -> RaftError:
         "raft active node', Vault is in a deadlock, and its data is probably unchanged: kill it, start it, unseal it "
         "with its own keys, and restore again"
     )
+
+
+def sealed_leader(url: str) -> RaftError:
+    """Return the error for a leader that a snapshot with the cluster's own keys has sealed.
+
+    Unsealing it is not enough, because another server may have become leader with the old data.
+    """
+    return RaftError(
+        f"{url} has sealed itself because the restore failed, for example at a change of leader. Its log has the "
+        "cause. The servers may have different data now: unseal it, and restore again"
+    )

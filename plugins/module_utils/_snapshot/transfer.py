@@ -542,6 +542,9 @@ class Restore:
                     self.opened = True
         if removed := [node.url for node in nodes if node.removed and self._is_vault(node.url)]:
             raise stalls.removed_by_original(removed)
+        should_stay_unsealed = not self.foreign and not self.holdfast and self.contents.seal_type == "shamir"
+        if should_stay_unsealed and any(node.url == leader and node.reachable and node.sealed for node in nodes):
+            raise stalls.sealed_leader(leader)
         if self.foreign and self.shares:
             for_each([node.url for node in nodes if node.reachable and node.sealed], self._open)
         return nodes

@@ -323,6 +323,14 @@ def test_a_vault_that_hangs_after_the_upload_is_named(lab, cluster, foreign, pat
     assert "opened" not in caught.value.result
 
 
+def test_a_leader_that_seals_itself_during_a_restore_is_named(lab, cluster, path, monkeypatch):
+    run(lab.params(cluster, path=str(path)))
+    leader = lab.nodes[cluster.leader].url
+    reporting(monkeypatch, lambda node: dataclasses.replace(node, sealed=node.url == leader))
+    with pytest.raises(ModuleFailed, match=f"{leader} has sealed itself.*restore again; the state before the restore"):
+        run(lab.params(cluster, path=str(path), state="restored", wait_timeout=5))
+
+
 def test_a_vault_that_has_removed_itself_is_named(lab, cluster, path, monkeypatch):
     run(lab.params(cluster, path=str(path)))
     standby = lab.nodes["n2"].url
