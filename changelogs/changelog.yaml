@@ -977,8 +977,6 @@ releases:
         restriction that they would ignore.
       - node - autopilot no longer undoes the demotion of a server that it was about
         to promote.
-      - node - the cluster port closes and logs every connection that it evicts in
-        a flood, and accepting them no longer delays the server's other work.
       - node - the command line reads files in UTF-16 or with a byte order mark, and
         the server ignores such a mark before a policy or the input of transit. ``KEY=@FILE``
         converts UTF-16 with a warning, and still sends UTF-8 unchanged.

@@ -12,6 +12,7 @@ import sys
 from pathlib import Path
 from typing import Any
 
+from holdfast.eventloop.watchdog import new_event_loop
 from holdfast.storage.raft.backend import RaftStorage
 from holdfast.storage.raft.settings import RaftSettings
 from holdfast.telemetry import setup_logging
@@ -53,4 +54,5 @@ async def main(path: str, node_id: str, port: str) -> None:
 
 
 if __name__ == "__main__":
-    asyncio.run(main(*sys.argv[1:]))
+    with asyncio.Runner(loop_factory=new_event_loop) as runner:  # as in the server
+        runner.run(main(*sys.argv[1:]))

@@ -7,6 +7,7 @@ import asyncio
 import contextlib
 import json
 import os
+import signal
 import socket
 import ssl
 import struct
@@ -98,6 +99,15 @@ class Host:
             if line.startswith("VmRSS:"):
                 return int(line.split()[1]) * 1024
         raise AssertionError("no VmRSS")
+
+    @contextlib.contextmanager
+    def paused(self) -> Iterator[None]:
+        """Keep the server from running during the block."""
+        self.process.send_signal(signal.SIGSTOP)
+        try:
+            yield
+        finally:
+            self.process.send_signal(signal.SIGCONT)
 
     def close(self) -> None:
         assert self.process.stdin is not None
@@ -417,7 +427,8 @@ def test_a_member_has_one_connection_whatever_it_sends(host: Host) -> None:
 def test_a_flood_of_handshakes_keeps_no_member_out(host: Host) -> None:
     before = host.memory()
     with contextlib.ExitStack() as stack, unharmed(host, words="too many handshakes", writes=1):
-        raws = [stack.enter_context(socket.create_connection(("127.0.0.1", host.port), 5)) for _ in range(400)]
+        with host.paused():  # All connections arrive at once.
+            raws = [stack.enter_context(socket.create_connection(("127.0.0.1", host.port), 5)) for _ in range(400)]
         with host.greet("n3") as connection:
             connection.settimeout(3)  # their timeout has not expired yet
             assert connection.recv(5)[4] == HELLO

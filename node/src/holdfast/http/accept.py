@@ -19,12 +19,13 @@ from itertools import islice
 from operator import itemgetter
 from typing import Any
 
-from holdfast.consensus.transport.accept import ACCEPTS_PER_ITERATION, hand_over, readable, task_error
+from holdfast.consensus.transport.accept import hand_over, readable
 from holdfast.eventloop.fair_share import FairScheduler
 from holdfast.http import tls
 
 _BACKLOG = 2048
 _EVICTION_DIVISOR = 256  # One in this many connections is evicted at a time.
+_ACCEPTS_PER_ITERATION = 64  # Connections accepted in one iteration of the event loop.
 _HANDSHAKE_TIMEOUT_S = 5.0
 _ACCEPT_PAUSE_S = 1.0  # Accepting pauses for this long when the system has no descriptor left.
 _RESERVED_DESCRIPTORS = 128  # Descriptors reserved for the WAL, the state files and the peers.
@@ -33,6 +34,19 @@ _MAX_CONNECTIONS = 16_384
 # The size to which the buffers of one TLS connection can grow. All connections together may use half of the machine's
 # memory.
 _CONNECTION_BUFFER_BYTES = 640 * 1024
+
+
+def task_error(task: asyncio.Task[None]) -> BaseException | None:
+    """Return the exception of a finished task, or None.
+
+    Its traceback is dropped, because the frames refer to the task and would form a reference cycle.
+    """
+    try:
+        task.result()  # Unlike `exception`, this releases the task's traceback.
+    except BaseException as failure:
+        failure.__traceback__ = failure.__cause__ = failure.__context__ = None
+        return failure
+    return None
 
 
 def raise_descriptor_limit() -> None:
@@ -132,7 +146,7 @@ class Acceptor:
             self._spare = None
 
     def _accept(self) -> None:
-        for _ in range(ACCEPTS_PER_ITERATION):
+        for _ in range(_ACCEPTS_PER_ITERATION):
             if self._ssl is None and self._opening and self._slots.taken >= self._slots.total:
                 return  # They open in the next loop iteration, and can then be evicted before any used connection.
             try:

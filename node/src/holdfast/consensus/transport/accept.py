@@ -13,13 +13,11 @@ import socket
 import ssl
 from collections import Counter
 from collections.abc import Callable, Collection, Coroutine
-from functools import partial
 from typing import Any
 
 from holdfast.consensus.transport.reject_log import refusals
 from holdfast.eventloop.fair_share import FairScheduler
 
-ACCEPTS_PER_ITERATION = 64  # connections accepted in one iteration of the event loop
 MAX_HANDSHAKES = 256
 MAX_HANDSHAKES_PER_ADDRESS = 192  # handshakes per IP address; the remaining slots stay available to other addresses
 
@@ -122,62 +120,43 @@ class Acceptor:
         return task
 
     async def _accept(self, listener: socket.socket) -> None:
+        loop = asyncio.get_running_loop()
         while True:
-            for _ in range(ACCEPTS_PER_ITERATION):
-                await self._accept_one(listener)
-            await asyncio.sleep(0)  # `sock_accept` does not yield to other tasks while connections are waiting
+            try:
+                connection, address = await loop.sock_accept(listener)
+            except OSError as error:  # out of file descriptors, or the peer disconnected before it was accepted
+                refusals.note("", "", f"cannot accept: {error.strerror}")
+                await asyncio.sleep(0.1)
+                continue
+            task = self._spawn(self._greet(connection, address))
+            task.add_done_callback(self._handshakes.leave)
+            victim = self._handshakes.enter(task, address[0])
+            if victim is not None:
+                victim.cancel("too many handshakes under way")
 
-    async def _accept_one(self, listener: socket.socket) -> None:
+    async def _greet(self, connection: socket.socket, source: tuple[Any, ...]) -> None:
+        address = str(source)
         try:
-            connection, address = await asyncio.get_running_loop().sock_accept(listener)
-        except OSError as error:  # out of file descriptors, or the peer disconnected before it was accepted
-            refusals.note("", "", f"cannot accept: {error.strerror}")
-            await asyncio.sleep(0.1)
-            return
-        task = self._spawn(self._shake_hands(connection, address[0]))
-        task.add_done_callback(partial(self._finished, connection, str(address)))
-        victim = self._handshakes.enter(task, address[0])
-        if victim is not None:
-            victim.cancel("too many handshakes under way")
+            await self._shake_hands(connection, source[0])
+        except ssl.SSLError as error:  # verify_message explains what is wrong with a certificate
+            refusals.note("", address, getattr(error, "verify_message", "") or (error.reason or str(error)).lower())
+        except TimeoutError:
+            refusals.note("", address, f"no handshake in {self._handshake:.0f} s")
+        except OSError as error:
+            refusals.note("", address, f"no handshake: {error or 'the connection was closed'}")
+        except asyncio.CancelledError as error:
+            refusals.note("", address, str(error))
+            raise
 
     async def _shake_hands(self, connection: socket.socket, host: str) -> None:
-        async with asyncio.timeout(self._handshake):
-            await readable(connection)  # do not allocate 300 KiB of TLS buffers for a silent peer
-            await self._rounds.turn(host)
-            await hand_over(connection, self._factory(), self.context)
-
-    def _finished(self, connection: socket.socket, address: str, task: asyncio.Task[None]) -> None:
-        """Close and log a connection whose handshake failed.
-
-        The task cannot do this itself, because it may be evicted before it starts.
-        """
-        self._handshakes.leave(task)
-        error = task_error(task)
-        if error is not None:
+        try:
+            async with asyncio.timeout(self._handshake):
+                await readable(connection)  # do not allocate 300 KiB of TLS buffers for a silent peer
+                await self._rounds.turn(host)
+                await hand_over(connection, self._factory(), self.context)
+        except BaseException:
             connection.close()
-            refusals.note("", address, self._reason(error))
-
-    def _reason(self, error: BaseException) -> str:
-        if isinstance(error, ssl.SSLError):  # verify_message explains what is wrong with a certificate
-            return getattr(error, "verify_message", "") or (error.reason or str(error)).lower()
-        if isinstance(error, TimeoutError):
-            return f"no handshake in {self._handshake:.0f} s"
-        if isinstance(error, asyncio.CancelledError):
-            return str(error) or "the server is stopping"
-        return f"no handshake: {str(error) or 'the connection was closed'}"
-
-
-def task_error(task: asyncio.Task[None]) -> BaseException | None:
-    """Return the exception of a finished task, or None.
-
-    Its traceback is dropped, because the frames refer to the task and would form a reference cycle.
-    """
-    try:
-        task.result()  # Unlike `exception`, this releases the task's traceback.
-    except BaseException as failure:
-        failure.__traceback__ = failure.__cause__ = failure.__context__ = None
-        return failure
-    return None
+            raise
 
 
 async def hand_over(connection: socket.socket, protocol: Any, context: ssl.SSLContext | None) -> None:

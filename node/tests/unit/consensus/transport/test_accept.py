@@ -4,18 +4,14 @@
 from __future__ import annotations
 
 import asyncio
-import contextlib
 import socket
 import ssl
-from collections.abc import AsyncIterator
 from pathlib import Path
 from typing import Any
 
 import pytest
 
-from holdfast.consensus.transport import accept
 from holdfast.consensus.transport.accept import MAX_HANDSHAKES, MAX_HANDSHAKES_PER_ADDRESS, Handshakes, hand_over
-from holdfast.consensus.transport.reject_log import RejectLog
 from tests.certificates import issue
 
 
@@ -70,36 +66,3 @@ async def test_a_handshake_evicted_as_it_completes_leaks_no_descriptor(tmp_path:
     await asyncio.sleep(0.01)
     assert here.fileno() == -1
     shaken.close()
-
-
-@contextlib.asynccontextmanager
-async def acceptor_with_backlog(count: int) -> AsyncIterator[tuple[accept.Acceptor, list[socket.socket]]]:
-    """Yield an acceptor that has not run yet, and `count` silent clients that wait for it."""
-    listeners = accept.listening("127.0.0.1", 0)
-    with contextlib.ExitStack() as stack:
-        clients = [stack.enter_context(socket.create_connection(listeners[0].getsockname())) for _ in range(count)]
-        acceptor = accept.Acceptor(asyncio.Protocol, ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER), handshake=600)
-        acceptor.start(listeners)
-        try:
-            yield acceptor, clients
-        finally:
-            await acceptor.stop()
-
-
-async def test_a_connection_evicted_before_its_handshake_starts_is_closed_and_logged(
-    monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
-) -> None:
-    monkeypatch.setattr(accept, "MAX_HANDSHAKES_PER_ADDRESS", 2)
-    monkeypatch.setattr(accept, "refusals", RejectLog())
-    async with acceptor_with_backlog(5) as (_, clients):
-        for client in clients[:3]:
-            client.settimeout(30)
-            assert await asyncio.to_thread(client.recv, 1) == b""
-        reasons = [record.fields["reason"] for record in caplog.records if record.name == "holdfast.cluster"]
-        assert reasons == ["too many handshakes under way"] * 3
-
-
-async def test_a_full_backlog_does_not_hold_the_event_loop() -> None:
-    async with acceptor_with_backlog(100) as (acceptor, _):
-        await asyncio.sleep(0)
-        assert 0 < len(acceptor._handshakes) < 100
