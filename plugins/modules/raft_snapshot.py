@@ -345,7 +345,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import Archi
 from ansible_collections.holdfast.raft.plugins.module_utils._products import Product
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import seal_key_from_file
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import archive as snapshot_archive
-from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import compatibility, conversion, transfer
+from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import compatibility, conversion, stalls, transfer
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata import SnapshotContents
 
 
@@ -569,7 +569,7 @@ def perform(module: AnsibleModule, job: transfer.Restore, leader: Client, losses
         advice = ""
         if job.backup_file:
             advice += f"; the state before the restore is in {job.backup_file}"
-        if job.audit_advice and isinstance(exc, TimedOut):
+        if job.audit_advice and isinstance(exc, (TimedOut, stalls.SealedLeader)):
             advice += f". {job.audit_advice}"
         if not advice:
             raise

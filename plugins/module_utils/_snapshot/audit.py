@@ -15,7 +15,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._products import OPE
 
 DECLARED = "audit-config"  # The field `table` of a stored device that came from a block.
 LIKELY_CAUSE = (
-    "If the servers are unsealed but none leads, an audit device is the likely cause, and their logs say 'post-unseal "
+    "If no server leads once all are unsealed, an audit device is the likely cause, and their logs say 'post-unseal "
     "setup failed'. If that line names a device in the configuration, remove its audit block on every server, restart "
     "them, and unseal them with the snapshot's keys. Then run this restore again, and build, which says what "
     "holdfast_audit needs. If it says 'failed to setup audit table', let the servers write the snapshot's audit log "

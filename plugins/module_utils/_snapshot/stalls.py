@@ -65,12 +65,16 @@ def silent_leader(url: str, seconds: float) -> RaftError:
     )
 
 
-def sealed_leader(url: str) -> RaftError:
-    """Return the error for a leader that a snapshot with the cluster's own keys has sealed.
+class SealedLeader(RaftError):
+    """The leader is sealed, although the snapshot has the cluster's own keys."""
+
+
+def sealed_leader(url: str) -> SealedLeader:
+    """Return the error for a leader that has sealed itself because it could not finish a restore.
 
     Unsealing it is not enough, because another server may have become leader with the old data.
     """
-    return RaftError(
-        f"{url} has sealed itself because the restore failed, for example at a change of leader. Its log has the "
-        "cause. The servers may have different data now: unseal it, and restore again"
+    return SealedLeader(
+        f"{url} is sealed, probably because the restore has failed, for example at a change of leader. Its log has the "
+        "cause. The servers may have different data now. Unseal that server, remove the cause, and restore again"
     )

@@ -224,7 +224,7 @@ class Restore:
     foreign: bool = False
     backup_file: str = ""
     holdfast: bool = False
-    audit_advice: str = ""  # for a timeout that an audit device may have caused
+    audit_advice: str = ""  # for a timeout or a sealed leader that an audit device may have caused
     sealing: bool = False  # whether the restore seals the servers
     opened: bool = False  # whether a server has accepted the snapshot's keys, so that only those are valid
     silent_since: float = 0.0  # the monotonic time since which the leader has not responded

@@ -327,7 +327,13 @@ def test_a_leader_that_seals_itself_during_a_restore_is_named(lab, cluster, path
     run(lab.params(cluster, path=str(path)))
     leader = lab.nodes[cluster.leader].url
     reporting(monkeypatch, lambda node: dataclasses.replace(node, sealed=node.url == leader))
-    with pytest.raises(ModuleFailed, match=f"{leader} has sealed itself.*restore again; the state before the restore"):
+
+    def expect_audit_trouble(job: transfer.Restore, *_arguments: t.Any) -> list[str]:
+        job.audit_advice = "Check the audit devices"
+        return []
+
+    monkeypatch.setattr(transfer.Restore, "examine_audit", expect_audit_trouble)
+    with pytest.raises(ModuleFailed, match=f"^{leader} is sealed, probably.*restore again.*Check the audit devices"):
         run(lab.params(cluster, path=str(path), state="restored", wait_timeout=5))
 
 
