@@ -982,8 +982,8 @@ releases:
         converts UTF-16 with a warning, and still sends UTF-8 unchanged.
       - node - the errors for a PKCS 7 chain, an SSH key in another form, too much
         JSON and too many versions of a transit key name the remedy.
-      - node - while one voter's disk is full, a healthy voter can no longer be removed
-        just because its last response is 150 ms old. That blocked all writes.
+      - node - a healthy voter that is briefly silent can no longer be removed while
+        another voter's disk is full. Removing it blocked all writes.
       - node - the leader cancels a large forwarded request that its standby has abandoned.
       - node - transit restores every backup that it makes, and decrypts every batch
         that it encrypts. An ECDSA key signs a ``prehashed`` input of any SHA-2 size

@@ -66,7 +66,7 @@ def warnings(plan: Plan, run_module: RunModule, hosts: t.Iterable[str]) -> list[
     try:
         leaders = rivals(plan, run_module, hosts)
     except RaftError as exc:
-        return [f"The check for a second leader failed, so run the playbook status afterwards: {exc}"]
+        return [f"The check for a second leader failed ({exc}). Run the playbook status afterwards"]
     if not leaders:
         return []
     remedy = "Stop all servers of the side that you give up. Until then, most playbooks refuse to run"

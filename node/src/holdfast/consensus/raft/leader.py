@@ -119,7 +119,8 @@ class Leadership:
         server returns.
 
         The change also must not break up a quorum of voters with free disk space. If there is no such quorum now, the
-        change is allowed, because it may help to create one. A voter that has only just fallen silent still counts.
+        change is allowed, because it may help to create one. A briefly silent voter still counts toward the present
+        quorum.
         """
         raft, limit = self.raft, self.raft.timing.heartbeat * 3
         here = {peer for peer, p in self.progress.items() if p.reachable(now, limit)} | {raft.node_id}

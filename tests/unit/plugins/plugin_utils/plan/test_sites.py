@@ -164,7 +164,7 @@ def test_a_restore_finishes_and_warns_if_the_check_for_a_second_leader_fails():
     result = run_step(run, "plan_report", {"playbook": "restore", "source": {}, "roles_before": {}}, run_module)
     assert result["has_token"]
     (warning,) = result["warnings"]
-    assert warning.endswith("run the playbook status afterwards: the proxy has closed the connection")
+    assert warning.endswith("(the proxy has closed the connection). Run the playbook status afterwards")
 
 
 def test_shrink_removes_only_the_old_side():
