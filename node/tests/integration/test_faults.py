@@ -347,6 +347,8 @@ def test_a_removal_that_would_need_a_full_disk_is_refused(
 
     def refusal() -> str | None:
         answer = leader.post("sys/storage/raft/remove-peer", {"server_id": healthy}, timeout=30.0)
+        if answer.status in (500, 503):  # An election has interrupted the request.
+            return None
         assert answer.status == 400, "the server that the writes need was removed"
         return str(answer.json["errors"][0])
 
@@ -354,7 +356,9 @@ def test_a_removal_that_would_need_a_full_disk_is_refused(
         lambda: not leader.get("sys/storage/raft/autopilot/state").data["servers"]["n3"]["healthy"],
         "n3 counts as failed",
     )
-    assert refusal() == "only 1 of 2 voters would have free disk space: free some space on n3, or remove it first"
+    reason = wait_for(refusal, "the removal is refused")
+    assert reason == "only 1 of 2 voters would have free disk space: free some space on n3, or remove it first"
+    assert healthy in cluster.configuration()
     assert put(leader, "a", "still served") == 200
     filler.unlink()
     body = {"server_id": healthy}

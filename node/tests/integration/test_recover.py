@@ -60,10 +60,14 @@ def rejoin(cluster: ServerGroup, server: Server, leader: Server) -> None:
     cluster.join(server, leader)
 
 
-def stop_caught_up(server: Server, leader: Server) -> None:
-    """Stop a follower once it has everything that the leader has applied."""
+def wait_caught_up(server: Server, leader: Server) -> None:
+    """Wait until a server has everything that the leader has applied. A read cannot show that, as it is forwarded."""
     applied = leader.get("sys/leader").json["raft_applied_index"]
     wait_for(lambda: server.get("sys/leader").json["raft_applied_index"] >= applied, "the follower has caught up")
+
+
+def stop_caught_up(server: Server, leader: Server) -> None:
+    wait_caught_up(server, leader)
     assert server.stop() == 0
 
 
@@ -120,6 +124,8 @@ def test_a_survivor_keeps_every_write_and_the_cluster_works_as_before(make_clust
     cluster.unseal(survivor)
     assert cluster.leader().post(SNAPSHOT, archive).status == 204  # from the first incarnation
     wait_for(lambda: all(value_of(server, "a") == "old" for server in cluster.servers.values()), "all have restored")
+    for server in cluster.servers.values():
+        wait_caught_up(server, cluster.leader())
     cluster.keys, cluster.threshold = rekey(cluster, cluster.leader())[0], 3
     assert put(cluster.leader(), "a", "last") == 200
 
