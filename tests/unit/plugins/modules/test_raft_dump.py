@@ -35,7 +35,7 @@ TRUNCATE openbao_kv_store, openbao_kv_store_fence;
 """
 
 
-@pytest.fixture(scope="module")
+@pytest.fixture  # Not shared: ansible-test forks for each test, and would never stop a shared server.
 def postgres() -> t.Iterator[Postgres]:
     if programs() is None:
         pytest.skip(Postgres.missing)
