@@ -344,18 +344,24 @@ def test_a_removal_that_would_need_a_full_disk_is_refused(
     leader, healthy = cluster.leader(), "n2"
     assert leader.node_id == "n1"
     filler = ballast(small_disk)
+    log_start = len(leader.log.read_text())
 
     def refusal() -> str | None:
         answer = leader.post("sys/storage/raft/remove-peer", {"server_id": healthy}, timeout=30.0)
-        if answer.status in (500, 503):  # An election has interrupted the request.
+        has_lost_leadership = "leads=false" in leader.log.read_text()[log_start:]
+        if has_lost_leadership and answer.status in (500, 503):
             return None
         assert answer.status == 400, "the server that the writes need was removed"
-        return str(answer.json["errors"][0])
+        message = str(answer.json["errors"][0])
+        if message == "only 1 of 2 voters would be reachable: bring n3 back, or remove it first":
+            return None  # On a busy machine, n3 can miss a few heartbeats.
+        return message
 
-    wait_for(
-        lambda: not leader.get("sys/storage/raft/autopilot/state").data["servers"]["n3"]["healthy"],
-        "n3 counts as failed",
-    )
+    def counts_as_failed() -> bool:
+        state = leader.get("sys/storage/raft/autopilot/state").data
+        return state["failure_tolerance"] == 0 and not state["servers"]["n3"]["healthy"]
+
+    wait_for(counts_as_failed, "n3 counts as failed")
     reason = wait_for(refusal, "the removal is refused")
     assert reason == "only 1 of 2 voters would have free disk space: free some space on n3, or remove it first"
     assert healthy in cluster.configuration()
