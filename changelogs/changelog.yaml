@@ -877,6 +877,9 @@ releases:
         is now refused. Start such paths from ``inventory_dir`` instead of ``playbook_dir``.
         Keys that are there already are still read, and each playbook prints the command
         that moves them.
+      - node - a healthy voter that was briefly silent could be removed while another
+        voter's disk was full, which blocked all writes. That is now refused. Free
+        some space on the full server, or remove that one first.
       - node - an empty or ``null`` ``max_path_length`` made a CA without a limit, where
         OpenBao makes one that cannot sign other CAs. It now means 0, with a warning.
         For no limit, leave the field out or send ``-1``. Existing CAs do not change.
@@ -982,8 +985,6 @@ releases:
         converts UTF-16 with a warning, and still sends UTF-8 unchanged.
       - node - the errors for a PKCS 7 chain, an SSH key in another form, too much
         JSON and too many versions of a transit key name the remedy.
-      - node - a healthy voter that is briefly silent can no longer be removed while
-        another voter's disk is full. Removing it blocked all writes.
       - node - the leader cancels a large forwarded request that its standby has abandoned.
       - node - transit restores every backup that it makes, and decrypts every batch
         that it encrypts. An ECDSA key signs a ``prehashed`` input of any SHA-2 size

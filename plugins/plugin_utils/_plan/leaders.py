@@ -61,7 +61,7 @@ def check_one_leader(plan: Plan, run_module: RunModule, hosts: t.Iterable[str]) 
         raise two_leaders_error(leaders)
 
 
-def warnings(plan: Plan, run_module: RunModule, hosts: t.Iterable[str]) -> list[str]:
+def rival_warnings(plan: Plan, run_module: RunModule, hosts: t.Iterable[str]) -> list[str]:
     """Return a warning if two of the hosts lead, or if the check fails. This is for a run that must not stop now."""
     try:
         leaders = rivals(plan, run_module, hosts)

@@ -163,7 +163,7 @@ def plan_report(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanR
 
     Two leaders stop a run only before it has changed anything.
     """
-    warnings = leaders.warnings(plan, run_module, [*plan.wanted, *plan.leavers])
+    warnings = leaders.rival_warnings(plan, run_module, [*plan.wanted, *plan.leavers])
     return {**restore(plan, run_module, earlier), "warnings": warnings}
 
 
