@@ -149,7 +149,9 @@ check: venv ## Run all linters and type checks
 check-node:
 	cd node && ../$(BIN)/mypy
 
+# This runs at the same time as check-node, and mypy crashes if another run has locked its cache.
 TYPES = cd build && ../$(BIN)/mypy --strict --explicit-package-bases --namespace-packages --ignore-missing-imports \
+  --cache-dir "$$MYPY_CACHE_DIR/collection" \
   $(foreach kind,action filter module_utils modules plugin_utils,-p ansible_collections.holdfast.raft.plugins.$(kind))
 
 .PHONY: check-collection
