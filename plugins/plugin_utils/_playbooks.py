@@ -28,6 +28,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import (
     show,
     shrink,
     snapshot,
+    status,
     switchover,
 )
 
@@ -88,7 +89,7 @@ STATUS = Playbook[Plan](
     variables=("holdfast_data_dir", "holdfast_snapshot_schedule", "holdfast_status_fail", "holdfast_certificate_days"),
     rules=(validation.check_schedule, zones.check_active_zone),
     policies=("status",),
-    steps={"plan": show.status},
+    steps={"plan": status.status},
     first_step="plan",
     sends_secrets=False,
     diagnoses=True,

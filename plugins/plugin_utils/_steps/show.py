@@ -6,7 +6,6 @@
 
 from __future__ import annotations
 
-import contextlib
 import dataclasses
 import functools
 import glob
@@ -19,20 +18,16 @@ from ansible import constants
 from ansible.errors import AnsibleError
 
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.availability import outage
-from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.connections import cluster_url
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.finding import Shell
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.rules import diagnose
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import KeyStoreError, RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, KINDS, Product
 from ansible_collections.holdfast.raft.plugins.module_utils._proxy.connect import has_routes
 from ansible_collections.holdfast.raft.plugins.module_utils._results import ClusterInfo
-from ansible_collections.holdfast.raft.plugins.module_utils._seal import pgp
-from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import from_file
 from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import with_api_defaults
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import (
     command_line,
     key_summary,
-    leaders,
     shell_file,
     summary,
 )
@@ -52,41 +47,6 @@ POLL_INTERVAL_S = 0.5
 NO_TOKEN: Options = {"token": "", "token_file": "", "token_command": []}
 
 
-def status(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResult:
-    """Read the cluster's state, try the stored keys, and choose the hosts to inspect.
-
-    A host that has not responded is left out, because it would only cause another wait.
-    """
-    has_own_timeout = any(plan.environment.get(f"{prefix}_CLIENT_TIMEOUT") for prefix in ("BAO", "VAULT"))
-    stored = _keys_without_prompt(plan)
-    keys = {"shares_file": stored.shares or None, **_seal_key_options(stored)}
-    info = _read(
-        plan, run_module, status_timeout=None if has_own_timeout else STATUS_TIMEOUT_S, read_snapshot=True, **keys
-    )
-    entries: PlanResult = {"info": info, "settled": True}
-    if retired := [host for host in plan.leavers if host not in plan.wanted]:
-        leader_urls = [node["url"] for node in info["nodes"] if node["is_leader"]]
-        leading = [host for host, member in plan.members.items() if member.url in leader_urls]
-        rivals = leaders.rivals(plan, run_module, [*leading, *retired])
-        entries["retired_leaders"] = [host for host in rivals if host in retired]
-    if proofs := info.get("stored_keys"):
-        entries["wrong_keys"] = key_summary.wrong_keys(stored, proofs, plan.leave_sealed)
-        entries["unproven_keys"] = key_summary.unproven(stored, proofs)
-    if plan.seal_key and not stored.seal_key:
-        entries["unproven_keys"] = [
-            *entries.get("unproven_keys", ()),
-            f"the seal key: {plan.seal_key} is not on this controller",
-        ]
-    evidence = gather(plan, info, {**plan.described(), **entries})
-    exists = summary.is_built(info, _run_facts(plan, plan.described(), has_shell=False))
-    urls = [url for url in map(cluster_url, evidence.servers) if url]
-    entries["cluster_urls"] = urls if len(urls) > 1 else []
-    entries["inspecting"] = []
-    if exists and plan.variables.flag("holdfast_status_hosts", True):
-        entries["inspecting"] = [server.name for server in evidence.servers if server.probe.port != "silent"]
-    return entries
-
-
 def show(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
     """Return the summary (`said`), any errors, and the new content of the shell file (`shell`) if it has to change."""
     info = earlier["info"] if earlier.get("settled") else _serving(plan, run_module, earlier, read_metrics=False)
@@ -97,7 +57,7 @@ def show(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult
     product = KINDS.get(evidence.product, HOLDFAST)
     shell = _shell(plan, earlier, product) if writes_shell and not plan.check_mode else ""
     keys, key_error = report_keys(plan, run_module, info)
-    run = _run_facts(plan, earlier, bool(shell) or os.path.isfile(plan.paths.environment))
+    run = run_facts(plan, earlier, bool(shell) or os.path.isfile(plan.paths.environment))
     unchecked = []
     if plan.playbook.diagnoses:
         unchecked = [
@@ -158,7 +118,7 @@ def _serving(plan: Plan, run_module: RunModule, earlier: PlanResult, **options: 
     """
     deadline = time.monotonic() + plan.variables.number("holdfast_wait_timeout", 120)
     while True:
-        info = _read(plan, run_module, **options)
+        info = read_cluster(plan, run_module, **options)
         cause = "" if plan.check_mode else outage(gather(plan, info, earlier))
         if not cause:
             return info
@@ -185,7 +145,7 @@ def _commands(plan: Plan, earlier: PlanResult) -> Shell:
     return Shell(playbook, module_options, ansible)
 
 
-def _stored_keys(plan: Plan) -> key_summary.StoredKeys:
+def stored_keys(plan: Plan) -> key_summary.StoredKeys:
     paths = plan.paths
     has_shares = paths.keys.shares_command or os.path.isfile(paths.keys.shares_file)
     old_key_files = glob.glob(f"{glob.escape(paths.old_keys)}/*")
@@ -203,23 +163,13 @@ def _existing_file(path: str) -> str:
     return path if os.path.isfile(path) else ""
 
 
-def _keys_without_prompt(plan: Plan) -> key_summary.StoredKeys:
-    """Return the stored keys, without unseal keys that need a command or GnuPG. Those may prompt, or log the access."""
-    stored = _stored_keys(plan)
-    readable = False
-    if stored.shares and not plan.paths.keys.shares_command:
-        with contextlib.suppress(KeyStoreError):
-            readable = not pgp.is_message(from_file(stored.shares))
-    return stored if readable else dataclasses.replace(stored, shares="")
-
-
-def _seal_key_options(stored: key_summary.StoredKeys) -> Options:
+def seal_key_options(stored: key_summary.StoredKeys) -> Options:
     return {"seal_key_file": stored.seal_key or None, "previous_seal_key_file": stored.previous_seal_key or None}
 
 
 def report_keys(plan: Plan, run_module: RunModule, info: ClusterInfo) -> tuple[list[str], str]:
     """Return the lines about keys, and the error for wrong ones. Playbooks that can change the keys prove them."""
-    stored = _stored_keys(plan)
+    stored = stored_keys(plan)
     seal_type = next((node["seal_type"] for node in info["nodes"] if node["initialized"] and node["seal_type"]), "")
     lines = key_summary.backups(stored, seal_type)
     if plan.playbook.builds and not any(node["migrates"] for node in info["nodes"]):
@@ -228,19 +178,19 @@ def report_keys(plan: Plan, run_module: RunModule, info: ClusterInfo) -> tuple[l
         return lines, ""
     proofs = {"failed": True, "msg": "the cluster has no leader, or its CA is not here"}
     if any(node["is_leader"] for node in info["nodes"]) and plan.paths.certificates.known:
-        proofs = run_module("raft_keys_info", tolerate=True, **_seal_key_options(stored))
+        proofs = run_module("raft_keys_info", tolerate=True, **seal_key_options(stored))
     verdict, error = key_summary.verdict(stored, proofs, held_by_others=plan.leave_sealed)
     return [*verdict, *lines], error
 
 
-def _read(plan: Plan, run_module: RunModule, **options: t.Any) -> ClusterInfo:
+def read_cluster(plan: Plan, run_module: RunModule, **options: t.Any) -> ClusterInfo:
     """Read the cluster's state. Without the CA the servers cannot be verified, so no token is sent."""
     if plan.paths.certificates.known:
         return raft_info(run_module, **options)
     return raft_info(run_module, ca_cert="", validate_certs=False, **{**options, **NO_TOKEN})
 
 
-def _run_facts(plan: Plan, earlier: PlanResult, has_shell: bool) -> summary.Run:
+def run_facts(plan: Plan, earlier: PlanResult, has_shell: bool) -> summary.Run:
     """Collect the facts about this run for its summary.
 
     `has_shell` is true if the shell file exists or will be written.

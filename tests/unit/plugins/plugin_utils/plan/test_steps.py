@@ -17,9 +17,9 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import (
     drill,
     rekey,
     restore,
-    show,
     shrink,
     snapshot,
+    status,
 )
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import (
     HOSTS,
@@ -402,7 +402,7 @@ def test_status_tries_only_keys_that_need_no_prompt(
 ) -> None:
     path = tmp_path / "init.json"
     path.write_text(content)
-    assert show._keys_without_prompt(plan("status", holdfast_shares_file=str(path), **given)).shares == (
+    assert status._keys_without_prompt(plan("status", holdfast_shares_file=str(path), **given)).shares == (
         str(path) if tried else ""
     )
 
