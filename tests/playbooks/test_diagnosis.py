@@ -268,7 +268,8 @@ def test_a_cluster_without_an_active_server_is_not_healthy(victim: Victim) -> No
             )
             assert (unseal.returncode, cause in unseal.stdout) == (2, True), unseal.stdout
         report = victim.operator.finds(cause)
-        assert "not checked" not in report.text
+        (unchecked,) = [line for line in report.text.splitlines() if line.startswith("not checked: ")]
+        assert unchecked.split(": ")[2:] == ["the membership is unknown"]
     finally:
         log.rmdir()
     victim.operator.follows(report)

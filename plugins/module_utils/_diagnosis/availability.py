@@ -29,6 +29,8 @@ NO_QUORUM = (
     "The cluster has no leader until a quorum of voters is back. Failing that, run recover_quorum "
     "(docs/operate/quorum-loss.md)"
 )
+RELOAD_DATA = "Restart it, so that it loads the cluster's current data"
+REPAIR_STANDBY = "Correct the cause, such as a failing audit device or a missing plugin, and restart it"
 REBUILD = "run the playbook rebuild (docs/operate/rebuild.md)"
 
 
@@ -261,6 +263,28 @@ def audit_blocked(evidence: Evidence) -> t.Iterator[Diagnosis]:
             "Free some space for the audit log or repair the audit device, and then make the server reopen it",
             [remedies.systemctl(leader, "reload")],
         )
+
+
+def standby_failing(evidence: Evidence) -> t.Iterator[Diagnosis]:
+    """Find standbys that fail requests which the leader serves. A load balancer's health check does not show that."""
+    failing = [server for server in evidence.servers if server.fails_clients]
+    restart = [remedies.rolling_restart(evidence, failing)]
+    if not all(server.probe.is_stale and not server.report.obstacles for server in failing):
+        restart = only_if("the cause is corrected", restart)
+    for server in failing:
+        cause = f"{server.label} fails its clients: {server.fails_clients}"
+        if server.probe.is_stale:
+            yield Diagnosis(server.name, cause, RELOAD_DATA, restart)
+        else:
+            remedy = f"{REPAIR_STANDBY}. {remedies.show_log(server)}"
+            yield Diagnosis(server.name, cause + _quoted([server]), remedy, restart)
+    listed_urls = [node.url for node in evidence.nodes]
+    for member in evidence.unmatched:
+        url = member.api_address.rstrip("/")
+        probe = evidence.observed.probes.get(url)
+        if probe and probe.client_error and url not in listed_urls:
+            cause = f"{member.node_id} at {url} fails its clients: {probe.client_error}"
+            yield Diagnosis(member.node_id, cause, RELOAD_DATA if probe.is_stale else REPAIR_STANDBY)
 
 
 def outage(evidence: Evidence) -> str:

@@ -33,6 +33,8 @@ class Probe:
     - `free_bytes`: the free space for data, from the server's metrics.
     - `behind`: the server responds, and has not applied the leader's latest log entry.
     - `seal_error`: the error from testing its seal now. `seal_metric_fails`: its own periodic test has failed.
+    - `client_error`: how a standby fails requests that the leader serves, or "" if it does not. `is_stale`: it works,
+      but with other data than the leader.
     """
 
     port: Port = "open"
@@ -43,6 +45,8 @@ class Probe:
     behind: bool = False
     seal_error: str | None = None
     seal_metric_fails: bool = False
+    client_error: str | None = None
+    is_stale: bool = False
 
 
 @dataclasses.dataclass(frozen=True)
@@ -230,6 +234,11 @@ class ServerFacts:
     @property
     def unsealed(self) -> bool:
         return self.node.reachable and self.node.initialized and not self.node.sealed and not self.node.removed
+
+    @property
+    def fails_clients(self) -> str:
+        """Return how an unsealed standby fails its clients, or "" if no probe has shown that."""
+        return self.probe.client_error or ""
 
     @property
     def sealed_voter(self) -> bool:

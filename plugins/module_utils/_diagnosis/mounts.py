@@ -31,6 +31,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._host.probing import
 TABLES = (("the secrets engines", "sys/mounts", ""), ("the auth methods", "sys/auth", "auth/"))
 PART_OF_THE_SERVER = ("system", "identity", "cubbyhole", "token", "agent_registry")  # with `ns_` in a namespace
 UNKNOWN_PATH = "unsupported path"
+PLUGIN_RESPONSES = (UNKNOWN_PATH, "unsupported operation")  # Only a loaded plugin gives these errors.
 JUST_REMOVED = ("route entry not found", "tainted")
 QUOTAS = "sys/quotas/rate-limit"
 MAX_PAUSE_S = 1.0
@@ -38,13 +39,19 @@ RATE_LIMIT_WAIT_S = 2.5  # for each mount, whose own quota may last for hours
 
 
 class MountProbe:
-    """The results for the mounts. `plugins` has the checksum of each working mount's external plugin, by path."""
+    """The results for the mounts at the leader.
+
+    - `plugins`: the checksum of each working mount's external plugin, by path.
+    - `serving`: the type of each working mount, by namespace and path.
+    - `pause`: the seconds between two requests.
+    """
 
     def __init__(self, probes: Probes) -> None:
         self.dead: list[DeadMount] = []
         self.plugins: dict[str, str] = {}
+        self.serving: dict[str, dict[str, str]] = {}
+        self.pause = 0.0
         self._probes = probes
-        self._pause = 0.0
 
     def respect_quotas(self, leader: Client) -> None:
         """Use at most a quarter of the global rate limit, which may block this client when it is exceeded."""
@@ -52,7 +59,7 @@ class MountProbe:
             for name in _read(leader, f"{QUOTAS}?list=true").get("keys") or ():
                 quota = _read(leader, f"{QUOTAS}/{_kv.quoted(name)}")
                 if quota and not quota["path"].strip("/"):
-                    self._pause = 4 * quota["interval"] / quota["rate"]
+                    self.pause = min(4 * quota["interval"] / quota["rate"], MAX_PAUSE_S)
                     return
 
     def read_types(self, leader: Client) -> dict[str, str]:
@@ -71,23 +78,20 @@ class MountProbe:
 
     def try_mounts(self, leader: Client, types: t.Mapping[str, str]) -> None:
         """Record the mounts that serve nothing."""
-        with contextlib.closing(leader.bulk_connection()) as connection:
-            for path, mount_type in sorted(types.items()):
-                if mount_type in PART_OF_THE_SERVER or mount_type.startswith("ns_"):
-                    continue
-                time.sleep(min(self._pause, MAX_PAUSE_S))
-                request = _kv.quoted(path) + _catalog.HELP
-                with contextlib.suppress(OSError, Unreachable):  # The second request reports it.
-                    response = connection.request("GET", request, None)
-                    if response.status == http.HTTPStatus.OK or UNKNOWN_PATH.encode() in response.content:
-                        continue
-                full_path = f"{leader.settings.namespace or ''}{path}"
-                error = _error(leader, request)
-                if error == RATE_LIMITED:
-                    self._probes.not_checked.append(f"the mount {full_path}: {error}")
-                elif error:
-                    self.dead.append(DeadMount(full_path, mount_type, error))
-                    self.plugins.pop(full_path, None)
+        namespace = leader.settings.namespace or ""
+        serving = dict(types)
+        for path in suspects(leader, types, self.pause):
+            error = _error(leader, help_request(path))
+            if not error:
+                continue
+            del serving[path]
+            if error == RATE_LIMITED:
+                self._probes.not_checked.append(f"the mount {namespace}{path}: {error}")
+            else:
+                self.dead.append(DeadMount(namespace + path, types[path], error))
+                self.plugins.pop(namespace + path, None)
+        if types:
+            self.serving[namespace] = serving
 
     def try_namespaces(self, parent: Client) -> None:
         """Try the mounts of all namespaces below that of the client."""
@@ -97,10 +101,38 @@ class MountProbe:
         with self._probes.attempt(subject):
             names = _read(parent, "sys/namespaces?list=true").get("keys") or []
         for name in names:
-            child = Client(parent.url, dataclasses.replace(parent.settings, namespace=parent_path + name))
+            child = in_namespace(parent, parent_path + name)
             if types := self.read_types(child):
                 self.try_mounts(child, types)
                 self.try_namespaces(child)
+
+
+def in_namespace(client: Client, namespace: str) -> Client:
+    return Client(client.url, dataclasses.replace(client.settings, namespace=namespace))
+
+
+def impatient(client: Client) -> Client:
+    """Return a client that waits only briefly for a rate limit."""
+    deadline = min(client.settings.deadline, time.monotonic() + RATE_LIMIT_WAIT_S)
+    return Client(client.url, dataclasses.replace(client.settings, deadline=deadline))
+
+
+def help_request(path: str) -> str:
+    return _kv.quoted(path) + _catalog.HELP
+
+
+def suspects(server: Client, types: t.Mapping[str, str], pause: float) -> t.Iterator[str]:
+    """Send one quick request to each mount, and yield the paths of those whose plugin does not respond to it."""
+    with contextlib.closing(server.bulk_connection()) as connection:
+        for path, mount_type in sorted(types.items()):
+            if mount_type in PART_OF_THE_SERVER or mount_type.startswith("ns_"):
+                continue
+            time.sleep(pause)
+            with contextlib.suppress(OSError, Unreachable):  # The caller's request reports it.
+                response = connection.request("GET", help_request(path), None)
+                if response.status == http.HTTPStatus.OK or UNKNOWN_PATH.encode() in response.content:
+                    continue
+            yield path
 
 
 def _read(client: Client, path: str) -> t.Mapping[str, t.Any]:
@@ -116,9 +148,8 @@ def _read(client: Client, path: str) -> t.Mapping[str, t.Any]:
 
 def _error(leader: Client, request: str) -> str:
     """Return why a mount does not answer a request for help, or ""."""
-    deadline = min(leader.settings.deadline, time.monotonic() + RATE_LIMIT_WAIT_S)
     try:
-        Client(leader.url, dataclasses.replace(leader.settings, deadline=deadline)).get(request)
+        impatient(leader).get(request)
     except (Forbidden, Sealed):
         raise
     except ApiError as exc:
@@ -126,6 +157,6 @@ def _error(leader: Client, request: str) -> str:
             return RATE_LIMITED
         if exc.says(_catalog.NO_BACKEND):
             return "its plugin is not loaded"
-        if not any(exc.says(text) for text in (UNKNOWN_PATH, "unsupported operation", *JUST_REMOVED)):
+        if not any(exc.says(text) for text in (*PLUGIN_RESPONSES, *JUST_REMOVED)):
             return str(exc)
     return ""

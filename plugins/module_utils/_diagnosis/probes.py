@@ -14,11 +14,11 @@ import typing as t
 from ansible_collections.holdfast.raft.plugins.module_utils._address import endpoint
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client, Settings
 from ansible_collections.holdfast.raft.plugins.module_utils._api.models import ClusterView, Node, Server
-from ansible_collections.holdfast.raft.plugins.module_utils._api.session import Cluster, try_node
+from ansible_collections.holdfast.raft.plugins.module_utils._api.session import Cluster, read_nodes, try_node
 from ansible_collections.holdfast.raft.plugins.module_utils._api.tls import unverified_context
 from ansible_collections.holdfast.raft.plugins.module_utils._api.workers import for_each
 from ansible_collections.holdfast.raft.plugins.module_utils._backup import record
-from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis import issuers, metrics, mounts
+from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis import issuers, metrics, mounts, standbys
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.evidence import (
     Observation,
     Probe,
@@ -27,7 +27,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.evidence 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import Forbidden, NotFound, ProxyError, RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._host.probing import Probes
 from ansible_collections.holdfast.raft.plugins.module_utils._pki import x509
-from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST
+from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, OPENBAO
 from ansible_collections.holdfast.raft.plugins.module_utils._proxy.connect import connect
 from ansible_collections.holdfast.raft.plugins.module_utils._raft import replication
 from ansible_collections.holdfast.raft.plugins.module_utils._seal import health as seal_health
@@ -81,12 +81,16 @@ def examine(
     `timeout` limits each wait for a server, in seconds.
     """
     view = observed.view
+    subjects = "the log, the seal, the mounts and the standbys"
+    if read_metrics:
+        subjects = f"the metrics, the scheduled snapshots, the CAs, {subjects}"
     if view is None:
+        probes.not_checked.append(f"{subjects}: the membership is unknown")
         return observed
+    short = dataclasses.replace(cluster.settings, timeout=timeout)
     if not cluster.settings.use_proxy:
         member_urls = {member.api_address.rstrip("/") for member in view.servers}
         new_urls = sorted(url for url in member_urls if url and url not in observed.probes)
-        short = dataclasses.replace(cluster.settings, timeout=timeout)
         listeners = for_each(new_urls, lambda url: listener(url, short))
         advertised = {url: Probe(probe.port) for url, probe in zip(new_urls, listeners)}
         observed = dataclasses.replace(observed, probes={**observed.probes, **advertised})
@@ -94,7 +98,7 @@ def examine(
     unsealed = [node for node in nodes if not node.sealed and node.cluster_id in ("", observed.cluster_id)]
     leader = _leader(observed, unsealed, cluster.settings, timeout)
     if leader is None:
-        probes.not_checked.append("the log, the seal and the mounts: the leader cannot be reached from here")
+        probes.not_checked.append(f"{subjects}: the leader cannot be reached from here")
         return observed
     if leader not in unsealed:
         unsealed.append(leader)
@@ -113,6 +117,12 @@ def examine(
         if leader.product != HOLDFAST.name:
             mount_probe.try_namespaces(client)
     observed = dataclasses.replace(observed, dead_mounts=mount_probe.dead, plugins=mount_probe.plugins)
+    unlisted = _unlisted_standbys(observed, view, nodes, short, probes)
+    standby_nodes = _standbys(observed, [*unsealed, *unlisted], probes)
+    object_reads = []
+    if standby_nodes and read_metrics and leader.product == OPENBAO.name:
+        object_reads = standbys.cached_objects(client, mount_probe, probes)
+    observed = standbys.examine(observed, client, standby_nodes, mount_probe, object_reads, probes)
     if not read_metrics:
         return observed
 
@@ -121,6 +131,9 @@ def examine(
     with probes.attempt("the metrics"):
         members = [node for node in unsealed if not node.removed and node.leader_address]
         observed = metrics.examine(observed, cluster.settings, members, leader)
+    for namespace, types in mount_probe.serving.items():
+        if namespace and "pki" in types.values():
+            probes.not_checked.append(f"the CAs and CRLs of {namespace}: only those of the root namespace are read")
     pki_mounts = sorted(path for path, mount_type in mount_types.items() if mount_type == "pki")
     return dataclasses.replace(observed, validities=issuers.examine(client, pki_mounts, probes))
 
@@ -134,6 +147,34 @@ def _leader(observed: Observation, unsealed: t.Sequence[Node], settings: Setting
         return None
     leader = try_node(Client(observed.leader, dataclasses.replace(settings, timeout=timeout)))
     return leader if leader.is_leader else None
+
+
+def _unlisted_standbys(
+    observed: Observation, view: ClusterView, nodes: t.Sequence[Node], settings: Settings, probes: Probes
+) -> list[Node]:
+    """Return the unsealed standbys whose addresses were not given, and record those that cannot be asked."""
+    if len(nodes) >= len(view.servers):  # The given addresses may be other names of the advertised ones.
+        return []
+    advertised_urls = {member.api_address.rstrip("/") for member in view.servers if not member.leader}
+    urls = sorted(advertised_urls - {"", *(node.url for node in nodes)})
+    open_urls = [url for url in urls if url in observed.probes and observed.probes[url].port == "open"]
+    statuses = read_nodes([url for url in open_urls if not settings.refuses(url)], settings)
+    unsealed = {node.url: node for node in statuses if not node.sealed and node.cluster_id == observed.cluster_id}
+    for url in urls:
+        if url not in unsealed:
+            probes.not_checked.append(f"the responses of {url}: it is sealed, or cannot be asked from here")
+    return list(unsealed.values())
+
+
+def _standbys(observed: Observation, unsealed: t.Sequence[Node], probes: Probes) -> list[Node]:
+    """Return the standbys to compare with the leader. One that is cut off would only cause a wait."""
+    nodes = []
+    for node in unsealed:
+        if observed.probes[node.url].behind:
+            probes.not_checked.append(f"the responses of {node.url}: it lacks the latest log entry")
+        elif not node.is_leader and not node.removed:
+            nodes.append(node)
+    return nodes
 
 
 def _with_seal(observed: Observation, unsealed: t.Sequence[Node], settings: Settings) -> Observation:

@@ -89,6 +89,14 @@ def restart(evidence: Evidence, server: ServerFacts) -> list[Command]:
     return [systemctl(server, "stop"), *start(evidence, server)]
 
 
+def rolling_restart(evidence: Evidence, servers: list[ServerFacts]) -> Command:
+    """Return the command that restarts running servers one at a time, each only if the quorum allows it."""
+    if not evidence.has_inventory:
+        return playbook("rolling_restart")
+    hosts = ",".join(server.name for server in servers)
+    return playbook(f"rolling_restart --limit {shlex.quote(hosts)}")
+
+
 def recover_quorum(evidence: Evidence, condition: str, **variables: str) -> list[Command]:
     """Return the command that recovers a lost quorum, or none if the data is not in Raft."""
     if evidence.controller.in_database or any(node.shared for node in evidence.nodes):

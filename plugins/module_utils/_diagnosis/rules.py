@@ -63,6 +63,7 @@ OUT_OF_SERVICE = (
     "locked_out",
     "old_address",
     "no_log",
+    "standby_failing",
 )
 
 # With these findings, the membership may be that of the wrong side. Every other remedy could then harm the right one.
@@ -155,6 +156,12 @@ RULES = (
         "problem",
         _each(membership.unhealthy),
         (*_FAILING, "locked_out", "old_address", "no_log", "no_connection"),
+    ),
+    Rule(
+        "standby_failing",
+        "problem",
+        availability.standby_failing,
+        (*_FAILING, "locked_out", "old_address", "no_log", "no_connection", "unhealthy"),
     ),
     Rule("low_tolerance", "problem", connections.low_tolerance, (*OUT_OF_SERVICE, "no_connection", "unhealthy")),
     Rule("health_unknown", "problem", membership.health_unknown),

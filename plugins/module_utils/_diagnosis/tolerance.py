@@ -73,7 +73,8 @@ def is_healthy(evidence: Evidence, findings: t.Sequence[Finding], node_id: str) 
         return None
     servers = [server for server in evidence.servers if server.member and server.member.node_id == node_id]
     if not servers:
-        return member.healthy
+        is_failing = any(finding.server == node_id and finding.rule in OUT_OF_SERVICE for finding in findings)
+        return False if is_failing else member.healthy
     server = servers[0]
     if any(finding.server == server.name and finding.rule in OUT_OF_SERVICE for finding in findings):
         return False

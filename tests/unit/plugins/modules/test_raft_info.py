@@ -397,7 +397,8 @@ def test_any_error_but_a_missing_permission_is_a_finding(lab, monkeypatch, path)
 def test_a_mount_that_serves_nothing_is_named(lab, monkeypatch, response, is_dead):
     cluster = lab.cluster("n1", "n2")
     responses = {"sys/auth": (200, {"staff/": {"type": "ldap"}}), "auth/staff/holdfast-check": response}
-    respond(monkeypatch, lab.nodes["n1"], responses)
+    for node in lab.nodes.values():
+        respond(monkeypatch, node, responses)
     problems = run(lab.params(cluster, url=[lab.nodes["n2"].url]))["problems"]
     assert ["auth/staff/ of the type ldap" in problem for problem in problems] == [True] * is_dead
 

@@ -40,6 +40,7 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.clusters import (
 VAULT = {"product": "Vault", "service": "vault"}
 BEHIND = {"member": {"behind": True, "healthy": False}}
 NON_VOTER = {"member": {"voter": False, "permanent_non_voter": True}}
+STALE = {"probe": {"client_error": "it lacks the mount a/", "is_stale": True}}
 WIPED = {**STOPPED, "report": {"has_data": False}}
 HANGING = {**LOST, "node": {**DOWN, "error": "no response in time; the request may have taken effect"}, "probe": {}}
 AUTO_SEALED = {"node": {**SEALED["node"], "seal_type": "static"}}
@@ -430,6 +431,23 @@ CASES = {
         ["health_unknown "],
         [],
     ),
+    "stale standbys": (
+        {"n2": STALE, "n3": STALE},
+        ["standby_failing n2", "standby_failing n3"],
+        ["rolling_restart --limit n2,n3"],
+    ),
+    "a standby with errors": (
+        {"n3": {"probe": {"client_error": "status 500"}}},
+        ["standby_failing n3"],
+        ["rolling_restart --limit n3   # only if the cause is corrected"],
+    ),
+    "a stale standby that would not come back": (
+        {"n3": STALE | hindered("host", "chmod")},
+        [*NO_RESTART, "standby_failing n3"],
+        ["chmod", "rolling_restart --limit n3   # only if"],
+    ),
+    "a stale non-voter": (SITES | {"n3": SITES["n3"] | STALE}, ["standby_failing n3"], ["rolling_restart --limit n3"]),
+    "stale for lack of the log": ({"n3": STALE | BEHIND}, ["no_log n3"], []),
     "no log": ({"n3": BEHIND}, ["no_log n3"], []),
     "unhealthy": ({"n3": {"member": {"healthy": False}}}, ["unhealthy n3"], []),
     "moved": ({"n3": MOVED}, ["old_address n3"], ["build"]),
