@@ -37,6 +37,7 @@ options:
         addresses that the members advertise, and wait up to 5 seconds for a member that lacks the leader's latest log
         entry.
       - They also let the servers use their auto-unseal, and ask each mount for its help. That stores nothing.
+      - They compare each unsealed standby's responses with the leader's, and wait 5 seconds for a difference to end.
     type: bool
     default: true
     version_added: 0.3.0
@@ -49,7 +50,8 @@ options:
     description:
       - With O(probe), whether to read C(sys/metrics) for the free disk space, the number of leases and frequent
         elections, and C(holdfast/snapshot) for the state of the scheduled snapshots.
-      - It also decides whether the CAs and CRLs of PKI mounts are checked.
+      - It also decides whether the CAs and CRLs of PKI mounts are checked, and whether the policies and transit keys
+        of OpenBao's standbys are compared with the leader's.
     type: bool
     default: true
     version_added: 0.3.0

@@ -74,6 +74,12 @@ seal_type:
   returned: success
   type: str
   sample: shamir
+snapshot_skipped:
+  description: The missing permission or feature because of which no snapshot was read, or an empty string.
+  returned: success
+  type: str
+  sample: ""
+  version_added: 0.6.0
 snapshot_error:
   description: The error if the leader failed to send the snapshot on which the keys are tried, or an empty string. A
     missing permission is not such an error.

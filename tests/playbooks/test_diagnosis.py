@@ -248,6 +248,23 @@ def test_a_blocked_audit_log_is_reopened(victim: Victim) -> None:
 
 
 @gate
+def test_standbys_that_miss_a_restore_are_restarted(victim: Victim) -> None:
+    """Only OpenBao's standbys keep their mounts in memory when they install a snapshot."""
+    snapshot = victim.api("GET", "sys/storage/raft/snapshot").content
+    victim.api("DELETE", "sys/mounts/kv")
+    wait_for(lambda: not any("kv/" in victim.api("GET", "sys/mounts", host=host).json()["data"] for host in HOSTS))
+    url = f"{victim.cluster.url(victim.leader())}/v1/sys/storage/raft/snapshot"
+    victim.cluster.session().post(url, data=snapshot, timeout=60).raise_for_status()
+    wait_for(lambda: victim.api("GET", "kv/a"))
+    if product(victim) == "openbao":
+        victim.operator.repairs("fails its clients: it lacks the mount kv/")
+    else:
+        victim.operator.follows(victim.operator.status()._replace(commands=[]))
+    for host in HOSTS:
+        assert victim.api("GET", "kv/a", host=host).json()["data"] == {"v": "kept"}
+
+
+@gate
 def test_a_cluster_without_an_active_server_is_not_healthy(victim: Victim) -> None:
     """Without its audit log, an elected OpenBao or Vault never becomes active.
 

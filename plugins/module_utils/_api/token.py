@@ -35,7 +35,7 @@ def time_left(client: Client) -> int | None:
     """Return the seconds until the token expires, or None if it is periodic or never expires. Raise RaftError."""
     try:
         token_info = client.get("auth/token/lookup-self").data
-    except (Forbidden, NotFound):
+    except NotFound:
         return None
     if _period(token_info):
         return None

@@ -45,6 +45,7 @@ class Proofs(t.NamedTuple):
     seal_key_id: str
     seal_key_index: int  # position of the given seal key that protects the root key, or -1
     snapshot_error: str = ""  # the leader's failure to send a snapshot
+    snapshot_skipped: str = ""  # the missing permission or feature for which none was read
 
 
 def prove_keys(
@@ -67,10 +68,12 @@ def prove_keys(
     state = None
     unreadable = ""
     snapshot_error = ""
+    snapshot_skipped = ""
     try:
         state = _read_state(leader, seal, routine)
     except NotPossible as exc:
-        unreadable = str(exc)
+        snapshot_skipped = str(exc)
+        unreadable = snapshot_skipped
     except RaftError as exc:
         snapshot_error = str(exc)
         unreadable = f"no snapshot can be read: {exc}"
@@ -102,7 +105,7 @@ def prove_keys(
 
     seal_type = state.seal_type if state else str(seal.get("type") or "")
     seal_key_id = state.seal_key_id if state else ""
-    return Proofs(shares_proof, seal_proof, seal_type, seal_key_id, key_index, snapshot_error)
+    return Proofs(shares_proof, seal_proof, seal_type, seal_key_id, key_index, snapshot_error, snapshot_skipped)
 
 
 def _read_state(leader: Client, seal: t.Mapping[str, t.Any], routine: bool) -> SnapshotContents:

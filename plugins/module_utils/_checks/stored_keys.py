@@ -50,6 +50,7 @@ def verify(
         "seal_type": proofs.seal_type,
         "seal_key_id": proofs.seal_key_id,
         "snapshot_error": proofs.snapshot_error,
+        "snapshot_skipped": proofs.snapshot_skipped,
     }
 
 

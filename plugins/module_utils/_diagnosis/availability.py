@@ -29,6 +29,7 @@ NO_QUORUM = (
     "The cluster has no leader until a quorum of voters is back. Failing that, run recover_quorum "
     "(docs/operate/quorum-loss.md)"
 )
+REPAIR_ROUTE = "Repair the SSH login or the proxy (docs/start/bastion.md), or start a host that is off"
 RELOAD_DATA = "Restart it, so that it loads the cluster's current data"
 REPAIR_STANDBY = "Correct the cause, such as a failing audit device or a missing plugin, and restart it"
 REBUILD = "run the playbook rebuild (docs/operate/rebuild.md)"
@@ -150,12 +151,15 @@ def certificate_rejected(evidence: Evidence, server: ServerFacts) -> Diagnosis |
 
 
 def quorum_lost(evidence: Evidence) -> t.Iterator[Diagnosis]:
-    """Find a cluster that would have no quorum even if every stopped server were started and unsealed."""
+    """Find a cluster that would have no quorum even if every stopped server were started and unsealed.
+
+    Servers that only this controller may have lost are left to the rule `unreachable`.
+    """
     unreached = [server for server in evidence.servers if server.probe.port == "silent"]
     lost = []
     for server in evidence.voters:
         if server in unreached:
-            lost.append(f"{server.name} cannot be reached")
+            lost.append(f"{server.name} cannot be reached from this controller ({server.node.error})")
         elif server.empty or server.node.removed or evidence.is_foreign(server):
             lost.append(f"{server.name} has no data of this cluster")
     if evidence.observed.leader or len(evidence.voters) - len(lost) >= evidence.quorum:
@@ -170,13 +174,24 @@ def quorum_lost(evidence: Evidence) -> t.Iterator[Diagnosis]:
     if len(unreached) == len(evidence.servers):
         cause = f"no server can be reached from this controller ({unreached[0].node.error})"
         remedy = "Check the addresses in the inventory and the network, and start the hosts"
+        if connect.is_route_error(unreached[0].node.error):
+            remedy = REPAIR_ROUTE
         yield Diagnosis("", cause, remedy if connect.has_routes() else f"{remedy}. {connect.ADVICE}")
         return
     states = ", ".join(lost)
-    cause = (
-        f"the cluster has lost its quorum: it needs {evidence.quorum} of its {len(evidence.voters)} voters, and "
-        f"{states}"
-    )
+    shortage = f"it needs {evidence.quorum} of its {len(evidence.voters)} voters, and {states}"
+    witnesses = [server.name for server in with_data if server.unsealed and not evidence.is_foreign(server)]
+    voters_with_data = [server for server in evidence.voters if server in with_data and not evidence.is_foreign(server)]
+    if len(voters_with_data) < evidence.quorum:
+        cause = f"the cluster has lost its quorum: {shortage}"
+    elif evidence.observed.may_have_leader:
+        return
+    elif witnesses:
+        cause = f"the cluster has lost its quorum: {shortage}. No leader responds to {', '.join(witnesses)} either"
+    elif any(connect.is_route_error(server.node.error) for server in unreached):
+        return
+    else:
+        cause = f"no server that responds can tell whether the cluster has a quorum: {shortage}"
     if all(server in unreached or server.empty for server in evidence.servers):
         yield Diagnosis("", cause, f"Start the hosts that have data. If none is left, {REBUILD}")
         return
@@ -314,6 +329,9 @@ def stopped(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
         return None
     line = server.report.logged("error", "fatal", "panic", last=EXIT_LINES)
     remedy = "Start it" if evidence.observed.leader else f"Start it. {NO_QUORUM}"
+    may_run = evidence.observed.may_have_leader or (server.member and server.member.healthy)
+    if may_run and not server.report.commands:  # Its host was not inspected.
+        remedy = "Start it. If it runs, a firewall or a proxy rejects this controller: open its port there"
     cause = f"{server.label} is stopped ({server.node.error})"
     if line:
         cause += f". The last error in its log: {line[:MAX_QUOTE]}"
@@ -327,13 +345,17 @@ def unreachable(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
     """
     if server.node.reachable or server.probe.port != "silent":
         return None
-    cause = f"{server.label} cannot be reached ({server.node.error})"
+    cause = f"{server.label} cannot be reached from this controller ({server.node.error})"
+    is_route_error = connect.is_route_error(server.node.error)
+    check = REPAIR_ROUTE if is_route_error else "Check its address and the network from this controller"
     if server.member and server.member.healthy:
-        return Diagnosis(
-            server.name,
-            cause,
-            "The leader heard from it a moment ago. Check its address and the network from this controller",
-        )
+        state = "It leads the cluster" if server.member.leader else "The leader heard from it a moment ago"
+        return Diagnosis(server.name, cause, f"{state}. {check}")
+    if evidence.observed.may_have_leader:
+        advice = "With a token that has the policy holdfast-status, status asks a standby whether the cluster serves"
+        return Diagnosis(server.name, cause, f"{check}. {advice}")
+    if is_route_error and not evidence.observed.leader:
+        return Diagnosis(server.name, cause, f"{check}. If most voters are lost, see docs/operate/quorum-loss.md")
     remedy = (
         "Start its host, or repair the network. If it is lost for good, remove it from the cluster and then from the "
         "inventory"

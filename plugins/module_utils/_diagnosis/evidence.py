@@ -80,10 +80,11 @@ class Observation:
 
     - `cluster_id`: the cluster that was examined, if the addresses belong to several.
     - `leader`: the API address of a leader that was confirmed, or "".
+    - `may_have_leader`: a standby names a leader that cannot be reached, and the token may not ask it for proof.
     - `view`: the membership, or None with the reason in `membership_error` and the HTTP status in `membership_status`.
     - `probes`: by API address, including advertised addresses that differ from the given ones.
     - `leader_age`: seconds since the leader was elected. `lost_elections`: how often it has lost leadership since it
-      started.
+      started, or None if its metrics do not say.
     - `token_ttl`: seconds until this run's token expires, unless it is periodic or never expires.
     - `snapshots`: the record of the scheduled snapshots, which is empty if the cluster has none. If it was not read, it
       is None, and `snapshots_error` names the missing permission.
@@ -95,12 +96,13 @@ class Observation:
     time: float
     cluster_id: str = ""
     leader: str = ""
+    may_have_leader: bool = False
     view: ClusterView | None = None
     membership_error: str = ""
     membership_status: int = 0
     probes: t.Mapping[str, Probe] = dataclasses.field(default_factory=dict)
     leader_age: float | None = None
-    lost_elections: int = 0
+    lost_elections: int | None = 0
     leases: int = 0
     token_ttl: int | None = None
     snapshots: Record | None = None

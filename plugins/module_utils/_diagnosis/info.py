@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
+import http
 import time
 import typing as t
 from concurrent.futures import ThreadPoolExecutor
@@ -16,6 +17,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._api import token as
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client, Settings
 from ansible_collections.holdfast.raft.plugins.module_utils._api.models import ClusterView, Node, role_of
 from ansible_collections.holdfast.raft.plugins.module_utils._api.session import RAFT, Cluster, read_nodes, try_node
+from ansible_collections.holdfast.raft.plugins.module_utils._api.workers import for_each
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis import probes
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.evidence import (
     Evidence,
@@ -44,6 +46,7 @@ UNKNOWN = (
     "; this cluster does not know that token: it was revoked, has expired, or is another cluster's. Give another one "
     "(token_file; for playbooks holdfast_token_file or BAO_TOKEN)"
 )
+FORWARDING_TIMEOUT_S = 3.0
 AUTOPILOT_TIMEOUT_S = 3.0  # seconds to wait for autopilot, which restarts with each leader; wasted if autopilot is off
 
 
@@ -138,9 +141,13 @@ def read(
         observed = probes.examine(observed, cluster, nodes, short.timeout, read_metrics, outcomes)
     if probe and settings.use_proxy:
         outcomes.not_checked.append("certificates and advertised addresses: use_proxy is set")
+    elif probe:
+        outcomes.not_checked += probes.unread_certificates(nodes, ports)
     stored_keys = {}
-    if verify_keys and observed.view:
-        with outcomes.attempt("the stored keys"):
+    if verify_keys:
+        with outcomes.attempt("a snapshot and the stored keys"):
+            if observed.view is None:
+                raise NotPossible(probes.NO_MEMBERSHIP)
             stored_keys = verify_keys(_leader_client(leader.url, nodes, observed, settings))
             if stored_keys["snapshot_error"]:
                 outcomes.failed.append(f"a snapshot: {stored_keys['snapshot_error']}")
@@ -243,9 +250,18 @@ def _read_membership(
     if leader_error:
         port_is_open = observed.probes.get(leader_url, Probe()).port == "open"
         unsealed_nodes = [node for node in nodes if not node.sealed]
-        if not port_is_open and len(unsealed_nodes) <= len(nodes) / 2:
-            # The standby still names its dead leader.
-            return dataclasses.replace(observed, membership_error=leader_error), leader
+        if not port_is_open:
+            # A standby also names a dead leader, so only a forwarded request shows that there is one.
+            statuses = _ask_through_standbys(cluster_nodes, cluster.settings)
+            forwarding = [node for node, status in statuses.items() if status == http.HTTPStatus.OK]
+            if forwarding:
+                client = Client(forwarding[0].url, short)
+                leader_url = forwarding[0].leader_address.rstrip("/")
+                leader = leader._replace(url=leader_url)
+            elif len(unsealed_nodes) <= len(nodes) / 2:
+                is_denied = http.HTTPStatus.FORBIDDEN in statuses.values()
+                observed = dataclasses.replace(observed, membership_error=leader_error, may_have_leader=is_denied)
+                return observed, leader
         if any(node.url == leader_url and node.reachable for node in nodes):
             # It leads in Raft, but is not active. A standby of OpenBao would still serve reads, and so hide the outage.
             return dataclasses.replace(observed, membership_error=leader_error), no_leader
@@ -282,6 +298,22 @@ def _read_membership(
     outcomes.not_checked += _denied_parts(view)
     outcomes.failed += [f"the members: {error}" for error in view.errors]
     return dataclasses.replace(observed, leader=leader_url, view=view, token_ttl=token_ttl), leader
+
+
+def _ask_through_standbys(nodes: t.Sequence[Node], settings: Settings) -> dict[Node, int]:
+    """Send each standby a request that only a leader can serve. Return each status, or 0 if there is no response."""
+    settings = dataclasses.replace(settings, timeout=min(settings.timeout, FORWARDING_TIMEOUT_S))
+
+    def ask(node: Node) -> int:
+        try:
+            return Client(node.url, settings).get("sys/ha-status").status
+        except ApiError as exc:
+            return exc.status
+        except Unreachable:
+            return 0
+
+    standbys = [node for node in nodes if node.reachable and not node.sealed and node.leader_address]
+    return dict(zip(standbys, for_each(standbys, ask)))
 
 
 def _denied_parts(view: ClusterView) -> list[str]:

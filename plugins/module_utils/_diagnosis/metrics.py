@@ -37,7 +37,8 @@ def examine(observed: Observation, settings: Settings, unsealed: t.Sequence[Node
             observed = observed.with_probe(leader.url, seal_metric_fails=bool(failing_ms))
     age = _age(leader, observed.time)
     if age is not None and age < RECENT_ELECTION_S:
-        lost_elections = int(_retained(client, "core_leadership_lost_count"))
+        count = _retained(client, "core_leadership_lost_count")
+        lost_elections = None if count is None else int(count)
         observed = dataclasses.replace(observed, leader_age=age, lost_elections=lost_elections)
     return observed
 
@@ -64,14 +65,15 @@ def _gauge(client: Client, ending: str) -> float | None:
     return None
 
 
-def _retained(client: Client, ending: str) -> float:
-    """Return a value in the Prometheus format, which keeps older ones too. Return 0 if that format is disabled."""
+def _retained(client: Client, ending: str) -> float | None:
+    """Return a value in the Prometheus format, which keeps older ones too. Return None if that format is disabled."""
     chunks: list[bytes] = []
     try:
         client.download("sys/metrics?format=prometheus", chunks.append)
     except ApiError as exc:
         if exc.status != http.HTTPStatus.BAD_REQUEST:
             raise
+        return None
     text = b"".join(chunks).decode(errors="replace")
     match = re.search(rf"(?m)^\w+_{ending}(?:\{{.*\}})? (\d\S*)", text)
     return float(match[1]) if match else 0

@@ -33,6 +33,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._raft import replica
 from ansible_collections.holdfast.raft.plugins.module_utils._seal import health as seal_health
 
 LISTENER_TIMEOUT_S = 5.0
+NO_MEMBERSHIP = "the membership is unknown"
 NO_RECORD = f"the token may not read {record.PATH}"
 
 
@@ -66,6 +67,13 @@ def describe_certificate(pem: str) -> tuple[float | None, list[str], float | Non
         return None, [], None
 
 
+def unread_certificates(nodes: t.Sequence[Node], listeners: t.Mapping[str, Probe]) -> list[str]:
+    """Describe the certificates that `listener` has not read, although their servers respond."""
+    reason = "reading it needs the library cryptography, and a handshake without a client certificate"
+    urls = [node.url for node in nodes if node.reachable and node.url.startswith("https:")]
+    return [f"the certificate of {url}: {reason}" for url in urls if listeners[url].certificate_expiry is None]
+
+
 def from_status(node: Node) -> Probe:
     """Return what a failed status request reveals about a port, for when the port is not probed."""
     if node.reachable or not node.error.startswith("no connection"):
@@ -81,11 +89,11 @@ def examine(
     `timeout` limits each wait for a server, in seconds.
     """
     view = observed.view
-    subjects = "the log, the seal, the mounts and the standbys"
+    subjects = "the log, the seal, the mounts, the standbys"
     if read_metrics:
         subjects = f"the metrics, the scheduled snapshots, the CAs, {subjects}"
     if view is None:
-        probes.not_checked.append(f"{subjects}: the membership is unknown")
+        probes.not_checked.append(f"{subjects}: {NO_MEMBERSHIP}")
         return observed
     short = dataclasses.replace(cluster.settings, timeout=timeout)
     if not cluster.settings.use_proxy:

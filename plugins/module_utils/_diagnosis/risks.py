@@ -239,7 +239,7 @@ def frequent_elections(evidence: Evidence) -> t.Iterator[Diagnosis]:
     """Find a leader that keeps changing. A single recent election is normal after a build or a restart."""
     observed = evidence.observed
     is_recent = observed.leader_age is not None and observed.leader_age < RECENT_ELECTION_S
-    if is_recent and observed.lost_elections >= MANY_LOST_ELECTIONS:
+    if is_recent and (observed.lost_elections or 0) >= MANY_LOST_ELECTIONS:
         yield Diagnosis(
             "",
             f"the leader changes often: it was elected {observed.leader_age:.0f} seconds ago, and has lost leadership "

@@ -30,9 +30,13 @@ PLAIN_SEAL_TYPES = ("static", "transit", "awskms", "azurekeyvault", "gcpckms")
 HIDES_SEAL_TYPE = re.compile(r"1\.(\d|1[0-5])\.")
 
 
-def port_blocked(_evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
-    """Find a server that only seems to be stopped, because its host shows that it has started and listens."""
-    if not server.stopped or not _accepts(server.report.next_start.get("listening", ()), server.node.url):
+def port_blocked(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
+    """Find a server that only seems to be stopped, because it leads or its host shows that it listens."""
+    listens = _accepts(server.report.next_start.get("listening", ()), server.node.url)
+    view = evidence.observed.view
+    # Only an active leader lists the API addresses, here in response to a request that a standby has forwarded.
+    leads = view and view.leader and view.leader.api_address.rstrip("/") == server.node.url
+    if not server.stopped or not (listens or leads):
         return None
     cause = f"{server.label} runs and listens, but this controller cannot connect to it ({server.node.error})"
     remedy = "Check its address, and open its port in the firewall or the proxy"

@@ -36,7 +36,7 @@ NAMES = ("service", "storage_path", "unit", "node_storage_path", *(name for name
 SPEC = {"location": {"type": "dict", "required": True, "options": {name: {"type": "str"} for name in NAMES}}}
 LAUNCH_PROPERTIES = (
     "LoadState,User,Group,SupplementaryGroups,DynamicUser,AmbientCapabilities,WorkingDirectory,ReadWritePaths,"
-    "ProtectHome,RootDirectory,RootImage,BindPaths,BindReadOnlyPaths"
+    "ProtectHome,RootDirectory,RootImage,BindPaths,BindReadOnlyPaths,Requires,Requisite,BindsTo"
 )
 
 

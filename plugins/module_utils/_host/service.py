@@ -125,6 +125,11 @@ class Systemd:
             raise RaftError(f"systemctl {' '.join(arguments)} failed: {reason}")
         return str(output)
 
+    def show_units(self, units: t.Sequence[str], names: str) -> list[dict[str, str]]:
+        """Return the properties `names` of other units, in the order of `units`."""
+        output = self._call("show", "-p", names, "--", *units)
+        return [parse_properties(block) for block in output.strip().split("\n\n")]
+
     def _show(self) -> dict[str, str]:
         if not self._state:
             self._state = parse_properties(self._call("show", "-p", STATE_PROPERTIES, self._paths.unit, patient=True))

@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import socket
 import typing as t
 
@@ -20,12 +21,21 @@ from ansible_collections.holdfast.raft.plugins.module_utils._proxy.stream import
 from ansible_collections.holdfast.raft.plugins.module_utils._proxy.url import Proxy
 
 SOCKET_VARIABLE = "HOLDFAST_ROUTE_SOCKET"
+ROUTE_ERROR = re.compile(
+    r"the SSH connection to \S+ (cannot be opened|has ended)"
+    r"|the proxy \S+ (cannot be reached|ended the connection|does not respond)"
+)
 ADVICE = "If this controller reaches the hosts only with SSH, set `holdfast_proxy: ssh` (docs/start/bastion.md)"
 
 
 def has_routes() -> bool:
     """Return whether holdfast_proxy applies to this task."""
     return bool(os.environ.get(SOCKET_VARIABLE))
+
+
+def is_route_error(error: str) -> bool:
+    """Return whether a connection has failed at the SSH login or at the proxy, which says nothing about the server."""
+    return bool(ROUTE_ERROR.search(error))
 
 
 def connect(host: str, port: int, timeout: float, proxy: Proxy | None = None) -> socket.socket:

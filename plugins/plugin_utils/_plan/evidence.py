@@ -109,6 +109,8 @@ def uninspected(plan: Plan, evidence: Evidence) -> list[str]:
         checks += [check.replace(": ", f" of {server.name}: ", 1) for check in server.report.not_checked]
         if server.name not in plan.play_hosts:
             checks.append(f"the host of {server.name}: not in this run")
+        elif server.probe.port == "silent":
+            checks.append(f"the host of {server.name}: its server cannot be reached")
         elif cluster_url(server) in server.report.connections and not can_test(server):
             checks.append(f"the connections of {server.name}: the server was not found in the network of its host")
     return checks
@@ -121,6 +123,13 @@ def unread_snapshots(evidence: Evidence) -> list[str]:
     """
     error = evidence.observed.snapshots_error
     return [f"the scheduled snapshots: {error}"] if error and evidence.controller.has_schedule else []
+
+
+def unread_elections(evidence: Evidence) -> list[str]:
+    """Return the reason why the elections were not counted."""
+    if evidence.observed.lost_elections is None:
+        return ["frequent elections: the leader offers no Prometheus metrics"]
+    return []
 
 
 def needed_files(api: Options) -> list[str]:

@@ -86,8 +86,10 @@ def _key_proofs(stored: StoredKeys, proofs: t.Mapping[str, t.Any]) -> list[tuple
 
 
 def unproven(stored: StoredKeys, proofs: t.Mapping[str, t.Any]) -> list[str]:
-    """Return each kind of stored key that could not be tried, with the reason."""
+    """Return each kind of stored key that could not be tried, and a snapshot that was not read, with the reason."""
     descriptions = []
+    if proofs["snapshot_skipped"]:
+        descriptions.append(f"saving a snapshot: {proofs['snapshot_skipped']}")
     for name, place, proof in _key_proofs(stored, proofs):
         if place and proof["status"] == "unproven":
             descriptions.append(f"the {name}: {proof['reason']}")

@@ -36,6 +36,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.evidence impor
     missing_files,
     needed_files,
     uninspected,
+    unread_elections,
     unread_snapshots,
 )
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule, raft_info
@@ -63,6 +64,7 @@ def show(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult
         unchecked = [
             *info["not_checked"],
             *unread_snapshots(evidence),
+            *unread_elections(evidence),
             *earlier.get("unproven_keys", ()),
             *uninspected(plan, evidence),
         ]

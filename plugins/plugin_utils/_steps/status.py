@@ -6,8 +6,8 @@
 
 from __future__ import annotations
 
-import contextlib
 import dataclasses
+import os
 
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.connections import cluster_url
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import KeyStoreError
@@ -50,14 +50,15 @@ def status(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResul
         leading = [host for host, member in plan.members.items() if member.url in leader_urls]
         rivals = leaders.rivals(plan, run_module, [*leading, *retired])
         entries["retired_leaders"] = [host for host in rivals if host in retired]
+    unproven = []
     if proofs := info.get("stored_keys"):
         entries["wrong_keys"] = key_summary.wrong_keys(stored, proofs, plan.leave_sealed)
-        entries["unproven_keys"] = key_summary.unproven(stored, proofs)
+        unproven = key_summary.unproven(stored, proofs)
+    if not stored.shares:
+        unproven.append(f"the stored keys: {_why_keys_are_unread(plan)}")
     if plan.seal_key and not stored.seal_key:
-        entries["unproven_keys"] = [
-            *entries.get("unproven_keys", ()),
-            f"the seal key: {plan.seal_key} is not on this controller",
-        ]
+        unproven.append(f"the seal key: {plan.seal_key} is not on this controller")
+    entries["unproven_keys"] = unproven
     evidence = gather(plan, info, {**plan.described(), **entries})
     exists = summary.is_built(info, run_facts(plan, plan.described(), has_shell=False))
     urls = [url for url in map(cluster_url, evidence.servers) if url]
@@ -71,8 +72,18 @@ def status(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResul
 def _keys_without_prompt(plan: Plan) -> key_summary.StoredKeys:
     """Return the stored keys, without unseal keys that need a command or GnuPG. Those may prompt, or log the access."""
     stored = stored_keys(plan)
-    readable = False
-    if stored.shares and not plan.paths.keys.shares_command:
-        with contextlib.suppress(KeyStoreError):
-            readable = not pgp.is_message(from_file(stored.shares))
-    return stored if readable else dataclasses.replace(stored, shares="")
+    return dataclasses.replace(stored, shares="") if _why_keys_are_unread(plan) else stored
+
+
+def _why_keys_are_unread(plan: Plan) -> str:
+    """Return why status does not try the unseal keys or recovery keys, or "" if it does."""
+    keys = plan.paths.keys
+    if keys.shares_command:
+        return "status does not run holdfast_shares_command for them"
+    if not os.path.isfile(keys.shares_file):
+        return f"{keys.shares_file} is not on this controller"
+    try:
+        content = from_file(keys.shares_file)
+    except KeyStoreError as exc:
+        return str(exc)
+    return f"status does not run GnuPG to decrypt {keys.shares_file}" if pgp.is_message(content) else ""

@@ -20,6 +20,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._host.next_start imp
     files,
     permissions,
     plugins,
+    required_units,
     service,
 )
 from ansible_collections.holdfast.raft.plugins.module_utils._host.next_start.launch import Launch, obstacle
@@ -51,25 +52,29 @@ class Trial:
 
     def _run(self) -> None:
         launch = self._launch
-        if not self._passes("the service", service.check_unit):
+        # A check that ends the trial has the whole trial as its subject, so that no skipped one seems to have passed.
+        if not self._passes("the next start", service.check_unit):
             return
+        self._passes("the required units", required_units.check)
         launch.require_same_view()
         if not self._passes("the next start", _check_account):
             return
         self._passes("the service", service.check_directories)
         can_run = os.path.isdir(launch.absolute(".")) and self._passes("the program", service.check_program)
-        if not self._passes("the configuration", configuration.check_files):
+        if not self._passes("the next start", configuration.check_files):
             return
         has_inputs = self._passes("the configured files", files.check_inputs)
         has_changed = launch.is_edited or launch.has_changed(launch.settings.program, *files.inputs(launch))
         is_valid = True
         if can_run and has_inputs and has_changed:
             is_valid = self._passes("the configuration", configuration.validate)
+        elif has_changed and all(fault["kind"] == "warning" for fault in self.obstacles):
+            self._probes.not_checked.append("the changed configuration: its program or its files could not be tried")
         if launch.settings.errors and is_valid:
             raise NotPossible(f"this module cannot read {launch.settings.errors[0]}")
         if launch.settings.errors:
             return
-        if launch.is_edited and not self._passes("the configuration", configuration.check_settings):
+        if launch.is_edited and not self._passes("the next start", configuration.check_settings):
             return
         self._passes("the data files", data.check_data)
         self._passes("the audit log", files.check_outputs)

@@ -281,10 +281,7 @@ def test_quorum_loss_is_reported_with_advice(lab: Lab, monkeypatch: pytest.Monke
     assert "no leader until a quorum of voters is back" in findings[0]["remedy"]
     cluster.leader = "n1"
     standby = lab.nodes["n3"]
-    answer = standby.answer
-    monkeypatch.setattr(
-        standby, "answer", lambda *request: (500, ["no leader"]) if "storage/raft" in str(request) else answer(*request)
-    )
+    respond(monkeypatch, standby, dict.fromkeys((f"{RAFT}/configuration", "sys/ha-status"), (500, ["no leader"])))
     info = run_module(raft_info.main, lab.params(cluster))
     assert [finding["rule"] for finding in info["findings"]] == ["stopped", "stopped"]
     text = info["membership_error"]

@@ -9,6 +9,7 @@ import threading
 import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis import mounts, standbys
+from ansible_collections.holdfast.raft.plugins.module_utils._proxy import connect, stream
 from ansible_collections.holdfast.raft.plugins.modules import raft_info
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import run_module
 
@@ -129,6 +130,7 @@ def test_vault_is_asked_only_whether_it_forwards(lab, cluster, info):
     ("name", "path", "response", "note"),
     [
         ("n3", HELP, (429, ["rate limit quota exceeded"]), "a request to the mount app/ at the standbys: a rate limit"),
+        ("n3", LOOKUP, (307, "https://127.0.0.1:1/v1/a"), "this controller cannot follow its redirect"),
         ("n1", "sys/policies/acl", DENIED, "the standbys' policies: the token may not read"),
         ("n1", "app/keys/k", DENIED, "a read of app/keys/k at the standbys: permission denied"),
     ],
@@ -138,3 +140,30 @@ def test_a_comparison_that_is_not_possible_is_listed(lab, info, name, path, resp
     result = info()
     assert result["findings"] == []
     assert note in "\n".join(result["not_checked"])
+
+
+def test_the_probes_that_need_a_token_are_listed_without_one(info):
+    notes = "\n".join(info(token="s.unknown", read_snapshot=True)["not_checked"])
+    assert all(subject in notes for subject in ("mounts", "standbys", "seal", "metrics", "stored keys"))
+
+
+@pytest.mark.parametrize(
+    ("forwarded", "expected"),
+    [
+        (None, ["unreachable", "unreachable"]),
+        (DENIED, ["unreachable", "unreachable"]),
+        ((500, ["active cluster node not found"]), ["quorum_lost"]),
+    ],
+)
+def test_failed_logins_are_a_quorum_loss_only_if_a_standby_agrees(lab, info, monkeypatch, forwarded, expected):
+    def route(_host, port, _timeout):
+        if not lab.nodes["n3"].url.endswith(f":{port}"):
+            raise stream.unreachable("the SSH connection to it cannot be opened (Permission denied)")
+
+    monkeypatch.setenv(connect.SOCKET_VARIABLE, "unused")
+    monkeypatch.setattr(connect, "_route", route)
+    respond(lab.nodes["n3"], "sys/ha-status", itertools.repeat(forwarded))
+    result = info()
+    assert [finding["rule"] for finding in result["findings"]] == expected
+    assert all("Permission denied" in problem for problem in result["problems"])
+    assert bool(result["members"]) == (forwarded is None)

@@ -41,6 +41,7 @@ VAULT = {"product": "Vault", "service": "vault"}
 BEHIND = {"member": {"behind": True, "healthy": False}}
 NON_VOTER = {"member": {"voter": False, "permanent_non_voter": True}}
 STALE = {"probe": {"client_error": "it lacks the mount a/", "is_stale": True}}
+NO_LOGIN = {**LOST, "node": {**DOWN, "error": "the SSH connection to it cannot be opened (Permission denied)"}}
 WIPED = {**STOPPED, "report": {"has_data": False}}
 HANGING = {**LOST, "node": {**DOWN, "error": "no response in time; the request may have taken effect"}, "probe": {}}
 AUTO_SEALED = {"node": {**SEALED["node"], "seal_type": "static"}}
@@ -330,6 +331,17 @@ CASES = {
         ["quorum_lost "],
         [f"{RECOVER} -e holdfast_remove=n1,n2   # only if"],
     ),
+    "two logins fail, and the third server is sealed": (
+        {"n1": NO_LOGIN, "n2": NO_LOGIN, "n3": SEALED, "observed": NO_LEADER},
+        ["unreachable n1", "unreachable n2", "sealed n3"],
+        ["unseal --limit n3"],
+    ),
+    "two logins fail, and the third server has no leader": (
+        {"n1": NO_LOGIN, "n2": NO_LOGIN, "observed": NO_LEADER},
+        ["quorum_lost "],
+        [RECOVER],
+    ),
+    "a firewall rejects the controller at the leader": ({"n1": STOPPED | {"member": {}}}, ["port_blocked n1"], []),
     "two servers wiped": ({"n1": WIPED, "n2": EMPTY, "observed": NO_LEADER}, ["quorum_lost "], [f"{RECOVER}   #"]),
     "one lost and one stopped": (
         {"n1": LOST, "n2": STOPPED, "observed": NO_LEADER},

@@ -54,12 +54,20 @@ class Host:
             "User": UID,
         }
 
+        self.other_units: dict[str, str] = {}
+
+    def systemctl(self, command: list[str]) -> tuple[int, str, str]:
+        if "--" not in command:
+            return 0, "".join(f"{name}={value}\n" for name, value in self.unit.items()), ""
+        names = command[command.index("--") + 1 :]
+        blocks = [self.other_units.get(name, "LoadState=not-found").replace(" ", "\n") for name in names]
+        return 0, "\n\n".join(blocks), ""
+
     def shell(self, command: str) -> None:
         subprocess.run(command, shell=True, cwd=self.home, check=True)
 
     def trial(self, not_checked: int = 0) -> Trial:
-        properties = "".join(f"{name}={value}\n" for name, value in self.unit.items())
-        module = types.SimpleNamespace(params={"location": {"service": "bao"}}, run_command=lambda _: (0, properties))
+        module = types.SimpleNamespace(params={"location": {"service": "bao"}}, run_command=self.systemctl)
         probes = Probes()
         trial = Trial(location.locate(module), probes)
         assert probes.failed == []
@@ -178,6 +186,29 @@ def test_the_commands_repair_the_fault(host: Host, change: str) -> None:
         host.shell(" && ".join(obstacle["commands"]))
     assert (host.home / "log").stat().st_uid == UID
     assert host.trial().obstacles == []
+
+
+@pytest.mark.parametrize(
+    ("setting", "state", "cause", "commands"),
+    [
+        ("Requires", "loaded ActiveState=inactive Requires=a", "", []),
+        ("Requires", 'loaded Requires="b\\\\x2dc" BindsTo=b\\x2dc', "", []),
+        ("Wants", "not-found", "", []),
+        ("Requisite", "loaded ActiveState=active Requires=gone", "", []),
+        ("Requires", "not-found", "Requires=a, which does not exist", []),
+        ("Requires", "loaded BindsTo=gone", "a has BindsTo=gone, which does not exist", []),
+        ("Requires", "bad-setting", "which systemd rejects", []),
+        ("Requires", "loaded ActiveState=failed", "which has failed", []),
+        ("BindsTo", "masked", "which is masked", ["systemctl unmask a"]),
+        ("Requisite", "masked UnitFileState=masked-runtime", "which is masked", ["systemctl unmask --runtime a"]),
+        ("Requisite", "loaded ActiveState=inactive", "which is not active", ["systemctl start a"]),
+    ],
+)
+def test_the_required_units_are_checked(host: Host, setting: str, state: str, cause: str, commands: list[str]) -> None:
+    host.unit[setting] = "-.mount a"
+    host.other_units = {"-.mount": "LoadState=loaded", "b\\x2dc": "LoadState=loaded", "a": f"LoadState={state}"}
+    results = [(fault["cause"].endswith(cause), fault["commands"]) for fault in host.trial().obstacles]
+    assert results == ([(True, commands)] if cause else [])
 
 
 def test_a_unit_whose_file_is_not_reported_is_missing_only_if_it_is_not_found(host: Host) -> None:

@@ -76,3 +76,24 @@ def test_no_token_goes_to_servers_that_cannot_be_verified(lab, cluster, tmp_path
     (tmp_path / "pki" / "ca.pem").unlink()
     assert shown(lab, tmp_path)["info"]["initialized"]
     assert cluster.authorized == []
+
+
+@pytest.mark.parametrize(
+    ("content", "variables", "reason"),
+    [
+        (None, {}, "init.json is not on this controller"),
+        ("-----BEGIN PGP MESSAGE-----\n", {}, "status does not run GnuPG"),
+        (None, {"holdfast_shares_command": "false"}, "status does not run holdfast_shares_command"),
+    ],
+)
+def test_keys_and_a_snapshot_that_were_not_tried_are_listed(lab, cluster, tmp_path, content, variables, reason):
+    key_file = tmp_path / "secrets" / "init.json"
+    key_file.unlink()
+    if content:
+        key_file.write_text(content)
+    (tmp_path / "token").write_text(cluster.token)
+    cluster.denied.add("sys/storage/raft/snapshot")
+    lines = shown(lab, tmp_path, holdfast_token_file=str(tmp_path / "token"), **variables)["said"]
+    (unchecked,) = [line for line in lines if line.startswith("not checked: ")]
+    assert reason in unchecked
+    assert "saving a snapshot: the token may not read" in unchecked
