@@ -29,7 +29,7 @@ NO_QUORUM = (
     "The cluster has no leader until a quorum of voters is back. Failing that, run recover_quorum "
     "(docs/operate/quorum-loss.md)"
 )
-REPAIR_ROUTE = "Repair the SSH login or the proxy (docs/start/bastion.md), or start a host that is off"
+REPAIR_ROUTE = "Repair the SSH login or the proxy (docs/start/bastion.md)"
 RELOAD_DATA = "Restart it, so that it loads the cluster's current data"
 REPAIR_STANDBY = "Correct the cause, such as a failing audit device or a missing plugin, and restart it"
 REBUILD = "run the playbook rebuild (docs/operate/rebuild.md)"
@@ -175,7 +175,7 @@ def quorum_lost(evidence: Evidence) -> t.Iterator[Diagnosis]:
         cause = f"no server can be reached from this controller ({unreached[0].node.error})"
         remedy = "Check the addresses in the inventory and the network, and start the hosts"
         if connect.is_route_error(unreached[0].node.error):
-            remedy = REPAIR_ROUTE
+            remedy = f"{REPAIR_ROUTE}, or start the hosts"
         yield Diagnosis("", cause, remedy if connect.has_routes() else f"{remedy}. {connect.ADVICE}")
         return
     states = ", ".join(lost)
@@ -355,7 +355,9 @@ def unreachable(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
         advice = "With a token that has the policy holdfast-status, status asks a standby whether the cluster serves"
         return Diagnosis(server.name, cause, f"{check}. {advice}")
     if is_route_error and not evidence.observed.leader:
-        return Diagnosis(server.name, cause, f"{check}. If most voters are lost, see docs/operate/quorum-loss.md")
+        return Diagnosis(
+            server.name, cause, f"{check}, or start its host. If most voters are lost, see docs/operate/quorum-loss.md"
+        )
     remedy = (
         "Start its host, or repair the network. If it is lost for good, remove it from the cluster and then from the "
         "inventory"

@@ -13,6 +13,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.connectio
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.evidence import Evidence
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.finding import Finding
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.rules import OUT_OF_SERVICE, SPLIT_BRAIN
+from ansible_collections.holdfast.raft.plugins.module_utils._proxy.connect import is_route_error
 
 
 def failure_tolerance(evidence: Evidence, findings: t.Sequence[Finding]) -> int:
@@ -76,6 +77,8 @@ def is_healthy(evidence: Evidence, findings: t.Sequence[Finding], node_id: str) 
         is_failing = any(finding.server == node_id and finding.rule in OUT_OF_SERVICE for finding in findings)
         return False if is_failing else member.healthy
     server = servers[0]
+    if is_route_error(server.node.error):  # Only the leader knows anything about it.
+        return member.healthy
     if any(finding.server == server.name and finding.rule in OUT_OF_SERVICE for finding in findings):
         return False
     if member.healthy is None and server.unsealed:

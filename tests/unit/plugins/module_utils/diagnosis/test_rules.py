@@ -742,6 +742,8 @@ def test_a_rule_is_hidden_only_by_earlier_ones() -> None:
     ("facts", "tolerance"),
     [
         ({}, 1),
+        ({"n3": NO_LOGIN | {"member": {}}}, 1),
+        ({"n3": NO_LOGIN}, 0),
         ({**VAULT, "n3": SEALED}, 0),
         ({"n3": SEALED}, 1),  # A sealed holdfast server votes.
         ({"n2": SEALED, "n3": SEALED}, 0),
