@@ -55,6 +55,7 @@
   ansible.builtin.import_playbook: build.yml
   vars:
     _hf_playbook: adopt
+    _hf_nested: true
   when: holdfast_service | default('', true) | length == 0
 
 - name: Remove our files from the hosts that have their old unit again
@@ -86,3 +87,6 @@
     - name: Show what is left to do
       ansible.builtin.debug:
         msg: "{{ _hf_adopted.summary }}"
+
+- name: Check the result
+  ansible.builtin.import_playbook: steps/check_result.yml

@@ -18,3 +18,6 @@
 
     - name: Apply the configuration
       ansible.builtin.import_tasks: tasks/configure.yml
+
+- name: Check the result
+  ansible.builtin.import_playbook: steps/check_result.yml

@@ -235,3 +235,6 @@
 
     - name: Show the cluster, and prove its stored keys
       ansible.builtin.import_tasks: tasks/show.yml
+
+- name: Check the result
+  ansible.builtin.import_playbook: steps/check_result.yml

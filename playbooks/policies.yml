@@ -41,3 +41,6 @@
       run_once: true
       vars:
         _hf_changes: "{{ 'To write' if ansible_check_mode else 'Written' }}: {{ _hf_policies.written | join(', ') }}"
+
+- name: Check the result
+  ansible.builtin.import_playbook: steps/check_result.yml

@@ -75,6 +75,7 @@
   ansible.builtin.import_playbook: build.yml
   vars:
     _hf_replaced: "{{ _hf_rebuild.variables.build }}"
+    _hf_nested: true
   when: "'build' in _hf_rebuild.phases"
 
 - name: Prepare the restore
@@ -119,12 +120,14 @@
   ansible.builtin.import_playbook: restore.yml
   vars:
     _hf_replaced: "{{ _hf_rebuild.variables.restore }}"
+    _hf_nested: true
   when: "'restore' in _hf_rebuild.phases"
 
 - name: Prove the saved keys, and apply the configuration and the schedule
   ansible.builtin.import_playbook: build.yml
   vars:
     _hf_rebuilt: true
+    _hf_nested: true
   when: "'finish' in _hf_rebuild.phases"
 
 - name: Finish the rebuild
@@ -140,6 +143,11 @@
           state: absent
       run_once: true
       when: "'finish' in _hf_rebuild.phases"
+
+- name: Check the result
+  ansible.builtin.import_playbook: steps/check_result.yml
+  vars:
+    _hf_rebuilt: true
 
 - name: Check the rebuilt cluster
   ansible.builtin.import_playbook: status.yml

@@ -257,3 +257,6 @@
     - name: Show the recovered cluster
       ansible.builtin.import_tasks: tasks/show.yml
       when: not ansible_check_mode
+
+- name: Check the result
+  ansible.builtin.import_playbook: steps/check_result.yml

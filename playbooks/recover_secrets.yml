@@ -44,3 +44,6 @@
         - name: Show the report
           ansible.builtin.debug:
             msg: "{{ _hf_items.lines }}"
+
+- name: Check the result
+  ansible.builtin.import_playbook: steps/check_result.yml

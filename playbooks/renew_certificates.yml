@@ -27,3 +27,6 @@
         rolespec_validate: false
       vars:
         holdfast_node_state: renewed
+
+- name: Check the result
+  ansible.builtin.import_playbook: steps/check_result.yml

@@ -204,3 +204,6 @@
       ansible.builtin.import_tasks: tasks/schedule.yml
       vars:
         _hf_snapshot_now: true
+
+- name: Check the result
+  ansible.builtin.import_playbook: steps/check_result.yml

@@ -94,3 +94,6 @@
   tasks:
     - name: Show the cluster
       ansible.builtin.import_tasks: tasks/show.yml
+
+- name: Check the result
+  ansible.builtin.import_playbook: steps/check_result.yml

@@ -35,6 +35,7 @@
   ansible.builtin.import_playbook: build.yml
   vars:
     _hf_playbook: rotate_certificates
+    _hf_nested: true
 
 - name: Give the cluster port a new CA
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='wanted') }}"
@@ -57,5 +58,9 @@
       holdfast.raft.raft_tls:
         older_than: "{{ holdfast_plan.pki.older_than }}"
         wait_timeout: "{{ _hf_wait_timeout }}"
+      register: _hf_rotated
       when: _hf_rotates_certificates
       run_once: true
+
+- name: Check the result
+  ansible.builtin.import_playbook: steps/check_result.yml

@@ -68,6 +68,7 @@
         name: "{{ _hf_service }}"
         state: stopped
         enabled: false
+      register: _hf_disabled
       become: "{{ _hf_become }}"
       when:
         - holdfast_plan.service | length > 0
@@ -147,3 +148,6 @@
         msg: "{{ holdfast_plan.still_listed }}"
       run_once: true
       when: holdfast_plan.still_listed | length > 0
+
+- name: Check the result
+  ansible.builtin.import_playbook: steps/check_result.yml

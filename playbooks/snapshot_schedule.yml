@@ -35,3 +35,6 @@
       when:
         - holdfast_plan.schedule != 'present'
         - not ansible_check_mode
+
+- name: Check the result
+  ansible.builtin.import_playbook: steps/check_result.yml

@@ -31,11 +31,6 @@
             wait_timeout: "{{ _hf_wait_timeout }}"
           register: _hf_unsealed
           run_once: true
-
-        - name: Wait until a server is active
-          holdfast.raft.cluster_plan:
-            step: wait_for_leader
-          run_once: true
       rescue:
         - name: Fail with the errors in the logs
           ansible.builtin.import_tasks: tasks/fail.yml
@@ -45,3 +40,6 @@
         msg: "{{ _hf_unsealed.progress.items() | map('join', ': ') | list }}"
       run_once: true
       when: _hf_unsealed.progress | length > 0
+
+- name: Check the result
+  ansible.builtin.import_playbook: steps/check_result.yml

@@ -42,6 +42,7 @@
   ansible.builtin.import_playbook: build.yml
   vars:
     _hf_playbook: upgrade
+    _hf_nested: true
 
 - name: Finish the upgrade
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='wanted') }}"
@@ -75,3 +76,6 @@
         - _hf_finished.waiting_for | default([]) | length == 0
         - not ansible_check_mode
       run_once: true
+
+- name: Check the result
+  ansible.builtin.import_playbook: steps/check_result.yml

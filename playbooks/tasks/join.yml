@@ -28,6 +28,7 @@
     node_ids: "{{ holdfast_plan.voters }}"
     non_voters: "{{ holdfast_plan.non_voters }}"
     wait_timeout: "{{ _hf_wait_timeout }}"
+  register: _hf_votes
   run_once: true
   when:
     - not ansible_check_mode

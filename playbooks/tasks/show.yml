@@ -5,6 +5,8 @@
     - name: Read the state of the cluster
       holdfast.raft.cluster_plan:
         step: show
+        result:
+          check_follows: "{{ _hf_nested is undefined }}"
       register: _hf_summary
       run_once: true
   rescue:

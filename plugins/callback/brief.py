@@ -103,7 +103,8 @@ class CallbackModule(CallbackBase):
             self._running = (name, time.monotonic())
 
     def v2_runner_on_ok(self, result: t.Any) -> None:
-        self._announce()
+        if not _is_closing_check(result._task):  # The summary stays at the end of a successful run.
+            self._announce()
         self._handle_warnings(result._result)
         if _is_action(result._task, "debug"):
             for item in _items(result):
@@ -150,9 +151,10 @@ class CallbackModule(CallbackBase):
         self._errors.update(errors)
         errors = [_without_prefix(text, printed_prefixes) for text in errors]
         heading = f"{result._host.get_name()}: {_name(result._task)}: {outcome}"
+        repeats_problems = self._problems and all(problem in text for problem in self._problems for text in errors)
         if not errors:
             self._print(f"{heading}, with the same error", "red")
-        elif self._problems and all(problem in text for problem in self._problems for text in errors):
+        elif repeats_problems and not _is_closing_check(result._task):  # That error also lists the changes.
             self._print(f"{heading}, because of the problems above", "red")
         else:
             self._print("\n".join([heading, *errors]), "red")
@@ -197,6 +199,10 @@ def _name(task: t.Any) -> str:
 
 def _is_action(task: t.Any, name: str) -> bool:
     return task.action in (name, f"ansible.builtin.{name}", f"ansible.legacy.{name}")
+
+
+def _is_closing_check(task: t.Any) -> bool:
+    return bool(task.action == "holdfast.raft.cluster_plan" and task.args.get("step") == "check_result")
 
 
 def _items(result: t.Any) -> list[t.Mapping[str, t.Any]]:

@@ -28,7 +28,7 @@ options:
     type: str
   step:
     description:
-      - V(read) reads the inventory and the variables, and contacts no server.
+      - V(read) reads the inventory and the variables. It asks the servers at most for their public status.
       - V(plan) also queries the servers.
       - V(show) reads the state of the cluster, and summarizes it with the next commands to run.
       - Each playbook declares its other steps. The error for an unknown step lists them.

@@ -10,12 +10,14 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftE
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.variables import role_variables
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import addresses, validation, written_paths, zones
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.playbook import Home, Lock, Playbook
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.playbook import Home, Lock, Playbook, Repair
 from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import (
     adopt,
     adopt_export,
     build,
+    changes,
     clean,
+    closing,
     drill,
     failover,
     migrate,
@@ -25,7 +27,6 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import (
     renew_certificates,
     restarts,
     restore,
-    show,
     shrink,
     snapshot,
     status,
@@ -109,9 +110,13 @@ UNSEAL = Playbook[Plan](
     home=Home.OWN_OR_EMPTY,
     variables=("holdfast_partial",),
     rules=(validation.check_in_service,),
-    steps={"read": failover.without_lost_site, "wait_for_leader": show.wait_for_leader},
+    # A user's copy of 0.5.0's unseal.yml calls wait_for_leader.
+    steps={"read": failover.without_lost_site, "wait_for_leader": closing.check_result},
     sends_secrets=False,
     needs_one_leader=False,
+    changes=changes.of_unseal,
+    repairs=Repair.SERVERS,
+    closes_with_token=False,
 )
 
 # Snapshots
@@ -135,6 +140,9 @@ SNAPSHOT_SCHEDULE = Playbook[Plan](
     "snapshot_schedule",
     variables=("holdfast_snapshot_schedule",),
     rules=(validation.check_schedule_is_set, *SCHEDULE_RULES),
+    changes=changes.of_schedule,
+    repairs=Repair.FILES,
+    closes_with_token=False,
 )
 RESTORE = Playbook[Plan](
     "restore",
@@ -174,6 +182,7 @@ RESTORE = Playbook[Plan](
     },
     written_paths=written_paths.of_restore,
     proves_keys=True,
+    changes=changes.of_restore,
 )
 DRILL = Playbook[Plan](
     "drill",
@@ -210,6 +219,7 @@ RECOVER_SECRETS = Playbook[Plan](
     rules=(validation.check_items, validation.check_drill, validation.check_schedule),
     steps={"read": drill.read_recovery, "plan": drill.plan_recovery},
     sends_secrets=False,
+    changes=changes.of_secret_recovery,
 )
 
 # Building and restarting servers
@@ -228,6 +238,8 @@ BUILD = Playbook[Plan](
     builds=True,
     proves_keys=True,
     shows_ui=True,
+    changes=changes.of_build,
+    repairs=Repair.SERVERS,
 )
 GROW = Playbook[Plan](
     "grow",
@@ -239,6 +251,8 @@ GROW = Playbook[Plan](
     builds=True,
     proves_keys=True,
     shows_ui=True,
+    changes=changes.of_build,
+    repairs=Repair.SERVERS,
 )
 UPGRADE = Playbook[Plan](
     "upgrade",
@@ -258,6 +272,8 @@ UPGRADE = Playbook[Plan](
     upgrades=True,
     proves_keys=True,
     shows_ui=True,
+    changes=changes.of_upgrade,
+    repairs=Repair.SERVERS,
 )
 ROLLING_RESTART = Playbook[Plan](
     "rolling_restart",
@@ -278,6 +294,8 @@ ROLLING_RESTART = Playbook[Plan](
     ),
     policies=("members",),
     steps={"plan": build.rolling_restart, "plan_rollback": restarts.plan_rollback},
+    changes=changes.of_restarts,
+    repairs=Repair.SERVERS,
 )
 ADOPT = Playbook[Plan](
     "adopt",
@@ -304,6 +322,7 @@ ADOPT = Playbook[Plan](
     written_paths=written_paths.of_snapshot,
     builds=True,
     proves_keys=True,
+    changes=changes.of_build,
 )
 REBUILD = Playbook[Plan](
     "rebuild",
@@ -353,6 +372,7 @@ RECOVER_QUORUM = Playbook[Plan](
     written_paths=written_paths.of_snapshot,
     removes_servers=True,
     needs_one_leader=False,
+    changes=changes.of_recovery,
 )
 
 # Certificates and keys
@@ -362,6 +382,9 @@ RENEW_CERTIFICATES = Playbook[Plan](
     steps={"read": renew_certificates.hosts, "plan": renew_certificates.renew},
     sends_secrets=False,
     needs_one_leader=False,
+    changes=changes.of_renewal,
+    repairs=Repair.FILES,
+    closes_with_token=False,
 )
 ROTATE_CERTIFICATES = Playbook[Plan](
     "rotate_certificates",
@@ -382,6 +405,8 @@ ROTATE_CERTIFICATES = Playbook[Plan](
     policies=("members", "certificates"),
     steps=BUILD.steps,
     builds=True,
+    changes=changes.of_rotation,
+    repairs=Repair.SERVERS,
 )
 REKEY = Playbook[Plan](
     "rekey",
@@ -405,6 +430,7 @@ REKEY = Playbook[Plan](
     steps={"read": rekey.hosts, "plan": rekey.rekey, "prove_keys": rekey.prove_keys},
     written_paths=written_paths.of_rekey,
     proves_keys=True,
+    changes=changes.of_rekey,
 )
 
 # Mounts, policies and roles
@@ -412,6 +438,7 @@ CONFIGURE = Playbook[Plan](
     "configure",
     variables=CONFIG_VARIABLES,
     rules=(validation.check_config, validation.check_config_is_set),
+    changes=changes.of_configure,
 )
 EXPORT_CONFIG = Playbook[Plan](
     "export_config",
@@ -425,6 +452,7 @@ POLICIES = Playbook[Plan](
     "policies",
     home=Home.OWN_OR_EMPTY,
     sends_secrets=False,
+    changes=changes.of_policies,
 )
 
 # Moving and removing
@@ -443,6 +471,7 @@ MIGRATE = Playbook[Plan](
     steps={"read": migrate.both_clusters, "report_restore": restore.report_restore, "plan_token": migrate.plan_token},
     written_paths=written_paths.of_migration,
     proves_keys=True,
+    changes=changes.of_migration,
 )
 SHRINK = Playbook[Plan](
     "shrink",
@@ -460,6 +489,7 @@ SHRINK = Playbook[Plan](
     sends_secrets=False,
     removes_servers=True,
     needs_one_leader=False,
+    changes=changes.of_shrink,
 )
 CLEAN = Playbook[Plan](
     "clean",

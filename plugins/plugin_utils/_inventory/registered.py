@@ -77,8 +77,21 @@ class Registered:
     @property
     def has_other_changes(self) -> bool:
         """Return whether a build has changed firewall rules, audit devices, API objects or the snapshot job."""
-        names = ("_hf_firewall", "_hf_pruned", "_hf_audited", "_hf_configured", "_hf_job")
+        return self.has_changed("_hf_firewall", "_hf_pruned", "_hf_audited", "_hf_configured", "_hf_job")
+
+    def has_changed(self, *names: str) -> bool:
+        """Return whether one of the results with these names reports a change."""
         return any(self._result(name).get("changed") for name in names)
+
+    @property
+    def outcome(self) -> Variables:
+        """Return the result of the step that reports a snapshot or a restore."""
+        return self._result("_hf_outcome")
+
+    @property
+    def summary(self) -> Variables:
+        """Return the result of the step show."""
+        return self._result("_hf_summary")
 
     @property
     def failure(self) -> Variables:

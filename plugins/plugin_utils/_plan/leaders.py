@@ -37,15 +37,27 @@ def statuses(run_module: RunModule, urls: t.Iterable[str], timeout: int = STATUS
     return list(run_module("raft_info", url=list(urls), nodes_only=True, timeout=timeout, **ANONYMOUS)["nodes"])
 
 
-def rivals(plan: Plan, run_module: RunModule, hosts: t.Iterable[str]) -> list[str]:
-    """Return those of the hosts that lead copies of one cluster. There are none, or at least two."""
+def read_nodes(plan: Plan, run_module: RunModule, hosts: t.Iterable[str]) -> dict[str, Node]:
+    """Return the status of each host's server. Of several hosts with one address, only the first is listed."""
     host_of: dict[str, str] = {}
     for host in hosts:
         host_of.setdefault(api_address(host, plan.hostvars[host]), host)
-    if len(host_of) < 2:
+    if not host_of:
+        return {}
+    return {host_of[status["url"]]: from_mapping(Node, status) for status in statuses(run_module, host_of)}
+
+
+def rivals(plan: Plan, run_module: RunModule, hosts: t.Iterable[str]) -> list[str]:
+    """Return those of the hosts that lead copies of one cluster. There are none, or at least two."""
+    hosts = list(hosts)
+    if len(hosts) < 2:
         return []
-    nodes = [from_mapping(Node, status) for status in statuses(run_module, host_of)]
-    return [host_of[node.url] for node in rival_leaders(nodes)]
+    return _rivals_among(read_nodes(plan, run_module, hosts))
+
+
+def _rivals_among(nodes: t.Mapping[str, Node]) -> list[str]:
+    leading = rival_leaders(nodes.values())
+    return [host for host, node in nodes.items() if node in leading]
 
 
 def two_leaders_error(leaders: t.Sequence[str]) -> RaftError:
@@ -55,9 +67,9 @@ def two_leaders_error(leaders: t.Sequence[str]) -> RaftError:
     )
 
 
-def check_one_leader(plan: Plan, run_module: RunModule, hosts: t.Iterable[str]) -> None:
+def check_one_leader(nodes: t.Mapping[str, Node]) -> None:
     """Raise RaftError if two of the hosts lead. The run would reach only one of them, and maybe the wrong one."""
-    if leaders := rivals(plan, run_module, hosts):
+    if leaders := _rivals_among(nodes):
         raise two_leaders_error(leaders)
 
 

@@ -35,6 +35,22 @@ class Home(enum.Enum):
     ANY = enum.auto()  # It must work in an emergency, and writes nothing on the controller.
 
 
+class Repair(enum.Enum):
+    """The work that a playbook can do on a cluster which still has no leader afterwards."""
+
+    NOTHING = enum.auto()
+    SERVERS = enum.auto()  # It starts or unseals servers, and --limit may leave it fewer than a quorum.
+    FILES = enum.auto()  # It changes files on the hosts, and starts no server.
+
+
+class Change(t.NamedTuple):
+    """One thing that a run has done, and the hosts whose servers it has changed."""
+
+    description: str  # follows "This run"
+    started: t.Sequence[str] = ()  # These must serve at the end.
+    updated: t.Sequence[str] = ()  # These must serve at the end if they did before.
+
+
 @dataclasses.dataclass(frozen=True)
 class Playbook(t.Generic[PlanT]):
     """The declaration of a playbook. The defaults are the safe ones, for a playbook that changes the cluster."""
@@ -54,7 +70,12 @@ class Playbook(t.Generic[PlanT]):
     first_step: str = "read"
     # A function that lists the paths where it writes keys or snapshots.
     written_paths: t.Callable[[PlanT], list[str]] | None = None
+    # A function that lists what a run has changed, for the closing check. Only a playbook that leaves the cluster as it
+    # is, or is meant to take it out of service, has none.
+    changes: t.Callable[[PlanT, PlanResult], t.Iterable[Change]] | None = None
+    repairs: Repair = Repair.NOTHING
 
+    closes_with_token: bool = True  # It needs a token anyway, so its closing check may use one.
     sends_secrets: bool = True  # It gives the servers values from the inventory, which a lookup may have generated.
     needs_one_leader: bool = True  # It refuses to run while two servers lead copies of the cluster.
     creates_cluster: bool = False  # It is the playbook for a new cluster.

@@ -92,6 +92,15 @@ class Rebuild(t.TypedDict):
     variables: dict[str, Options]  # the replacements for the user's variables, by phase
 
 
+class StateBefore(t.TypedDict):
+    """The wanted hosts by the status of their servers before a run's first change."""
+
+    leaders: list[str]
+    sealed: list[str]
+    unsealed: list[str]
+    serving: list[str]
+
+
 class PlanResult(t.TypedDict, total=False):
     """The plan that a playbook follows, in the variable holdfast_plan.
 
@@ -126,6 +135,10 @@ class PlanResult(t.TypedDict, total=False):
     has_systemd: bool
     scheduled: list[str]  # the wanted hosts, if they should have a snapshot job
     schedule: str  # the state for snapshot_job, or empty to leave the jobs as they are
+
+    # The closing check
+    closing: list[str]  # the hosts of the run
+    before: StateBefore
 
     # The seal before a restart
     testing_seal: list[str]  # the hosts that try their key service

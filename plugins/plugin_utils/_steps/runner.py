@@ -19,6 +19,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.playbook impor
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import PlanResult
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import first_error
 from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import (
+    closing,
     failure,
     ports,
     restarts,
@@ -41,6 +42,7 @@ SHARED_STEPS: dict[str, Step[Plan]] = {
     "check_seals": seal_check.check_seals,
     "report_rollback_snapshot": version_change.report_rollback_snapshot,
     "show": show.show,
+    "check_result": closing.check_result,
     "locate_rolled_back": rollback.locate,
     "find_logs": failure.find_logs,
     "fail": failure.fail,
@@ -129,10 +131,11 @@ def run_step(
             installed.check(plan, playbook.written_paths(plan))
     if name == "plan" and playbook.creates_cluster:
         _check_new_cluster(plan, run_module, unseen_settings)
-    if playbook.needs_one_leader and name == ("plan" if "plan" in playbook.steps else "read"):
-        # With holdfast_remove, a playbook that only reads can still use one of the sides.
-        leavers = plan.leavers if playbook.lock is Lock.ALWAYS else []
-        leaders.check_one_leader(plan, run_module, [*plan.wanted, *leavers])
+    closing_plan: PlanResult = {}
+    if "before" in earlier and not is_first_step(playbook, name, earlier):
+        closing_plan = {"before": earlier["before"], "closing": earlier["closing"]}
+    elif name == ("plan" if "plan" in playbook.steps else "read"):
+        closing_plan = _inspect_servers(plan, run_module)
     result = dict(step(plan, run_module, earlier))
     if name == "plan" and result.get("seal_key_due"):
         installed.check(plan, [plan.seal_key])
@@ -142,8 +145,27 @@ def run_step(
     if name == "show" and not result["key_fault"]:
         jobs.mark_home(plan, run_module)
     if returns_plan(name):
-        return {**plan.described(), **result}
+        return {**plan.described(), **closing_plan, **result}
     return result
+
+
+def _inspect_servers(plan: Plan, run_module: RunModule) -> PlanResult:
+    """Read the servers' status before the first change, and return the plan entries for the closing check.
+
+    Raise RaftError if two servers lead, and the playbook does not allow that.
+    """
+    playbook = plan.playbook
+    hosts = list(plan.wanted)
+    # With holdfast_remove, a playbook that only reads can still use one of the sides.
+    if playbook.needs_one_leader and playbook.lock is Lock.ALWAYS:
+        hosts += plan.leavers
+    checks_leaders = playbook.needs_one_leader and len(hosts) > 1
+    nodes = {}
+    if checks_leaders or (playbook.changes and not plan.check_mode):
+        nodes = leaders.read_nodes(plan, run_module, hosts)
+    if checks_leaders:
+        leaders.check_one_leader(nodes)
+    return closing.plan_check(plan, nodes) if playbook.changes else {}
 
 
 def _check_new_cluster(plan: Plan, run_module: RunModule, unseen_settings: str) -> None:

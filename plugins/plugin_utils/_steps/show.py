@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The final step of a playbook, which reads the cluster's state and builds the summary."""
+"""The step that reads the cluster's state and builds the summary."""
 
 from __future__ import annotations
 
@@ -20,11 +20,11 @@ from ansible.errors import AnsibleError
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.availability import outage
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.finding import Shell
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.rules import diagnose
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, KINDS, Product
 from ansible_collections.holdfast.raft.plugins.module_utils._proxy.connect import has_routes
 from ansible_collections.holdfast.raft.plugins.module_utils._results import ClusterInfo
 from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import with_api_defaults
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import flag
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import (
     command_line,
     key_summary,
@@ -42,6 +42,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.evidence impor
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule, raft_info
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, Options, PlanResult
+from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import changes
 
 STATUS_TIMEOUT_S = 1.5  # A dead host must not delay the playbook status for long.
 POLL_INTERVAL_S = 0.5
@@ -50,7 +51,7 @@ NO_TOKEN: Options = {"token": "", "token_file": "", "token_command": []}
 
 def show(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
     """Return the summary (`said`), any errors, and the new content of the shell file (`shell`) if it has to change."""
-    info = earlier["info"] if earlier.get("settled") else _serving(plan, run_module, earlier, read_metrics=False)
+    info = earlier["info"] if earlier.get("settled") else _serving(plan, run_module, earlier)
     # After a removal, the shell file may name a host that has left.
     writes_shell = plan.playbook.builds or (plan.playbook.removes_servers and os.path.isfile(plan.paths.environment))
     evidence = gather(plan, info, earlier)
@@ -92,6 +93,8 @@ def show(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult
         "shell": shell,
         "shell_file": plan.paths.environment,
     }
+    if not earlier.get("settled") and outage(evidence):
+        result["timed_out_at"] = time.time()  # The closing check does not wait a second time.
     if problems:
         causes = "; ".join(problem.cause for problem in problems)
         advice = f". Next: {next_steps[0]}" if next_steps else ""
@@ -107,27 +110,21 @@ def _is_unchanged_build(plan: Plan, earlier: PlanResult) -> bool:
     return not any(plan.registered(host).has_other_changes for host in plan.play_hosts)
 
 
-def wait_for_leader(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
-    """Wait for an active server, if a quorum is unsealed. No token is sent, because a key holder has none."""
-    _serving(plan, run_module, earlier, probe=False, status_timeout=STATUS_TIMEOUT_S, **NO_TOKEN)
-    return {}
-
-
-def _serving(plan: Plan, run_module: RunModule, earlier: PlanResult, **options: t.Any) -> ClusterInfo:
+def _serving(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ClusterInfo:
     """Read the cluster's state once it serves requests, or cannot for lack of unsealed servers.
 
-    Raise RaftError if it never does.
+    If it never does, the closing check reports that. Raise RaftError if other work comes first, which needs a leader.
     """
     deadline = time.monotonic() + plan.variables.number("holdfast_wait_timeout", 120)
     while True:
-        info = read_cluster(plan, run_module, **options)
+        info = read_cluster(plan, run_module, read_metrics=False)
         cause = "" if plan.check_mode else outage(gather(plan, info, earlier))
         if not cause:
             return info
         if time.monotonic() > deadline:
-            raise RaftError(
-                f"timed out waiting for {plan.name} to serve requests: {cause}. Run the playbook status for the remedy"
-            )
+            if flag(plan.result.get("check_follows"), False):
+                return info
+            raise changes.timeout_error(plan.name, [cause], changes.of_run(plan, earlier))
         time.sleep(POLL_INTERVAL_S)
 
 

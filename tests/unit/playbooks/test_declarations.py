@@ -16,6 +16,9 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import recove
 
 INCLUDES = ("ansible.builtin.import_playbook", "ansible.builtin.import_tasks", "ansible.builtin.include_tasks")
 PLAN_MODULE = "holdfast.raft.cluster_plan"
+ONLY_IN_RELEASED_COPIES = {"wait_for_leader"}
+READ_ONLY = {"status", "snapshot", "drill", "export_config"}
+ENDING_SERVICE = {"seal", "clean", "decommission"}
 
 
 def tasks_of(path, variables):
@@ -64,7 +67,25 @@ def test_a_playbook_calls_exactly_its_declared_steps(name):
     calls = {first_call, *filter(None, later_calls)}
     for playbook, step in calls:
         assert step in {*PLAYBOOKS[playbook].steps, *runner.SHARED_STEPS}, f"{playbook} does not declare {step}"
-    assert set(PLAYBOOKS[name].steps) <= {step for _playbook, step in calls}
+    assert set(PLAYBOOKS[name].steps) - ONLY_IN_RELEASED_COPIES <= {step for _playbook, step in calls}
+
+
+@pytest.mark.parametrize("name", sorted(set(PLAYBOOKS) - READ_ONLY - ENDING_SERVICE))
+def test_a_playbook_that_changes_a_cluster_checks_its_result_once_after_all_work(name):
+    tasks = [task for task, variables in tasks_of(ROOT / f"playbooks/{name}.yml", {}) if "_hf_nested" not in variables]
+    ending = [task for task, _ in tasks_of(ROOT / "playbooks/steps/check_result.yml", {})]
+    if name == "rebuild":
+        ending += [task for task, _ in tasks_of(ROOT / "playbooks/status.yml", {})]
+    assert tasks[-len(ending) :] == ending, "end the playbook by importing steps/check_result.yml"
+    assert tasks.count(ending[0]) == 1, "set _hf_nested for the playbooks that it imports"
+    checked = [playbook for playbook, step in filter(None, calls_of(name)) if step == "check_result"]
+    # recover_quorum returns to its own plan with set_fact.
+    assert PLAYBOOKS[name if name == "recover_quorum" else checked[-1]].changes, "declare its changes"
+
+
+@pytest.mark.parametrize("name", sorted(READ_ONLY | ENDING_SERVICE))
+def test_the_other_playbooks_need_no_leader_at_their_end(name):
+    assert "check_result" not in [step for _playbook, step in filter(None, calls_of(name))]
 
 
 def test_migrate_calls_exactly_the_steps_of_its_own_module():
