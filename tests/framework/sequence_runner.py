@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Runs a random sequence of playbooks on a real cluster, and compares the cluster with a model after each of them.
+"""Runs a random sequence of playbooks on a real cluster, and compares every server with the oracle after each one.
 
 The checks do not use the collection. Keys are judged by the servers: a snapshot is opened in a separate server that has
 nothing but the files which the last summary said to back up.
@@ -20,13 +20,15 @@ import signal
 import threading
 import typing as t
 
-import requests
-
+from framework.interruptions import TaskCountdown, run_until
+from framework.oracle import Model, Oracle
 from framework.processes import FAST
 from framework.sequence_steps import HOSTS, Step
-from framework.single_server import Api, SingleServer, shares_in
+from framework.single_server import Api, SingleServer, leader_of, shares_in
 from framework.waiting import until
 from tools.local_cluster import LocalCluster, PlayFailed
+
+START_SECONDS = 120  # The time for servers to elect a leader when no playbook waits for that.
 
 
 @dataclasses.dataclass(frozen=True)
@@ -46,14 +48,14 @@ class Product:
 class State:
     """The expected data of a cluster or a snapshot, and the keys that open it."""
 
-    written: frozenset[str]
+    model: Model
     seal: str
     shares: frozenset[str]
     seal_key: str
 
 
 class Sequence:
-    """One cluster of one or three servers, its model, and an operator who knows only what the playbooks say."""
+    """One cluster, its oracle, and an operator who knows only what the playbooks say."""
 
     def __init__(self, product: Product, home: pathlib.Path) -> None:
         self.product, self.home = product, home
@@ -63,7 +65,8 @@ class Sequence:
             self.cluster.variables["holdfast_node_storage_settings"] = FAST
         self.seal_key = self.cluster.shares_file.with_name("seal.key")
         self.seal, self.hosts = "shamir", ["n1"]
-        self.written: set[str] = set()
+        self.oracle = Oracle()
+        self.kill_after = 0
         self.snapshots: dict[pathlib.Path, State] = {}
         self.opened: dict[pathlib.Path, bytes] = {}
         self.named: list[pathlib.Path] = []
@@ -75,13 +78,18 @@ class Sequence:
         try:
             for step in steps:
                 self.history.append(" ".join([step.name, *map(str, step.arguments)]))
+                if step.name != "build":
+                    self.oracle.advance(self.servers())
+                self.kill_after = step.kill_after
                 getattr(self, step.name)(*step.arguments)
+                if self.kill_after:
+                    self.history[-1] += " (ended before the kill)"
+                    self.kill_after = 0
                 self.check()
             self.power_failure()
         finally:
             print(", ".join(self.history))
-            for running in self.home.glob("cluster/run/*/state.json"):
-                self.cluster.stop(running.parent.name)
+            self.cluster.stop_all()
             shutil.rmtree(self.home / "cluster" / "opt", ignore_errors=True)
 
     # The steps
@@ -90,8 +98,7 @@ class Sequence:
         self.hosts = list(HOSTS[:size])
         self.set_seal(seal)
         self.play("build")
-        self.leader().request("POST", "sys/mounts/kv", {"type": "kv"}).raise_for_status()
-        until(self.write)
+        self.oracle.advance(self.servers())
         (self.home / "first.snap").write_bytes(self.leader().request("GET", "sys/storage/raft/snapshot").content)
         self.snapshots[self.home / "first.snap"] = self.state()
 
@@ -104,12 +111,14 @@ class Sequence:
         """Restore without keys first. If that is refused, pass the keys that the summary named."""
         path, saved = list(self.snapshots.items())[index]
         before = self.state()
+        older_backups = self.backups()
         try:
             output = self.play("restore", holdfast_snapshot_file=path)
         except PlayFailed as refusal:
             said = " ".join(str(refusal).split())
             assert re.search("(?i)nothing was (sent|changed)", said), said
-            assert (self.state(), before.written - self.stored()) == (before, set()), "a refusal changes nothing"
+            assert self.state() == before, "a refusal changes nothing"
+            self.oracle.compare(self.servers())
             if saved.seal != self.seal:
                 assert "is from a cluster with" in said, said
                 self.history[-1] += " (other seal)"
@@ -119,13 +128,24 @@ class Sequence:
                 self.history[-1] += " (with seal key)"
                 shutil.copy(*copy.groups())
                 self.play("build")
+                self.oracle.compare(self.servers())
             output = self.play(
                 "restore", holdfast_snapshot_file=path, holdfast_restore_shares_file=self.keys_of(saved)[0]
             )
         assert "retired then are valid again" in output or saved.shares == before.shares
-        self.snapshots[pathlib.Path(re.findall(r"the state before the restore is in (\S+)", output)[0])] = before
-        self.written = set(saved.written)
-        assert not self.stored() & (before.written - saved.written), "what was written since is gone"
+        backups = self.backups() - older_backups
+        assert pathlib.Path(re.findall(r"the state before the restore is in (\S+)", output)[0]) in backups
+        self.snapshots[min(backups)] = before  # A repeated run saves the restored data as well.
+        self.oracle.model = saved.model
+
+    def rebuild(self, index: int) -> None:
+        """Lose every server with its files, and rebuild the cluster from a snapshot that has the current keys."""
+        path, saved = list(self.snapshots.items())[index]
+        self.cluster.stop_all()
+        for directory in ("etc", "lib", "run"):
+            shutil.rmtree(self.home / "cluster" / directory)
+        self.play("rebuild", holdfast_snapshot_file=path, holdfast_confirm="local", holdfast_take_over=True)
+        self.oracle.model = saved.model
 
     def rekey(self, *numbers: int, **variables: object) -> None:
         before = self.state()
@@ -155,17 +175,16 @@ class Sequence:
         with self.writing():
             self.play("rolling_restart")
 
-    def grow(self) -> None:
-        self.hosts = list(HOSTS)
+    def grow(self, size: int = len(HOSTS)) -> None:
+        self.hosts = [f"n{number}" for number in range(1, size + 1)]
         with self.writing():
             self.play("grow")
 
-    def shrink(self, stays: str) -> None:
+    def shrink(self, *staying: str) -> None:
+        leaving = [host for host in self.hosts if host not in staying]
         with self.writing():
-            self.play(
-                "shrink", holdfast_remove=[host for host in self.hosts if host != stays], holdfast_confirm="local"
-            )
-        self.hosts = [stays]
+            self.play("shrink", holdfast_remove=leaving, holdfast_confirm="local")
+        self.hosts = list(staying)
 
     def power_failure(self) -> None:
         """Kill all servers. Their supervisors start them again, and the stored keys have to be enough."""
@@ -179,17 +198,17 @@ class Sequence:
             self.play("build")
         for server in map(self.server, self.hosts):
             until(lambda server=server: self.unseals(server, shares_in(self.cluster.shares_file)))
-        assert self.stored() >= self.written
+        self.oracle.compare(self.servers(), lag=START_SECONDS)
 
     # The checks
 
     def check(self) -> None:
+        self.oracle.compare(self.servers())
         state, leader = self.state(), self.leader()
         for status in (self.server(host).request("GET", "sys/seal-status").json() for host in self.hosts):
             assert (status["sealed"], status["type"], status["migration"]) == (False, self.seal, False), status
         members = leader.request("GET", "sys/storage/raft/configuration").json()["data"]["config"]["servers"]
         assert {member["node_id"]: member["voter"] for member in members} == dict.fromkeys(self.hosts, True)
-        assert not self.written - self.stored(), "acknowledged writes are gone"
         assert leader.makes_a_root_token(shares_in(self.cluster.shares_file))
         assert self.cluster.shares_file in self.named
         assert self.seal != "static" or self.seal_key in self.named
@@ -200,7 +219,6 @@ class Sequence:
             if self.opened.get(path) != path.read_bytes():
                 self.open(path.read_bytes(), saved)
                 self.opened[path] = path.read_bytes()
-        until(self.write)
 
     def keys_of(self, state: State) -> tuple[pathlib.Path, str]:
         """Return the file of shares and the seal key for a state, from the files that the last summary has named."""
@@ -212,7 +230,7 @@ class Sequence:
         return shares[0], keys[0] if keys else ""
 
     def open(self, snapshot: bytes, state: State) -> None:
-        """Restore a snapshot into a new server, read its data, and make a root token."""
+        """Restore a snapshot into a new server, compare its data, and make a root token."""
         keys, seal_key = self.keys_of(state)
         block = (
             {"current_key": seal_key, "current_key_id": hashlib.sha256(seal_key.encode()).hexdigest()[:8]}
@@ -223,8 +241,8 @@ class Sequence:
         with SingleServer(self.product.program, self.home / f"opened-{next(self.numbers)}", seal) as server:
             server.request("POST", "sys/storage/raft/snapshot-force", snapshot).raise_for_status()
             server.token = json.loads(keys.read_text())["root_token"]
-            until(lambda: self.unseals(server, shares_in(keys)) and server.request("LIST", "kv").ok)
-            assert set(server.request("LIST", "kv").json()["data"]["keys"]) >= state.written
+            until(lambda: self.unseals(server, shares_in(keys)) and server.request("GET", "sys/mounts").ok)
+            self.oracle.compare({"the opened snapshot": server}, state.model, lag=START_SECONDS)
             assert server.makes_a_root_token(shares_in(keys))
         shutil.rmtree(server.home)
 
@@ -244,56 +262,53 @@ class Sequence:
         self.cluster.variables["holdfast_seal"] = {} if seal == "shamir" else {seal: self.product.seals[seal]}
 
     def play(self, playbook: str, **variables: object) -> str:
-        """Run a playbook, note the files that it says to back up, and return its output on one line."""
+        """Run a playbook, note the files that it says to back up, and return its output on one line.
+
+        If the step's kill is still due, kill the run and repeat it. The output is then that of both runs.
+        """
         self.cluster.use_hosts(*self.hosts)
-        output = " ".join(self.cluster.play(playbook, "-e", json.dumps(variables, default=str)).output.split())
+        command = self.cluster.command(playbook, "-e", json.dumps(variables, default=str))
+        killed_output = ""
+        countdown = TaskCountdown(self.kill_after)
+        run = run_until(self.cluster, command, countdown if self.kill_after else None)
+        if run.killed:
+            self.kill_after = 0
+            self.history[-1] += f" ({playbook} killed at {countdown.task!r})"
+            killed_output = " ".join(run.output.split())
+            run = run_until(self.cluster, command)
+        output = " ".join(run.output.split())
         self.named = [pathlib.Path(path) for path in re.findall(r"back up (/[^\s:]+)", output)] or self.named
         assert "not proven" not in output, output
-        return output
+        return f"{killed_output} {output}"
+
+    def backups(self) -> set[pathlib.Path]:
+        """Return the snapshots that restores have saved. Their names contain the time."""
+        return set(self.home.glob("cluster-snapshots/before-restore-*.snap"))
 
     def state(self) -> State:
         seal_key = self.seal_key.read_text() if self.seal == "static" else ""
-        return State(frozenset(self.written), self.seal, frozenset(shares_in(self.cluster.shares_file)), seal_key)
+        return State(self.oracle.model, self.seal, frozenset(shares_in(self.cluster.shares_file)), seal_key)
 
     def server(self, host: str) -> Api:
         return Api(
             self.cluster.url(host), json.loads(self.cluster.shares_file.read_text())["root_token"], self.cluster.ca_cert
         )
 
+    def servers(self) -> dict[str, Api]:
+        return {host: self.server(host) for host in self.hosts}
+
     def leader(self) -> Api:
-        leaders: list[Api] = []
-
-        def look() -> bool:
-            leaders.extend(
-                server
-                for server in map(self.server, self.hosts)
-                if server.request("GET", "sys/health").status_code == 200
-            )
-            return bool(leaders)
-
-        until(look)
-        return leaders[0]
-
-    def stored(self) -> set[str]:
-        until(lambda: self.leader().request("LIST", "kv").ok)
-        return set(self.leader().request("LIST", "kv").json()["data"]["keys"])
-
-    def write(self) -> bool:
-        """Write a new secret at one of the servers. Return True if that was acknowledged."""
-        number = next(self.numbers)
-        with contextlib.suppress(requests.RequestException):
-            if self.server(self.hosts[number % len(self.hosts)]).request("PUT", f"kv/{number}", {"v": number}).ok:
-                self.written.add(str(number))
-        return str(number) in self.written
+        return leader_of(self.servers().values())
 
     @contextlib.contextmanager
     def writing(self) -> t.Iterator[None]:
         """Write from a background client while the block runs."""
         done = threading.Event()
+        servers = itertools.cycle(self.servers().values())
 
         def write() -> None:
             while not done.wait(0.5):
-                self.write()
+                self.oracle.write(next(servers))
 
         client = threading.Thread(target=write)
         client.start()

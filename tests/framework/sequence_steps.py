@@ -8,25 +8,43 @@ import typing as t
 
 LENGTH = 4
 HOSTS = ("n1", "n2", "n3")
+KILLS = 2  # The number of steps in a sequence whose controller is killed.
+# About how many tasks a step runs from its first change on, by the number of servers that it ends with.
+TASK_COUNTS = {
+    "build": {1: 9, 3: 9},
+    "snapshot": {1: 1, 3: 1},
+    "restore": {1: 8, 3: 8},
+    "rekey": {1: 4, 3: 4},
+    "rotate_seal_key": {1: 20, 3: 50},
+    "migrate": {1: 10, 3: 25},
+    "restart": {1: 6, 3: 20},
+    "grow": {3: 12},
+    "shrink": {1: 6},
+}
 
 
 class Step(t.NamedTuple):
-    """A method of Sequence with its arguments. `variant` names the circumstances that change what it does."""
+    """A method of Sequence with its arguments. `variant` names the circumstances that change what it does.
+
+    With `kill_after`, the controller is killed after that many tasks, and the command is repeated.
+    """
 
     name: str
     arguments: tuple[t.Any, ...]
-    variant: str
+    variant: str = ""
+    kill_after: int = 0
 
 
 def draw(seed: int, auto_seals: t.Iterable[str], is_holdfast: bool) -> list[Step]:
-    """Return a build and LENGTH random steps."""
+    """Return a build and LENGTH random steps. KILLS of them are interrupted."""
     generator = random.Random(seed)
     seals = ["shamir", *auto_seals]
-    size = generator.choice([1, 1, 3])
+    size = generator.choice([1, 1, 3] if is_holdfast else [1, 3, 3])  # OpenBao's standbys have their own caches.
     seal = generator.choice(seals)
     keys = 0  # The number of the step that generated them.
     snapshots = [(seal, keys)]
     steps = [Step("build", (size, seal), seal)]
+    sizes = [size]
     for number in range(1, LENGTH + 1):
         has_old_keys = any(saved_seal == seal and saved_keys != keys for saved_seal, saved_keys in snapshots)
         weights = _weights(size, seal, has_old_keys)
@@ -58,6 +76,11 @@ def draw(seed: int, auto_seals: t.Iterable[str], is_holdfast: bool) -> list[Step
             size = 1
             arguments = (generator.choice(HOSTS),)
         steps.append(Step(name, arguments, variant))
+        sizes.append(size)
+    changing = [index for index, step in enumerate(steps) if step.variant != "refused"]
+    for index in generator.sample(changing, KILLS):
+        task_count = TASK_COUNTS[steps[index].name][sizes[index]]
+        steps[index] = steps[index]._replace(kill_after=generator.randint(1, task_count))
     return steps
 
 

@@ -29,13 +29,18 @@ class Api:
     def __init__(self, url: str, token: str = "", ca_cert: pathlib.Path | None = None) -> None:
         self.url, self.token, self.ca_cert = url, token, ca_cert
 
+    def session(self) -> requests.Session:
+        """Return a session with the token and the CA."""
+        session = requests.Session()
+        session.trust_env = False
+        session.verify = str(self.ca_cert) if self.ca_cert else True
+        session.headers["X-Vault-Token"] = self.token
+        return session
+
     def request(self, method: str, path: str, body: object = None) -> requests.Response:
-        with requests.Session() as session:
-            session.trust_env, session.verify = False, str(self.ca_cert) if self.ca_cert else True
+        with self.session() as session:
             content = {"data" if isinstance(body, bytes) else "json": body}
-            return session.request(
-                method, f"{self.url}/v1/{path}", headers={"X-Vault-Token": self.token}, timeout=60, **content
-            )
+            return session.request(method, f"{self.url}/v1/{path}", timeout=60, **content)
 
     def call(self, path: str, method: str = "POST", **body: object) -> dict[str, t.Any]:
         """Send a request that must succeed, and return the response's body."""
@@ -69,6 +74,15 @@ class Api:
                 return bool(base64.b64decode(token + "=="))
         self.request("DELETE", f"{base}/attempt")
         return False
+
+
+def leader_of(servers: t.Collection[Api]) -> Api:
+    """Wait until one of the servers is active, and return it."""
+
+    def active_servers() -> list[Api]:
+        return [server for server in servers if server.request("GET", "sys/health").status_code == 200]
+
+    return until(active_servers, lambda: "no server is active")[0]
 
 
 def shares_in(path: pathlib.Path) -> list[str]:

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Seeded sequences of snapshot, restore, rekey, seal migration, restart, grow and shrink.
 
-They run on holdfast and on the server of BAO_BIN.
+They run on holdfast and on the server of BAO_BIN. Two steps of each are killed at a random task, and repeated.
 
 CI runs one seed, `make gates` eight for each product, and `make nightly` new ones. A failure prints the steps.
 HOLDFAST_SEQUENCES="7 4711" selects other seeds.
@@ -17,7 +17,7 @@ import typing as t
 import pytest
 from framework.products import IS_VAULT, LIVE
 from framework.sequence_runner import Product, Sequence
-from framework.sequence_steps import covering_seeds, draw
+from framework.sequence_steps import Step, covering_seeds, draw
 from framework.single_server import HOLDFAST, transit_seal
 
 from tools.live_server import release
@@ -26,6 +26,14 @@ CANDIDATES, SEED_COUNT = range(30), 8
 SEALS = {"holdfast": ["static"], "live": ["transit"] if IS_VAULT else ["static", "transit"]}
 # It restores a snapshot from before a change of keys. For other products, test_stored_keys.py does.
 IN_CI = ("holdfast", 12)
+LIFECYCLE = [
+    Step("build", (3, "shamir")),
+    Step("grow", (5,)),
+    Step("snapshot", ()),
+    Step("shrink", ("n2", "n3", "n4")),
+    Step("restore", (0,)),
+    Step("rebuild", (1,)),
+]
 
 
 @pytest.fixture(scope="module")
@@ -66,3 +74,14 @@ def case(product: str, seed: int) -> t.Any:
 )
 def test_the_operator_can_always_recover(product: Product, seed: int, tmp_path: pathlib.Path) -> None:
     Sequence(product, tmp_path).run(draw(seed, product.seals, product.is_holdfast))
+
+
+@pytest.mark.gate
+@pytest.mark.parametrize(
+    "product",
+    ["holdfast", pytest.param("live", marks=pytest.mark.live)] if LIVE else ["holdfast"],
+    indirect=True,
+    scope="module",
+)
+def test_every_server_serves_from_the_build_to_the_rebuild(product: Product, tmp_path: pathlib.Path) -> None:
+    Sequence(product, tmp_path).run(LIFECYCLE)

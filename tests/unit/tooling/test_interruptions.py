@@ -1,0 +1,34 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Tests of the choice of the task at which a sequence kills the controller."""
+
+from __future__ import annotations
+
+import pytest
+from framework.interruptions import TaskCountdown
+from framework.sequence_steps import KILLS, draw
+
+OUTPUT = """
+TASK [Read] ***
+ok: [n1]
+TASK [Write] ***
+changed: [n1]
+changed: [n2]
+TASK [Skip] ***
+skipping: [n1]
+TASK [Wait] ***
+ok: [n1]
+TASK [Show] ***
+ok: [n1]
+"""
+
+
+@pytest.mark.parametrize(("count", "line"), [(1, "TASK [Skip] ***"), (2, "TASK [Show] ***"), (3, None)])
+def test_tasks_count_from_the_first_change(count, line):
+    assert next(filter(TaskCountdown(count), OUTPUT.splitlines()), None) == line
+
+
+def test_every_sequence_has_kills_and_every_step_can_be_killed():
+    sequences = [draw(seed, ["static"], is_holdfast=True) for seed in range(100)]
+    kills = [[step.name for step in steps if step.kill_after] for steps in sequences]
+    assert {len(names) for names in kills} == {KILLS}
+    assert set().union(*kills) == {step.name for steps in sequences for step in steps}
