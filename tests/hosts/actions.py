@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import dataclasses
 import functools
 import json
 import math
@@ -17,6 +18,7 @@ import typing as t
 
 import requests
 from framework import layouts, used_vault
+from framework.oracle import Listing, Model, Oracle
 from framework.release_mirror import Mirror
 from framework.waiting import until
 from health.cases import of_seed
@@ -25,7 +27,7 @@ from health.trial import Trials
 
 from . import jobs, speed, voters
 from .bucket import Bucket
-from .detector import Detector
+from .detector import KEYS, Detector
 from .lab import NETWORK, OURS, Lab
 from .ledger import Span
 from .link import Link
@@ -54,17 +56,25 @@ class Outage(t.NamedTuple):
         return f"{max(self.own, 0):.2f} s{busy}"
 
 
+class Saved(t.NamedTuple):
+    """The time when a snapshot was saved, and the oracle's data in it."""
+
+    span: Span
+    model: Model
+
+
 class Actions:
     """The state of one scenario.
 
-    After each play, all members must serve all data, and outages since the last play are checked.
+    After each play, every member must agree with the oracle, and outages since the last play are checked.
     """
 
     def __init__(self, lab: Lab, bound: float) -> None:
         self._lab, self._bound = lab, bound
         self._detector = Detector(fresh=lab.service == OURS)
         self._judged = 0.0
-        self._saved: dict[str, Span] = {}  # When each snapshot was saved, keyed by file name.
+        self._oracle = Oracle()
+        self._saved: dict[str, Saved] = {}  # The snapshots, keyed by file name.
         self._origin = (Span(0, 0), Span(0, 0))  # When the cluster's data was saved, and when it was restored.
         self._waits = Waits()
         self._bucket: Bucket | None = None
@@ -188,7 +198,10 @@ class Actions:
     def succeed(self, cluster: str) -> None:
         """Stop the clients, make the cluster the group `old`, and name the cluster that later steps move to."""
         self._detector.follow({})
-        self._saved["old"] = Span(time.monotonic(), math.inf)
+        model = self._oracle.model
+        if self._lab.service == OURS and self._lab.release not in THEIRS:
+            model = dataclasses.replace(model, token="")  # Tokens do not move from holdfast to another product.
+        self._saved["old"] = Saved(Span(time.monotonic(), math.inf), model)
         self._lab.succeed(cluster)
 
     def use(self, host: str) -> None:
@@ -265,7 +278,8 @@ class Actions:
         if len(self._bucket.times()) > kept:
             raise Unexpected(f"more than {kept} snapshots were kept")
         # A restore of the newest one must bring back the writes before its beginning.
-        self._saved["latest"] = Span(self._bucket.times()[-1] - time.time() + time.monotonic(), math.inf)
+        began = self._bucket.times()[-1] - time.time() + time.monotonic()
+        self._saved["latest"] = Saved(Span(began, math.inf), self._oracle.model)
 
     def damage(self, offset: int) -> None:
         """Change the byte at `offset` in the newest stored snapshot."""
@@ -457,19 +471,27 @@ class Actions:
             raise Unexpected(f"{', '.join(sorted(most)) or 'no server'} were away at one time")
         span, snapshot = Span(play.began, play.ended), pathlib.Path(variables.get("holdfast_snapshot_file", "")).name
         if playbook in ("snapshot", "snapshot.yml", "upgrade"):
-            self._saved[snapshot] = span
+            self._saved[snapshot] = Saved(span, self._oracle.model)
         elif playbook in ("restore", "restore.yml") and not fails:
-            self._origin = (self._saved[variables.get("holdfast_restore_from", snapshot)], span)
+            self._expect_restored(variables.get("holdfast_restore_from", snapshot), span)
         elif playbook == "rebuild" and not fails:
-            self._origin = (self._saved[snapshot or "latest"], span)
+            self._expect_restored(snapshot or "latest", span)
         elif playbook == "migrate" and not fails:
-            self._origin = (self._saved["old"], span)
+            self._expect_restored("old", span)
         elif newborn and self._lab.keys.exists():
             self._detector.follow({})
             self._origin = (Span(0, 0), Span(play.began, time.monotonic()))
+            self._oracle.model = Model()
             outage = math.inf  # There was no cluster to write to.
         if not last:
-            self._judge(self._bound if outage is None else outage, unsealed, {*without, *killed})
+            bound = self._bound if outage is None else outage
+            self._judge(bound, unsealed, {*without, *killed}, advance=play.changed > 0)
+
+    def _expect_restored(self, snapshot: str, restored: Span) -> None:
+        if snapshot not in self._saved:
+            raise Unexpected(f"the data in the snapshot {snapshot!r} is unknown; save it, or add a step `snapshots`")
+        self._origin = (self._saved[snapshot].span, restored)
+        self._oracle.model = self._saved[snapshot].model
 
     def check(
         self, playbook: str, prints: str = "", variables: dict[str, t.Any] | None = None, fails: str = ""
@@ -532,7 +554,11 @@ class Actions:
         running = [name for name in self._lab.members if self._lab.machines[name].running]
         return {name: self._lab.url(name) for name in running if name not in self._cut_off}
 
-    def _judge(self, bound: float, unsealed: bool, without: t.Collection[str]) -> None:
+    def _judge(self, bound: float, unsealed: bool, without: t.Collection[str], advance: bool = True) -> None:
+        """Check the outages, and compare every serving member with the oracle.
+
+        With `advance`, then prepare the next play. When that begins, servers may be lost or sealed.
+        """
         servers = self._servers()
         if self._lab.keys.exists():
             self._detector.login(self._lab.keys, self._lab.ca)
@@ -548,7 +574,11 @@ class Actions:
             self.longest = max(self.longest, outage)
             if outage.own > bound:
                 raise Unexpected(f"for {outage} no server took a write; {bound} s are allowed")
-        asked = time.monotonic()  # The clients are still writing keys.
-        faults = self._detector.ledger.faults(self._detector.stored(next(iter(servers.values()))), asked, *self._origin)
-        if faults:
-            raise Unexpected("; ".join(faults))
+        present, absent = self._detector.ledger.expected(*self._origin)
+        if unreadable := sorted(present & self._detector.ledger.unreadable()):
+            raise Unexpected(f"{len(unreadable)} keys were acknowledged, and not readable at once: {unreadable[:5]}")
+        clients = {name: self._detector.api(url) for name, url in servers.items() if name not in without}
+        self._oracle.compare(clients, listing=Listing(KEYS, present, absent))
+        if advance:
+            self._saved.pop("latest", None)  # The schedule's next snapshot has other data.
+            self._oracle.advance(clients)

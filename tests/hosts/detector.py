@@ -14,10 +14,12 @@ import time
 import typing as t
 
 import requests
+from framework.single_server import Api
 
 from .ledger import Ledger, Write
 
 MOUNT = "detector"
+KEYS = f"{MOUNT}/metadata/"
 PAUSE = 0.1  # Seconds between a client's writes.
 SLOW_POLL = 2.0  # Seconds between polls if the clients need the CPU for their rate. Each poll makes TLS handshakes.
 
@@ -94,9 +96,14 @@ class Detector:
 
     def stored(self, url: str) -> set[str]:
         """Return the keys that are stored in the cluster of the server at `url`, as listed by its leader."""
-        answer = self._session().request("LIST", f"{self.leader(url)}/v1/{MOUNT}/metadata/", timeout=30)
+        answer = self._session().request("LIST", f"{self.leader(url)}/v1/{KEYS}", timeout=30)
         answer.raise_for_status()
         return set(answer.json()["data"]["keys"])
+
+    def api(self, url: str, refused: int = 0) -> Api:
+        """Return a client with the detector's token and CA. Each refusal selects the next key file."""
+        keys = self._keys[refused % len(self._keys)]
+        return Api(url, json.loads(keys.read_text())["root_token"], self._ca)
 
     def _mount(self, url: str, timeout: float = 60) -> None:
         """Create the mount. Retry, because a newly unsealed cluster has no leader at first."""
@@ -113,11 +120,7 @@ class Detector:
             time.sleep(PAUSE)
 
     def _session(self, refused: int = 0) -> requests.Session:
-        session = requests.Session()
-        session.trust_env = False
-        session.verify = str(self._ca)
-        session.headers["X-Vault-Token"] = json.loads(self._keys[refused % len(self._keys)].read_text())["root_token"]
-        return session
+        return self.api("", refused).session()
 
     def _look(self) -> None:
         while urls := self._urls:

@@ -11,6 +11,7 @@ import sys
 import time
 
 import requests
+from framework.oracle import Mismatch
 
 from .actions import Actions, Unexpected
 from .lab import Lab, PlayFailed
@@ -33,7 +34,7 @@ def main(scenario: Scenario, packages: Packages, place: pathlib.Path, report: pa
         for step in scenario.steps:
             print(f"  {time.monotonic() - began:5.0f} s  {step}", flush=True)
             step.run(actions)
-    except (Unexpected, PlayFailed, MachineFailed, TimeoutError, requests.RequestException) as exc:
+    except (Unexpected, Mismatch, PlayFailed, MachineFailed, TimeoutError, requests.RequestException) as exc:
         print(f"{type(exc).__name__}: {exc}")
         if isinstance(exc, MachineFailed) and step is scenario.steps[0]:  # The collection has not run yet.
             return NO_MACHINES

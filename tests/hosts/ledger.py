@@ -93,29 +93,21 @@ class Ledger:
             Span(max(before, least), after) for before, after in itertools.pairwise(ended) if after > max(since, least)
         ]
 
-    def faults(
-        self, stored: set[str], asked: float, saved: Span | None = None, restored: Span | None = None
-    ) -> list[str]:
-        """Return the errors in the set of keys that the cluster held at time `asked`.
+    def expected(self, saved: Span, restored: Span) -> tuple[set[str], set[str]]:
+        """Return the keys that the cluster must have now, and those that it must not have.
 
-        Every write acknowledged earlier must be present.
-
-        After a restore, the cluster must have every write acknowledged before the snapshot, and none made between the
-        snapshot and the restore.
+        It must have every write acknowledged before its snapshot or after the restore, and none made between the two.
         """
         with self._lock:
-            writes, wrong = list(self._writes), list(self._wrong)
-        if saved is None or restored is None:
-            wanted, unwanted = writes, set[str]()
-        else:
-            wanted = [write for write in writes if write.ended < saved.began or write.began > restored.ended]
-            unwanted = {write.key for write in writes if write.began > saved.ended and write.ended < restored.began}
-        about = {
-            "acknowledged, and not readable at once": set(wrong) & {write.key for write in wanted},
-            "acknowledged, and lost": {write.key for write in wanted if write.ended < asked} - stored,
-            "written after the snapshot, and there after its restore": unwanted & stored,
-        }
-        return [f"{len(keys)} keys were {what}: {', '.join(sorted(keys)[:5])}" for what, keys in about.items() if keys]
+            writes = list(self._writes)
+        present = {write.key for write in writes if write.ended < saved.began or write.began > restored.ended}
+        absent = {write.key for write in writes if write.began > saved.ended and write.ended < restored.began}
+        return present, absent
+
+    def unreadable(self) -> set[str]:
+        """Return the keys that a server acknowledged but did not return at once."""
+        with self._lock:
+            return set(self._wrong)
 
     def __len__(self) -> int:
         with self._lock:

@@ -94,13 +94,12 @@ def test_an_outage_can_count_from_the_last_unseal(monkeypatch: pytest.MonkeyPatc
     assert found.gaps(since=0, unsealed=True) == [(8, 10), (10, 11)]
 
 
-def test_lost_and_unreadable_keys_are_reported() -> None:
+def test_acknowledged_and_unreadable_keys_are_recorded() -> None:
     found = ledger(("a", "n1", 0, 1), ("b", "n2", 4, 5), ("c", "n1", 8, 9))
-    assert found.faults({"a", "b", "c", "unacknowledged"}, 20) == []
-    assert found.faults({"a"}, 4.5) == [], "the others were acknowledged after the question"
-    assert found.faults({"a", "c"}, 20) == ["1 keys were acknowledged, and lost: b"]
+    assert found.expected(Span(-1, -1), Span(-1, -1)) == ({"a", "b", "c"}, set())
+    assert found.unreadable() == set()
     found.unread("c")
-    assert found.faults({"a", "b", "c"}, 20) == ["1 keys were acknowledged, and not readable at once: c"]
+    assert found.unreadable() == {"c"}
 
 
 def test_a_restore_gives_exactly_the_state_of_its_snapshot() -> None:
@@ -111,10 +110,7 @@ def test_a_restore_gives_exactly_the_state_of_its_snapshot() -> None:
         ("while-restoring", "n2", 5, 7),
         ("c", "n1", 8, 9),
     )
-    origin = (Span(2, 3), Span(6, 7))
-    assert found.faults({"a", "c"}, 20, *origin) == []
-    assert found.faults({"a", "while-saving", "while-restoring", "c"}, 20, *origin) == []
-    assert len(found.faults({"b", "c"}, 20, *origin)) == 2
+    assert found.expected(saved=Span(2, 3), restored=Span(6, 7)) == ({"a", "c"}, {"b"})
 
 
 @pytest.fixture
