@@ -132,7 +132,9 @@ class Sequence:
             output = self.play(
                 "restore", holdfast_snapshot_file=path, holdfast_restore_shares_file=self.keys_of(saved)[0]
             )
-        assert "retired then are valid again" in output or saved.shares == before.shares
+        # A killed run has printed only the module's warning, and the repeated one finds those keys valid already.
+        warning = "had retired are valid again" if "killed" in self.history[-1] else "retired then are valid again"
+        assert warning in output or saved.shares == before.shares
         backups = self.backups() - older_backups
         assert pathlib.Path(re.findall(r"the state before the restore is in (\S+)", output)[0]) in backups
         self.snapshots[min(backups)] = before  # A repeated run saves the restored data as well.
