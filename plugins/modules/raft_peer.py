@@ -16,6 +16,8 @@ description:
   - Dead servers are removed first, then live non-voters, then live voters. The leader is removed last, after a
     leadership transfer.
   - The module takes no step after which the healthy voters would not form a quorum. It never removes the last voter.
+  - A removal ignores names that are no members. It warns of one that plainly means a member, such as its address, its
+    node ID in other case, or several IDs in one string. That member stays.
   - The servers' processes and data are not touched. A removed server must be wiped before it can join again. A removed
     OpenBao server keeps serving reads from its old data until you stop it or seal it with M(holdfast.raft.raft_seal).
 author:
@@ -148,6 +150,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils import _forecast, _m
 from ansible_collections.holdfast.raft.plugins.module_utils._api.models import NON_VOTER
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._raft.membership import as_lines, informed_view, reconcile
+from ansible_collections.holdfast.raft.plugins.module_utils._raft.near_misses import describe_near_misses
 from ansible_collections.holdfast.raft.plugins.module_utils._raft.planner import ABSENT
 
 
@@ -180,7 +183,7 @@ def run(module: AnsibleModule) -> dict[str, object]:
         wait=params["wait"],
         check_mode=module.check_mode,
     )
-    for warning in outcome.warnings:
+    for warning in (*describe_near_misses(outcome.before, params["node_ids"]), *outcome.warnings):
         _module.warn(module, warning)
     voter_count = len(outcome.after.voters)
     if outcome.steps and voter_count % 2 == 0:

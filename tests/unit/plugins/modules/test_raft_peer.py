@@ -308,3 +308,12 @@ def test_a_pending_demotion_is_cancelled(lab: Lab, cluster: FakeCluster) -> None
 def test_a_new_member_with_an_old_mark_is_promoted(lab: Lab, cluster: FakeCluster) -> None:
     cluster.members["n5"] = Member(lab.nodes["n5"].address, permanent=True, hidden=2)
     assert run(lab.params(cluster, node_ids=["n5"]))["members"]["n5"] == "voter"
+
+
+@pytest.mark.parametrize("check", [True, False])
+def test_members_on_several_lines_stay_with_a_warning(lab, cluster, monkeypatch, check):
+    warnings = []
+    monkeypatch.setattr(basic.AnsibleModule, "warn", lambda self, text: warnings.append(text))
+    assert not run(lab.params(cluster, node_ids="n2\nn3\n", state="absent"), check)["changed"]
+    assert cluster.calls == []
+    assert "It seems to mean n2, n3." in warnings[0]
