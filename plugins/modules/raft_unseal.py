@@ -104,6 +104,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._api.models import N
 from ansible_collections.holdfast.raft.plugins.module_utils._api.session import (
     ELECTION_TIMEOUT_S,
     Cluster,
+    check_not_removed,
     read_nodes,
     try_node,
 )
@@ -217,6 +218,9 @@ class Unsealing:
         included = [server for server in servers if server.now and not self._left_out(server.now)]
         nodes = [server.now for server in included if server.now]
         still_sealed = [node for node in nodes if self._why_sealed(node)]
+        if self.wait:
+            for node in still_sealed:
+                check_not_removed(node, **partial_result)
         if self.wait and still_sealed and all(map(opens_by_restart, still_sealed)):
             raise RaftError(_needs_restart(still_sealed), **partial_result)
         reasons = [self._why_sealed(node) for node in still_sealed]
@@ -342,7 +346,9 @@ def _needs_restart(nodes: list[Node]) -> str:
 
 
 def _stuck(server: Server) -> bool:
-    """Return whether a server with auto-unseal has had more than AUTO_UNSEAL_TIMEOUT_S seconds to unseal itself."""
+    """Return whether a server is removed, or has had more than AUTO_UNSEAL_TIMEOUT_S seconds to unseal itself."""
+    if server.now and server.now.removed:
+        return True
     if server.now is None or not opens_by_restart(server.now):
         return False
     return time.monotonic() - server.first_response_time > AUTO_UNSEAL_TIMEOUT_S

@@ -67,6 +67,17 @@ def read_node(client: Client) -> Node:
     return dataclasses.replace(parse_node(client.url, seal, health, leader), clock_offset=clock_offset)
 
 
+def check_not_removed(node: Node, **details: t.Any) -> None:
+    """Raise RaftError for a server that reports its removal from the cluster. No wait can change that."""
+    if node.removed:
+        raise RaftError(
+            f"{node.url} reports that it has been removed from the cluster, so it cannot serve with its present data. "
+            "To let it join again, remove its member (raft_peer with state=absent), stop it, move its data aside, "
+            "start it, and join it (raft_join). The playbook status prints those commands",
+            **details,
+        )
+
+
 def is_holdfast(leader: Client) -> bool:
     """Return whether the server is holdfast rather than OpenBao or Vault.
 

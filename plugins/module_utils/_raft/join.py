@@ -20,7 +20,13 @@ from ansible_collections.holdfast.raft.plugins.module_utils._api.models import (
     Server,
     role_of,
 )
-from ansible_collections.holdfast.raft.plugins.module_utils._api.session import RAFT, Cluster, read_node
+from ansible_collections.holdfast.raft.plugins.module_utils._api.session import (
+    RAFT,
+    Cluster,
+    check_not_removed,
+    read_node,
+    try_node,
+)
 from ansible_collections.holdfast.raft.plugins.module_utils._api.waiter import Waiter
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
     ApiError,
@@ -342,6 +348,7 @@ class Join:
             view = self._read_view()
             if view and view.get(self.node_id):
                 return view
+            check_not_removed(try_node(self.joiner))
             if view and patience is None:
                 patience = Waiter(HEALTH_TIMEOUT_S)
             if patience and not patience.left():

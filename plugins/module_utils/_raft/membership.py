@@ -12,14 +12,18 @@ import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils import _progress
 from ansible_collections.holdfast.raft.plugins.module_utils._api import capabilities
+from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
 from ansible_collections.holdfast.raft.plugins.module_utils._api.models import ClusterView
 from ansible_collections.holdfast.raft.plugins.module_utils._api.session import (
     POLL_INTERVAL_S,
     RAFT,
     Cluster,
+    check_not_removed,
     read_nodes,
+    try_node,
 )
 from ansible_collections.holdfast.raft.plugins.module_utils._api.waiter import Waiter
+from ansible_collections.holdfast.raft.plugins.module_utils._api.workers import MIN_REQUEST_TIMEOUT_S
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
     ApiError,
     OutcomeUnknown,
@@ -298,6 +302,8 @@ def _take_effect(cluster: Cluster, step: Step, waiter: Waiter) -> ClusterView:
     def read() -> ClusterView:
         view = cluster.view()
         leaders[:] = [view.leader.node_id] if view.leader else []
+        if step.action in ("wait", "promote", "demote") and not _effective(view, step):
+            _check_still_member(cluster, view, step.node_id)
         return view
 
     try:
@@ -310,6 +316,17 @@ def _take_effect(cluster: Cluster, step: Step, waiter: Waiter) -> ClusterView:
                 f"{exc}. {step.node_id} agreed to step down but is still the leader: restart that server", **exc.details
             ) from exc
         raise
+
+
+def _check_still_member(cluster: Cluster, view: ClusterView, node_id: str) -> None:
+    """Raise RaftError if the leader or the server itself reports its removal, after which it gets no role."""
+    server = view.get(node_id)
+    if server is None:
+        raise Refused(f"{node_id} was removed from the cluster before it had its role. Let it join again (raft_join)")
+    if server.api_address and not server.healthy:
+        # The address that a server reports may be unreachable from here, which must not delay the wait for long.
+        settings = dataclasses.replace(cluster.settings.reading(server.api_address), timeout=MIN_REQUEST_TIMEOUT_S)
+        check_not_removed(try_node(Client(server.api_address, settings)))
 
 
 def _effective(view: ClusterView, step: Step) -> bool:

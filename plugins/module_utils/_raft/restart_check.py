@@ -10,7 +10,7 @@ import dataclasses
 import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._api.models import ClusterView, Node, hostport
-from ansible_collections.holdfast.raft.plugins.module_utils._api.session import Cluster, read_nodes
+from ansible_collections.holdfast.raft.plugins.module_utils._api.session import Cluster, check_not_removed, read_nodes
 from ansible_collections.holdfast.raft.plugins.module_utils._api.waiter import Waiter
 from ansible_collections.holdfast.raft.plugins.module_utils._api.workers import within
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
@@ -34,12 +34,14 @@ class ClusterObservation:
     - `view`: the membership, or None if it cannot be read. `unknown` then gives the reason.
     - `serving`: whether each member is unsealed, or None if it is unreachable.
     - `versions`: the versions of OpenBao and Vault members, which cannot be rolled back once a newer version has led.
+    - `nodes`: the status that each member reports.
     """
 
     view: ClusterView | None
     serving: t.Mapping[str, bool | None]
     unknown: str = ""
     versions: t.Mapping[str, str] = dataclasses.field(default_factory=dict)
+    nodes: t.Mapping[str, Node] = dataclasses.field(default_factory=dict)
 
     def way_back(self, node_id: str) -> bool:
         """Return whether the server `node_id` could return to its current version if an upgrade of it failed.
@@ -99,7 +101,7 @@ def observe(
         serving[node_id] = unsealed(node)
         if node.reachable and node.product not in ("", HOLDFAST.name):
             versions[node_id] = node.version
-    return ClusterObservation(view, serving, error, versions)
+    return ClusterObservation(view, serving, error, versions, dict(zip(member_urls, nodes)))
 
 
 def name_of(view: ClusterView | None, node_id: str, url: str | None) -> str:
@@ -180,6 +182,7 @@ def wait_until_back(
             return f"{node_id} does not respond"
         if sealed:
             return ""
+        check_not_removed(observed.nodes[name])
         if not is_unsealed:
             return f"{node_id} is sealed"
         if observed.view is None:

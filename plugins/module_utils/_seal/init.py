@@ -14,7 +14,13 @@ import typing as t
 from ansible_collections.holdfast.raft.plugins.module_utils import _progress
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
 from ansible_collections.holdfast.raft.plugins.module_utils._api.models import Node
-from ansible_collections.holdfast.raft.plugins.module_utils._api.session import RAFT, read_node, read_nodes, try_node
+from ansible_collections.holdfast.raft.plugins.module_utils._api.session import (
+    RAFT,
+    check_not_removed,
+    read_node,
+    read_nodes,
+    try_node,
+)
 from ansible_collections.holdfast.raft.plugins.module_utils._api.waiter import Waiter
 from ansible_collections.holdfast.raft.plugins.module_utils._api.workers import within
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
@@ -145,7 +151,7 @@ class Bootstrap:
         with contextlib.suppress(TimedOut):
             waiter.until(
                 read,
-                lambda nodes: bool(self.initialized_url) or all(node.reachable for node in nodes),
+                lambda nodes: bool(self.initialized_url) or all(node.reachable or node.untrusted for node in nodes),
                 "all servers to answer",
             )
 
@@ -215,12 +221,13 @@ class Bootstrap:
             return
         unseal(self.client, shares_in(self.kept), self.waiter, wait)
         if wait and self._will_lead():
-            self.waiter.until(
+            node = self.waiter.until(
                 lambda: read_node(self.client),
-                lambda node: bool(node.is_leader or node.leader_address or not node.ha_enabled),
+                lambda node: bool(node.is_leader or node.leader_address or not node.ha_enabled or node.removed),
                 f"{self.client.url} to know a leader",
                 tolerate=(Unreachable, ApiError),
             )
+            check_not_removed(node)
 
     def _will_lead(self) -> bool:
         """Return whether the server will become the leader on its own once it is unsealed.

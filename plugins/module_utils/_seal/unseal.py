@@ -11,7 +11,11 @@ import typing as t
 from ansible_collections.holdfast.raft.plugins.module_utils import _progress
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
 from ansible_collections.holdfast.raft.plugins.module_utils._api.models import Node
-from ansible_collections.holdfast.raft.plugins.module_utils._api.session import SEAL_MIGRATION_ERROR, read_node
+from ansible_collections.holdfast.raft.plugins.module_utils._api.session import (
+    SEAL_MIGRATION_ERROR,
+    check_not_removed,
+    read_node,
+)
 from ansible_collections.holdfast.raft.plugins.module_utils._api.waiter import Waiter
 from ansible_collections.holdfast.raft.plugins.module_utils._api.workers import within
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
@@ -63,13 +67,15 @@ def unseal(client: Client, shares: t.Sequence[str], waiter: Waiter, wait: bool =
         submit(client, node, shares)
     if not wait:
         return read_node(client)
-    return waiter.until(
+    node = waiter.until(
         lambda: read_node(Client(client.url, within(client.settings, waiter))),
-        lambda now: not now.sealed,
+        lambda now: not now.sealed or now.removed,
         f"{node.url} to be unsealed",
         tolerate=(Unreachable, ApiError),
         describe=_describe_sealed,
     )
+    check_not_removed(node)
+    return node
 
 
 def _describe_sealed(node: Node) -> str:
