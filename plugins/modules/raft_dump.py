@@ -17,6 +17,8 @@ description:
     in full first.
   - A saved file has mode 0600, and gets its final name only when it is complete. An existing file with the same entries
     is left unchanged. Overwriting a dump of another cluster requires O(force).
+  - A file that is not recognised is moved to C(PATH.replaced-TIME), with a warning. The task's own key, token and
+    certificate files are refused, even with O(force).
   - A restore first verifies the unseal keys against the file and the current database. It then seals every reachable
     server and backs up the database. It replaces both tables in one transaction, which also stops the previously active
     server from writing. Finally, it unseals the servers. An interrupted restore can be run again.
@@ -74,7 +76,7 @@ options:
     default: openbao_kv_store
   force:
     description:
-      - With O(state=saved), overwrite the file even if it is a dump of another cluster.
+      - With O(state=saved), overwrite the file even if it is a dump of another cluster, or is not recognised.
       - With O(state=restored), restore a dump even if it does not contain this task's token. That token then cannot
         undo the restore.
     type: bool
@@ -168,7 +170,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
     Refused,
     Unreachable,
 )
-from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import transfer
+from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import overwriting, transfer
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata import SnapshotContents
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.pg_restore import Restore
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.postgres import Database, Dump
@@ -181,7 +183,8 @@ def as_dict(dump: Dump | None) -> dict[str, object]:
 
 def saved(module: AnsibleModule, database: Database) -> dict[str, object]:
     path = module.params["path"]
-    transfer.check_target(path)
+    overwriting.check_target(path)
+    overwriting.check_credentials(path, module.params)
     _ephemeral.check(path, module.params["allow_ephemeral"])
     before = SnapshotContents(path)
     after = SnapshotContents(path)
@@ -193,13 +196,15 @@ def saved(module: AnsibleModule, database: Database) -> dict[str, object]:
         raise RaftError(f"the database has no table {database.table}: there is nothing to save")
     if module.check_mode:
         transfer.writable(os.path.dirname(os.path.abspath(path)))
+        if old is None and not module.params["force"]:
+            overwriting.predict_move(path)
         return {"changed": True, "diff": {"before": as_dict(old), "after": {"sha256": "that of the database"}}}
     with temporary_file_for(path) as partial:
         new = database.save(partial.name, after)
         changed = old is None or old.sha256 != new.sha256
         if changed:
             if not module.params["force"]:
-                transfer.check_origin(path, before, after)
+                overwriting.protect(path, before if old else None, after)
             publish(partial.name, path)
     return {"changed": changed, "diff": {"before": as_dict(old), "after": as_dict(new)}, **as_dict(new)}
 

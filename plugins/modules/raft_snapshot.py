@@ -14,6 +14,8 @@ description:
   - Saves a snapshot to a file, or restores one. The module finds the leader first, and verifies every file in full.
   - A saved file has mode 0600, and gets its final name only when it is complete. An existing file with the same state
     is left unchanged. Overwriting a snapshot of another cluster requires O(force).
+  - A file that is not recognised is moved to C(PATH.replaced-TIME), with a warning. The task's own key, token and
+    certificate files are refused, even with O(force).
   - A restore replaces all of the cluster's data. The module waits until every reachable server has applied it.
   - Restoring another cluster's snapshot needs O(force) and that cluster's unseal keys. The restore seals all servers,
     and the module unseals them with those keys. The keys are verified against the snapshot before anything is sent.
@@ -78,7 +80,7 @@ options:
     description:
       - With O(state=restored), restore a snapshot even if it has different unseal keys or does not contain this task's
         token. A normal restore is tried first.
-      - With O(state=saved), overwrite the file even if it is a snapshot of another cluster.
+      - With O(state=saved), overwrite the file even if it is a snapshot of another cluster, or is not recognised.
     type: bool
     default: false
   leave_sealed:
@@ -345,7 +347,13 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import Archi
 from ansible_collections.holdfast.raft.plugins.module_utils._products import Product
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import seal_key_from_file
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import archive as snapshot_archive
-from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import compatibility, conversion, stalls, transfer
+from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import (
+    compatibility,
+    conversion,
+    overwriting,
+    stalls,
+    transfer,
+)
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata import SnapshotContents
 
 
@@ -369,6 +377,8 @@ def saved(module: AnsibleModule, cluster: Cluster) -> dict[str, object]:
             module.warn(f"{directory} does not exist. A real run fails unless an earlier task creates it")
         else:
             transfer.writable(directory)
+        if not before and not module.params["force"]:
+            overwriting.predict_move(path)
         return prediction
     changed, archive = transfer.save(cluster, path, module.params["force"])
     if changed:
@@ -608,7 +618,8 @@ def run(module: AnsibleModule) -> dict[str, object]:
             f"{path} does not exist (on the host where the module runs), or is not a file; nothing was restored"
         )
     if state == "saved":
-        transfer.check_target(path)
+        overwriting.check_target(path)
+        overwriting.check_credentials(path, module.params)
     cluster = _module.cluster_of(module)
     transfer.check_storage(cluster)
     if state == "saved":

@@ -72,6 +72,8 @@ def with_api_defaults(module: str, arguments: t.Mapping[str, t.Any], api: t.Mapp
     if not api.get("token"):
         wanted.discard("token")
     defaults = {name: value for name, value in api.items() if name in wanted}
+    if module == "raft_snapshot" and api.get("shares_file"):  # Its own shares_file belongs to the snapshot.
+        defaults["cluster_shares_file"] = api["shares_file"]
     return {**defaults, **arguments}
 
 

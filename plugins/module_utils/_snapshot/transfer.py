@@ -54,6 +54,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import (
     compatibility,
     leader_lock,
     losses,
+    overwriting,
     stalls,
 )
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata import KEYS_ADVICE, SnapshotContents
@@ -98,41 +99,11 @@ def product_of(leader: Client) -> Product | None:
     return HOLDFAST if is_holdfast(leader) else KINDS.get(try_node(leader).product)
 
 
-def check_target(path: str) -> None:
-    """Raise ArchiveError unless `path` is a regular file or does not exist.
-
-    A symbolic link is refused too, because someone else may have planted it.
-    """
-    if not path or "\0" in path:
-        file_type = "no file"
-    elif os.path.isdir(path):
-        file_type = "a directory"
-    elif os.path.islink(path):
-        file_type = "a link"
-    elif os.path.lexists(path) and not os.path.isfile(path):
-        file_type = "no file"
-    else:
-        return
-    raise ArchiveError(
-        f"path: {path!r} is {file_type}; name the regular file in which to save the snapshot; nothing was changed"
-    )
-
-
-def check_origin(path: str, old: SnapshotContents, new: SnapshotContents) -> None:
-    """Raise Refused if saving the snapshot `new` at `path` would overwrite `old`, a snapshot of a different cluster."""
-    if old.origin and new.origin and old.origin != new.origin:
-        raise Refused(
-            f"{path} holds the state of another cluster, which may be its only copy, so it was left as it is and "
-            "nothing was saved. Name another file, or move that one away; to replace it, set force (in the playbooks: "
-            "holdfast_force)"
-        )
-
-
 def save(cluster: Cluster, path: str, force: bool = False) -> tuple[bool, archive.Archive]:
     """Download a snapshot from the leader, verify it, and rename it to `path` (mode 0600).
 
-    Returns whether the file changed, and the snapshot's metadata. A file with the same state is left unchanged. Raises
-    Refused if `path` is another cluster's snapshot, unless `force` is set.
+    Returns whether the file changed, and the snapshot's metadata. A file with the same state is left unchanged.
+    Without `force`, `overwriting.protect` decides about any other file.
     """
     old_contents = SnapshotContents(path)
     new_contents = SnapshotContents(path)
@@ -149,7 +120,7 @@ def save(cluster: Cluster, path: str, force: bool = False) -> tuple[bool, archiv
         if old is not None and old.state_sha256 == new.state_sha256:
             return False, old
         if not force:
-            check_origin(path, old_contents, new_contents)
+            overwriting.protect(path, old_contents if old else None, new_contents)
         publish(partial.name, path)
     return True, new
 
@@ -173,13 +144,7 @@ def _naming_a_failing_seal(leader: Client) -> t.Iterator[None]:
 
 def unused(directory: str, ending: str) -> str:
     """Return an unused path in `directory` for the backup before a restore."""
-    stem = os.path.join(directory, time.strftime("before-restore-%Y%m%dT%H%M%SZ", time.gmtime()))
-    path = f"{stem}.{ending}"
-    number = 1
-    while os.path.lexists(path):
-        path = f"{stem}-{number}.{ending}"
-        number += 1
-    return path
+    return overwriting.unused_path(os.path.join(directory, "before-restore"), f".{ending}")
 
 
 def writable(directory: str) -> None:

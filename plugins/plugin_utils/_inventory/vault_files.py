@@ -20,7 +20,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils import _secret_files
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import KeyStoreError
 from ansible_collections.holdfast.raft.plugins.plugin_utils._task_socket import serve, task_environment
 
-OPTIONS = ("shares_file", "token_file", "seal_key_file", "previous_seal_key_file")
+OPTIONS = ("shares_file", "cluster_shares_file", "token_file", "seal_key_file", "previous_seal_key_file")
 
 
 class VaultCipher:

@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import glob
 import os
 import re
 import time
@@ -15,6 +16,8 @@ from ansible_collections.holdfast.raft.plugins.module_utils._backup.names import
     ID_LENGTH,
     TIME_FORMAT,
 )
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.overwriting import is_among
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule, raft_info
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, PlanResult, Retention
@@ -24,6 +27,11 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation imp
 def snapshot(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResult:
     """Choose the snapshot's file, and the older snapshots that count towards holdfast_snapshot_keep."""
     named_path = snapshot_given(plan)
+    if is_among(named_path, _credential_files(plan)):
+        raise RaftError(
+            f"{named_path} is a key, token or certificate file of this cluster, so nothing was saved. Name another "
+            "file with holdfast_snapshot_file"
+        )
     keep = plan.variables.number("holdfast_snapshot_keep", 0)
     cluster_id = ""
     if keep or not named_path:
@@ -35,6 +43,16 @@ def snapshot(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanRes
         "can_save": not plan.check_mode or os.path.isdir(os.path.dirname(path)),
         "older": {"stem": _stem(plan, cluster_id), "ending": _ending(plan), "keep": keep if cluster_id else 0},
     }
+
+
+def _credential_files(plan: Plan) -> list[str]:
+    """Return the cluster's key, token and certificate files on the controller. The module knows only some of them."""
+    paths = plan.paths
+    files = [paths.keys.shares_file, paths.keys.token_file, paths.certificates.ca]
+    files += [plan.seal_key, plan.previous_seal_key]
+    for ending in ("pem", "key"):
+        files += glob.glob(f"{glob.escape(paths.certificates.directory)}/*.{ending}")
+    return files
 
 
 def rollback_path(plan: Plan, run_module: RunModule, occasion: str = "upgrade") -> str:

@@ -17,7 +17,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._api.models import N
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import ArchiveError
 from ansible_collections.holdfast.raft.plugins.module_utils._products import VAULT
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import archive as snapshot_archive
-from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import transfer
+from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import overwriting, transfer
 from ansible_collections.holdfast.raft.plugins.modules import raft_snapshot
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import FakeCluster, Lab
@@ -660,7 +660,7 @@ def test_special_files_and_symlinks_are_never_replaced(lab: Lab, cluster: FakeCl
     assert stat.S_ISFIFO((tmp_path / "pipe").lstat().st_mode)
     assert sorted(os.listdir(tmp_path)) == ["link", "pipe"]
     with pytest.raises(ArchiveError):
-        transfer.check_target("a\0b")
+        overwriting.check_target("a\0b")
 
 
 def test_an_empty_key_does_not_mask_the_error_message(lab: Lab, cluster: FakeCluster, path: pathlib.Path) -> None:
