@@ -30,6 +30,7 @@ action_groups:
     - raft_unseal
     - raft_upgrade
     - snapshot_token
+    - standby_reload
 # Released names are never removed. ansible-test demands a removal date for a deprecation, so each has the last possible
 # one.
 plugin_routing:
@@ -125,4 +126,6 @@ plugin_routing:
     raft_upgrade:
       action_plugin: holdfast.raft.api_action
     snapshot_token:
+      action_plugin: holdfast.raft.api_action
+    standby_reload:
       action_plugin: holdfast.raft.api_action

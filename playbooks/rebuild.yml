@@ -58,6 +58,12 @@
               state: absent
           when: holdfast_plan.rebuild.starts_over
 
+- name: Load the data that an interrupted run has restored on the standbys
+  ansible.builtin.import_playbook: steps/reload_standbys.yml
+
+- name: Check the standbys
+  ansible.builtin.import_playbook: steps/check_standbys.yml
+
 # The imported playbooks replace holdfast_plan. Their first plays also have the hosts in holdfast_remove.
 - name: Prepare the rebuild
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true)) }}"

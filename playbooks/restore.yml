@@ -16,6 +16,8 @@
 #
 # Another product's snapshot is converted with holdfast_convert=true, or with the names in holdfast_leave_behind.
 #
+# OpenBao's standbys are resealed or restarted afterwards. If that is impossible, the run fails at its end.
+#
 # A restore also removes all tokens that were created after the snapshot. If the current token is one of them, it needs
 # holdfast_force=true. If no token on this controller works afterwards, the run fails at its end.
 #
@@ -63,6 +65,11 @@
         - not holdfast_plan.in_database
         - holdfast_plan.unsealing
 
+    - name: Check that the standbys can load the restored data
+      ansible.builtin.include_tasks: tasks/restore/check_standbys.yml
+      run_once: false
+      when: holdfast_plan.checks_standbys
+
     - name: Restore
       holdfast.raft.raft_snapshot:
         token: "{{ holdfast_api.token or omit }}"
@@ -84,6 +91,7 @@
         # As a string, it is masked as a whole. Ansible would mask each value of a list, even in the messages.
         audit_devices: "{{ omit if holdfast_plan.service else holdfast_audit | default([], true) | to_json }}"
         cluster_shares_file: "{{ holdfast_plan.api.shares_file or omit }}"
+        reseal_standbys: false  # That follows once the snapshot's keys are stored.
         key_dirs: ["{{ holdfast_plan.old_keys }}", "{{ holdfast_plan.snapshots }}"]
         wait_timeout: "{{ _hf_restore_timeout }}"
       register: _hf_restored
@@ -170,6 +178,8 @@
       holdfast.raft.cluster_plan:
         playbook: restore
         step: plan_report
+        result:
+          stale_standbys: "{{ _hf_restored.stale_standbys | default([]) }}"
       register: holdfast_plan
 
     - name: Give the members the roles that they had before
@@ -190,6 +200,17 @@
           were not set: {{ _hf_roles.msg }}
       when: _hf_roles.msg is defined
 
+- name: Load the restored data on the standbys
+  ansible.builtin.import_playbook: steps/reload_standbys.yml
+
+- name: Show the restored cluster
+  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='wanted') }}"
+  strategy: linear
+  gather_facts: false
+  any_errors_fatal: true
+  run_once: true
+  vars_files: [vars/plan.yml]
+  tasks:
     - name: Report the result
       ansible.builtin.import_tasks: tasks/restore/report.yml
 
@@ -204,6 +225,9 @@
       ansible.builtin.import_tasks: tasks/schedule.yml
       vars:
         _hf_snapshot_now: true
+
+- name: Check the standbys
+  ansible.builtin.import_playbook: steps/check_standbys.yml
 
 - name: Check the result
   ansible.builtin.import_playbook: steps/check_result.yml

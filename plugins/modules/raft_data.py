@@ -32,9 +32,10 @@ options:
       - V(recovered) makes a stopped server the only voter of its cluster. This needs the copy. OpenBao and Vault
         complete the change when they are unsealed.
       - V(started) starts the server and enables its service.
+      - V(restarted) restarts the server with its present files. The playbook C(holdfast.raft.restore) uses it.
       - V(finished) records that the recovery is complete.
     type: str
-    choices: [read, stopped, copied, moved, recovered, started, finished]
+    choices: [read, stopped, copied, moved, recovered, started, restarted, finished]
     default: read
   node_id:
     description: With O(state=recovered), the server's node ID.
@@ -392,6 +393,13 @@ class Host:
             self._server.start()
         return {"changed": changed}
 
+    def restarted(self) -> Result:
+        if not self._server.running:
+            raise Refused("state=restarted needs a running server. Check the option location, or use state=started")
+        if not self._check_mode:
+            self._server.restart()
+        return {"changed": True}
+
     def finished(self) -> Result:
         record = self._data.record()
         if record is None or record["finished"]:
@@ -430,7 +438,7 @@ class Host:
 
 
 def main() -> None:
-    states = ["read", "stopped", "copied", "moved", "recovered", "started", "finished"]
+    states = ["read", "stopped", "copied", "moved", "recovered", "started", "restarted", "finished"]
     module = AnsibleModule(
         argument_spec={
             **location.SPEC,

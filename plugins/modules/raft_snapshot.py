@@ -17,6 +17,8 @@ description:
   - A file that is not recognised is moved to C(PATH.replaced-TIME), with a warning. The task's own key, token and
     certificate files are refused, even with O(force).
   - A restore replaces all of the cluster's data. The module waits until every reachable server has applied it.
+  - OpenBao's standbys keep answering from the old state, so the module then seals and unseals them one at a time. See
+    O(reseal_standbys) for what that needs.
   - Restoring another cluster's snapshot needs O(force) and that cluster's unseal keys. The restore seals all servers,
     and the module unseals them with those keys. The keys are verified against the snapshot before anything is sent.
   - Restoring a snapshot from before a rekey needs O(force) and the old keys. No server is sealed, but the old keys
@@ -151,10 +153,23 @@ options:
     type: json
     version_added: 0.4.0
   cluster_shares_file:
-    description: The file with the cluster's current unseal keys. It is only used to read the snapshot's audit devices,
-      and may be missing.
+    description:
+      - The file with the cluster's current unseal keys or recovery keys, which may be missing. They are used to read
+        the snapshot and for O(reseal_standbys), unless other keys are given.
+      - The default is C(shares_file) of the variable C(holdfast_api).
     type: path
     version_added: 0.4.0
+  reseal_standbys:
+    description:
+      - After a restore on OpenBao, whether to seal and unseal each standby that answers requests itself.
+      - This needs O(wait), a token with C(update) and C(sudo) on C(sys/seal), and the snapshot's unseal keys. With the
+        C(static) seal, it needs the recovery keys and O(seal_key_file). With any other seal, you must restart the
+        standbys.
+      - If something is missing, the module still restores, warns, and returns RV(stale_standbys). With V(false), it
+        returns them without a warning, for a play that restarts them.
+    type: bool
+    default: true
+    version_added: 0.6.0
   key_dirs:
     description:
       - Directories with saved C(*.keys.json) and C(*.seal.key) files. If the snapshot's keys are missing, the error
@@ -296,6 +311,14 @@ backup_file:
   returned: when restored
   type: str
   sample: /var/backups/holdfast/before-restore-20261126T061736Z.snap
+stale_standbys:
+  description: The API addresses of the OpenBao standbys that still answer from the state before the restore. Restart
+    and unseal them, one at a time. A server without an address of its own is named by its node ID.
+  returned: when restored
+  type: list
+  elements: str
+  sample: [https://10.0.0.2:8200]
+  version_added: 0.6.0
 retired_keys:
   description: Whether the snapshot predates a rekey of this cluster. If so, the keys that the rekey retired are valid
     again.
@@ -332,10 +355,12 @@ foreign:
   sample: false
 """
 
+import contextlib
 import dataclasses
 import json
 import os
 import tempfile
+import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
@@ -344,8 +369,9 @@ from ansible_collections.holdfast.raft.plugins.module_utils._api import token as
 from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
 from ansible_collections.holdfast.raft.plugins.module_utils._api.session import Cluster, authorised, try_node
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import ArchiveError, RaftError, Refused, TimedOut
-from ansible_collections.holdfast.raft.plugins.module_utils._products import Product
-from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import seal_key_from_file
+from ansible_collections.holdfast.raft.plugins.module_utils._products import OPENBAO, Product
+from ansible_collections.holdfast.raft.plugins.module_utils._raft import standbys
+from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import seal_key_from_file, share_bytes
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import archive as snapshot_archive
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import (
     compatibility,
@@ -513,21 +539,58 @@ def send(
 
     authorise_and_back_up(module, job, leader)
     losses = job.find_losses(leader, params["cluster_shares_file"] or "")
+    stale = predict_stale_standbys(module, job) if target == OPENBAO else {}
     if module.check_mode:
         for warning in losses.warnings:
             module.warn(warning)
     else:
         perform(module, job, leader, losses.warnings)
+        if target == OPENBAO and params["wait"]:
+            stale = reseal_standbys(module, job)
+    if stale and params["reseal_standbys"]:
+        module.warn(
+            f"{standbys.EFFECT}. This task cannot do that for {standbys.describe(stale)}. After the restore, restart "
+            "and unseal them one at a time, for example with the playbook rolling_restart"
+        )
     diff = {"before": {"state": "that of the cluster"}, "after": metadata}
     return {
         "changed": True,
         "diff": diff,
         "undone_revocations": losses.revocations,
+        "stale_standbys": list(stale),
         "foreign": job.foreign,
         "retired_keys": job.revives_keys,
         "backup_file": job.backup_file,
         **metadata,
     }
+
+
+def keys_for_standbys(module: AnsibleModule, job: transfer.Restore) -> standbys.Keys:
+    shares = job.shares or transfer.stored_shares(module.params["cluster_shares_file"] or "")
+    _module.mask(module, filter(share_bytes, shares))
+    return standbys.Keys(job.contents, shares, job.static_keys())
+
+
+def predict_stale_standbys(module: AnsibleModule, job: transfer.Restore) -> standbys.Standbys:
+    """Return the standbys that this task would leave with the old state."""
+    if job.other_cluster and job.contents.seal_type == "shamir":
+        return {}  # The restore itself seals them.
+    obstacles = standbys.find(job.cluster, keys_for_standbys(module, job), job.waiter)
+    if not module.params["wait"] or not module.params["reseal_standbys"]:
+        return dict.fromkeys(obstacles, "wait or reseal_standbys is false")
+    return {name: obstacle for name, obstacle in obstacles.items() if obstacle}
+
+
+def reseal_standbys(module: AnsibleModule, job: transfer.Restore) -> standbys.Standbys:
+    """Make the standbys load the restored state, and return those that keep the old one."""
+    if job.sealing:
+        return {}
+    keys = keys_for_standbys(module, job)
+    with explaining_failures(job):
+        stale = standbys.find(job.cluster, keys, job.waiter)
+        if not module.params["reseal_standbys"]:
+            return stale
+        return standbys.reseal_all(job.cluster, stale, keys, job.waiter)
 
 
 def check_audit_devices(module: AnsibleModule, job: transfer.Restore, target: Product | None) -> None:
@@ -562,17 +625,11 @@ def authorise_and_back_up(module: AnsibleModule, job: transfer.Restore, leader: 
         job.keep_present(leader, directory)
 
 
-def perform(module: AnsibleModule, job: transfer.Restore, leader: Client, losses: list[str]) -> None:
-    """Send the snapshot, warn of its `losses`, and wait for the restore.
-
-    Any error names the backup of the previous state.
-    """
+@contextlib.contextmanager
+def explaining_failures(job: transfer.Restore) -> t.Iterator[None]:
+    """Add the backup of the previous state to an error, and whether the snapshot's keys have become valid."""
     try:
-        job.send(leader)
-        for warning in losses:
-            module.warn(warning)
-        if module.params["wait"]:
-            job.finish(leader)
+        yield
     except RaftError as exc:
         if job.opened:
             exc.details["opened"] = True
@@ -585,6 +642,16 @@ def perform(module: AnsibleModule, job: transfer.Restore, leader: Client, losses
             raise
         details = {**exc.details, "backup_file": job.backup_file}
         raise RaftError(f"{exc}{advice}", **details) from exc
+
+
+def perform(module: AnsibleModule, job: transfer.Restore, leader: Client, losses: list[str]) -> None:
+    """Send the snapshot, warn of its `losses`, and wait for the restore."""
+    with explaining_failures(job):
+        job.send(leader)
+        for warning in losses:
+            module.warn(warning)
+        if module.params["wait"]:
+            job.finish(leader)
     if job.revives_keys:
         module.warn(
             "the keys that a rekey had retired are valid again. To retire them, run the playbook rekey or the module "
@@ -609,7 +676,8 @@ def run(module: AnsibleModule) -> dict[str, object]:
         return {"changed": False, **_forecast.unchecked(module, "the snapshot", [path])}
     if is_predicted and state == "restored":
         authorised(_module.cluster_of(module).leader(), "update", "snapshot", certain=True)
-        return {"changed": True, "backup_file": "", **_forecast.unchecked(module, "the snapshot", [path])}
+        note = _forecast.unchecked(module, "the snapshot", [path])
+        return {"changed": True, "backup_file": "", "stale_standbys": [], **note}
     if state == "checked":
         with snapshot_archive.as_saved(path) as file:
             return checked(module, file)
@@ -648,6 +716,7 @@ def main() -> None:
             **conversion.SPEC,
             "audit_devices": {"type": "json", "no_log": True},
             "cluster_shares_file": {"type": "path"},
+            "reseal_standbys": {"type": "bool", "default": True},
             "key_dirs": {"type": "list", "elements": "path", "default": [], "no_log": False},
             "allow_ephemeral": {"type": "bool", "default": False},
         },
@@ -656,7 +725,7 @@ def main() -> None:
     if module.params["state"] == "saved":
         assumed = _forecast.predict(module, files=[module.params["path"]])
     else:
-        assumed = {"backup_file": ""}
+        assumed = {"backup_file": "", "stale_standbys": []}
     _module.run(module, run, assumed)
 
 

@@ -32,6 +32,7 @@ API_OPTIONS = {
     "raft_preflight": (*CONNECTION_OPTIONS, *SHARES),
     "raft_rekey": (*CONNECTION_OPTIONS, *SHARES),
     "raft_unseal": ("url", "ca_cert", *SHARES),
+    "standby_reload": (*CONNECTION_OPTIONS, *SHARES),
 }
 
 

@@ -32,5 +32,5 @@
       The data are restored, and they know no token that is here: tokens created after the snapshot are gone. Give an
       older token with holdfast_token_file. You also need it to roll back{{ ' (to ' ~ _hf_outcome.backup_file ~ ')'
       if _hf_outcome.backup_file else '' }}. If you have none, see "The root token"
-      in docs/operate/tokens-and-policies.md
+      in docs/operate/tokens-and-policies.md. {{ holdfast_plan.standby_error | default('') }}
     quiet: true

@@ -223,6 +223,14 @@ class Client:
         with self._send("POST", path, stream, headers, timeout) as response:
             return _parse_response(response, self._where(path), (200, 204))
 
+    def forwards_reads(self) -> bool:
+        """Return whether an OpenBao or Vault standby leaves all reads to the leader. No token is sent."""
+        url = self._where("sys/internal/ui/mounts")  # Any standby forwards a request that lacks a needed token.
+        headers = {"X-Vault-No-Request-Forwarding": "true"}
+        with _transport_errors(url):
+            response = self._session.get(url, headers=headers, timeout=self.settings.timeout, allow_redirects=False)
+        return response.status_code in REDIRECTS
+
     def bulk_connection(self) -> bulk.Connection:
         """Return a connection for very many small requests, which takes a fraction of the processor time."""
         if self.settings.use_proxy or self.settings.refuses(self.url):

@@ -59,7 +59,7 @@ def restart_would_fail(evidence: Evidence, server: ServerFacts) -> Diagnosis | N
     """Find a running server that would not come back after a restart."""
     if _is_down(server) or not server.report.pid:
         return None
-    obstacles = _host_obstacles(server) + _changed_settings(evidence, server)
+    obstacles = restart_obstacles(evidence, server)
     if not obstacles:
         return None
     if all(fault["kind"] == "stale" for fault in obstacles):
@@ -79,6 +79,11 @@ def restart_would_fail(evidence: Evidence, server: ServerFacts) -> Diagnosis | N
         if "installed" in kinds:
             commands.append(remedies.build(evidence))
     return Diagnosis(server.name, f"{server.label} would not come back after a restart: {cause}", remedy, commands)
+
+
+def restart_obstacles(evidence: Evidence, server: ServerFacts) -> list[Obstacle]:
+    """Return the faults on a running server's host that matter at its next start."""
+    return _host_obstacles(server) + _changed_settings(evidence, server)
 
 
 def adoption_unfinished(evidence: Evidence) -> t.Iterator[Diagnosis]:

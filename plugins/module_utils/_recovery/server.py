@@ -121,6 +121,14 @@ class Server:
         if self.disabled:
             self._systemctl("enable")
 
+    def restart(self) -> None:
+        """Restart the server, and leave its unit enabled or disabled."""
+        if self._installation.unit:
+            self._systemctl("restart")
+        else:
+            self._installation.service.again()
+        _progress.record("restarted the server")
+
     def has_recover_command(self) -> bool:
         """Return whether the installed holdfast has the command `operator raft recover`."""
         process = self._run("-help")

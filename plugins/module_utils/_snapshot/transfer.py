@@ -182,6 +182,7 @@ class Restore:
     seal_key_file: str = ""
     key_dirs: t.Sequence[str] = ()  # where the playbooks have saved keys for old snapshots
     same_cluster: bool = False
+    other_cluster: bool = False  # Both are false if the origins cannot be compared.
     other_recovery_keys: bool = False
     unproven: str = ""  # the reason why the snapshot's recovery keys could not be verified
     file: str = ""  # the file to upload, if it is not `path`
@@ -213,6 +214,7 @@ class Restore:
         compatibility.check_seal(self.contents, leader.url, node.seal_type)
         present = present_state(leader)
         self.same_cluster = present is not None and bool(present.origin) and present.origin == self.contents.origin
+        self.other_cluster = present is not None and present.origin != self.contents.origin
         self._check_seal_key()
         if self.shares:
             self.shares = self.contents.prove(self.shares)
@@ -236,8 +238,8 @@ class Restore:
 
         `own_keys_file` has the cluster's unseal keys, which also open its own snapshots.
         """
-        shares = self.shares or _stored_shares(own_keys_file)
-        stored = self.contents.audit_entries(shares, self._static_keys())
+        shares = self.shares or stored_shares(own_keys_file)
+        stored = self.contents.audit_entries(shares, self.static_keys())
         if product == OPENBAO and stored != []:
             self.audit_advice = audit.LIKELY_CAUSE
         if stored is None or wanted is None:
@@ -258,14 +260,14 @@ class Restore:
                 read_whole(leader, present)
             if present.mounts:
                 archive.check(self.file or self.path, restored.feed)
-                seal_keys = self._static_keys()
+                seal_keys = self.static_keys()
                 for state in (present, restored):
-                    state.unlock([self.shares, _stored_shares(own_keys_file)], seal_keys)
+                    state.unlock([self.shares, stored_shares(own_keys_file)], seal_keys)
         except RaftError as exc:
             return losses.Losses.unknown(f"the present state cannot be read ({exc})")
         return losses.compare(present, restored)
 
-    def _static_keys(self) -> list[bytes]:
+    def static_keys(self) -> list[bytes]:
         """Return the seal keys to try on the snapshot, or none if its seal is not static."""
         if self.contents.seal_type != "static":
             return []
@@ -663,7 +665,7 @@ class Restore:
         return Client(url, within(self.cluster.settings, self.waiter))
 
 
-def _stored_shares(path: str) -> t.Sequence[str]:
+def stored_shares(path: str) -> t.Sequence[str]:
     """Return the unseal keys in a file, or none if it is not given or cannot be read."""
     try:
         return shares_in(from_file(path)) if path else []

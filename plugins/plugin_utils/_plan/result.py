@@ -241,6 +241,12 @@ class PlanResult(t.TypedDict, total=False):
     # steps/rejoin.yml, which also reads `emptied`, `leaving` and the keys for joining
     rejoining: list[str]
     reopened: list[str]  # These keep their data, and are restarted and unsealed.
+    # steps/reload_standbys.yml
+    reloading: list[str]  # the wanted hosts, if standbys may have the state from before a restore
+    restarting_standbys: list[str]  # those that cannot be resealed, but restarted
+    standby_error: str  # the description of the standbys that keep the old state, or empty
+    standby_remedy: str
+
     # migrate, which also has `all_hosts`, `stopping`, `starting` and the keys of restore
     old_plan: Options  # the plan for the old cluster's hosts
     old_home: str
@@ -270,6 +276,7 @@ class PlanResult(t.TypedDict, total=False):
     directories: list[str]  # the directories that the run needs on the controller
     can_save: bool  # False in check mode, if the directory for the snapshot does not exist yet.
     restored_file: str
+    checks_standbys: bool  # The cluster is an OpenBao with a leader.
     roles_before: dict[str, list[str]]  # the node IDs by role, or nothing if a restore keeps the roles
     source: SnapshotSource
     restore_token: Options  # token_file and token_command

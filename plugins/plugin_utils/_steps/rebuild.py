@@ -158,8 +158,11 @@ def plan_phases(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanR
         summary = f"the saved keys fit, and {plan.name} gets the data of {os.path.basename(path)}"
     else:
         summary = "an earlier run has restored the snapshot"
+    # That run may have ended before it restarted the standbys. With unseal keys, the restore itself has sealed them.
+    reloads = phases == ["finish"] and bool(plan.release) and snapshot["seal_type"] != "shamir"
     return {
         **kept(earlier),
+        "reloading": plan.wanted if reloads and not plan.check_mode else [],
         "rebuild": {
             "phases": [] if plan.check_mode else phases,
             "starts_over": not _is_resumed(plan),

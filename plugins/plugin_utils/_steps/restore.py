@@ -69,6 +69,7 @@ def restore(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResul
         "api": api,
         "source": source,
         "roles_before": earlier["roles_before"] if "roles_before" in earlier else _replaced_roles(info),
+        "checks_standbys": bool(leader) and _is_openbao(info) and not plan.in_database,
         "kept_token": uses_root_token,
         "has_token": has_token,
         "own_token": has_token and keys.has_separate_token and not uses_root_token,
@@ -91,9 +92,13 @@ def restore(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResul
     }
 
 
+def _is_openbao(info: ClusterInfo) -> bool:
+    return any(node.get("product") == OPENBAO.name for node in info.get("nodes", ()))
+
+
 def _replaced_roles(info: ClusterInfo) -> dict[str, list[str]]:
     """Return the node IDs by role, if a restore replaces the roles. OpenBao lists its non-voters in its data."""
-    if not any(node.get("product") == OPENBAO.name for node in info.get("nodes", ())) or not info["members"]:
+    if not _is_openbao(info) or not info["members"]:
         return {}
     roles: dict[str, list[str]] = {VOTER: [], NON_VOTER: []}
     for member in info["members"]:
@@ -164,7 +169,8 @@ def plan_report(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanR
     Two leaders stop a run only before it has changed anything.
     """
     warnings = leaders.rival_warnings(plan, run_module, [*plan.wanted, *plan.leavers])
-    return {**restore(plan, run_module, earlier), "warnings": warnings}
+    reloading = plan.wanted if plan.result.get("stale_standbys") and not plan.check_mode else []
+    return {**restore(plan, run_module, earlier), "warnings": warnings, "reloading": reloading}
 
 
 def plan_repair(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:

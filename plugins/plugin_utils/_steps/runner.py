@@ -26,6 +26,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import (
     rollback,
     seal_check,
     show,
+    standbys,
     version_change,
 )
 
@@ -43,6 +44,8 @@ SHARED_STEPS: dict[str, Step[Plan]] = {
     "report_rollback_snapshot": version_change.report_rollback_snapshot,
     "show": show.show,
     "check_result": closing.check_result,
+    "warn_of_standbys": standbys.warn_of_standbys,
+    "plan_standby_restarts": standbys.plan_standby_restarts,
     "locate_rolled_back": rollback.locate,
     "find_logs": failure.find_logs,
     "fail": failure.fail,

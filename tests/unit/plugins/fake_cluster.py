@@ -93,6 +93,7 @@ class FakeCluster:
         self.former: list[str] = []  # Previous keys.
         self.holdfast = False  # False imitates OpenBao.
         self.vault = False
+        self.standby_reads = False  # False imitates OpenBao with disable_standby_reads.
         self.forgetful = False  # If set, sys/ha-status omits sealed servers, as it really does after a few seconds.
         self.silent_readings = 0  # The remaining number of 404 responses from autopilot/state.
         self.transferable = True
@@ -152,6 +153,7 @@ class FakeNode:
         self.trying = 0  # The number of attempts of a background join, or 0 if there is none.
         self.joins: list[dict[str, t.Any]] = []  # The join requests that it received.
         self.redirect_to = ""
+        self.stale = False  # It answers from the state before a restore.
         self.cut_download = False
         self.drop_init_answer = False
         self.stuck_at: float = math.inf  # The last log index that it receives.
@@ -177,6 +179,11 @@ class FakeNode:
     @property
     def leads(self) -> bool:
         return bool(self.cluster and not self.sealed and self.cluster.leader == self.node_id)
+
+    @property
+    def forwards(self) -> bool:
+        cluster = self.cluster
+        return bool(cluster and not (self.sealed or self.leads or cluster.holdfast or cluster.standby_reads))
 
     def stop(self) -> None:
         with contextlib.suppress(OSError):  # It may be stopped already.
@@ -314,7 +321,7 @@ class FakeNode:
 
     def _open(self) -> None:
         assert self.cluster is not None
-        self.sealed = False
+        self.sealed = self.stale = False
         if self.pending:
             self.pending = False
             permanent = self.non_voter and not self.loses_non_voter
@@ -381,7 +388,7 @@ class FakeNode:
             cluster.elect()
             return 204, None
         if path == "sys/seal":
-            if not self.leads and not cluster.holdfast:
+            if self.forwards:
                 return 500, ["vault cannot seal when in standby mode; please restart instead"]
             self.sealed = True
             left = [
@@ -522,6 +529,9 @@ class FakeNode:
         assert cluster is not None
         cluster.state, cluster.index = state, cluster.index + 2
         cluster.newer_tokens.clear()
+        for node in self.lab.nodes.values():
+            if node.cluster is cluster:
+                node.stale = cluster.standby_reads and not node.leads
         if key_id in cluster.former:
             cluster.key_id = key_id  # The servers can decrypt the snapshot with their current keys.
         elif key_id != cluster.key_id:
@@ -582,6 +592,10 @@ def _handler(node: FakeNode) -> type[BaseHTTPRequestHandler]:
             path = self.path.split("?")[0]
             if node.redirect_to:
                 self._reply(307, b"", {"Location": node.redirect_to + path})
+                return
+            lacks_token = path != "/v1/sys/internal/ui/mounts" and "X-Vault-Token" not in self.headers
+            if (node.forwards or lacks_token) and "X-Vault-No-Request-Forwarding" in self.headers:
+                self._reply(307, b"", {"Location": node.leader()["leader_address"] + path})
                 return
             status, body = node.answer(self.command, path[len("/v1/") :], self.headers.get("X-Vault-Token", ""), raw)
             if status == 0:

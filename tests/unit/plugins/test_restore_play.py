@@ -153,6 +153,23 @@ def test_a_restore_that_leaves_no_valid_token_fails(here: Controller) -> None:
     assert here.backup() in text
 
 
+def test_a_restore_fails_at_its_end_unless_the_standbys_load_it(here: Controller) -> None:
+    """These servers have no process on their hosts, so only resealing them can work."""
+    here.cluster.standby_reads = True
+    path = here.saved(here.cluster, "a.snap")
+    here.cluster.denied.add("sys/seal")
+    status, text = here.play("restore", holdfast_snapshot_file=path)
+    assert status != 0
+    assert "It restores anyway" in " ".join(text.split())
+    assert re.search(r"could not do that for n2, n3 \(the token may not seal.*rolling_restart", text)
+    assert here.cluster.calls == ["snapshot"]
+
+    here.cluster.denied.clear()
+    status, text = here.play("restore", holdfast_snapshot_file=path)
+    assert status == 0, text
+    assert not any(node.stale or node.sealed for node in here.lab.nodes.values())
+
+
 def test_decommission_is_refused_without_keys_for_the_last_snapshot(here: Controller) -> None:
     """The controller has a token but no unseal keys. A configured key command is not proof that they exist."""
     (here.home / "token").write_text(here.cluster.token)

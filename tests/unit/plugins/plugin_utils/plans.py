@@ -51,7 +51,7 @@ def plan(
     hosts, groups = given.pop("hosts", HOSTS), given.pop("groups", {})
     check_mode, result = given.pop("check_mode", False), given.pop("result", {})
     groups = {"holdfast": [host for host in hosts if not any(host in others for others in groups.values())], **groups}
-    here = [host for host in groups.get("holdfast") or next(iter(groups.values())) if not limit or host in limit]
+    here = [host for host in next(filter(None, groups.values()), []) if not limit or host in limit]
     return Plan(
         playbook=PLAYBOOKS[playbook],
         variables=RunVariables({"holdfast_home": f"{HOME}/prod", **given}),

@@ -557,3 +557,13 @@ def test_a_snapshot_from_the_future_does_not_displace_the_new_one(tmp_path: path
         file.touch()
     earlier = {"older": {"stem": f"{tmp_path}/prod", "ending": "snap", "keep": 1}}
     assert snapshot.report_snapshot(plan("snapshot"), Servers(), earlier)["surplus"] == [str(old)]
+
+
+@pytest.mark.parametrize("name", ["secrets/init.json", "secrets/seal.key", "pki/ca.key", "pki/n1.pem"])
+def test_a_snapshot_never_replaces_the_clusters_keys(tmp_path, name):
+    path = tmp_path / name
+    path.parent.mkdir()
+    path.touch()
+    variables = {"holdfast_home": str(tmp_path), "holdfast_seal": {"static": {}}, "holdfast_force": True}
+    with pytest.raises(RaftError, match="is a key, token or certificate file of this cluster"):
+        step("snapshot", "plan")(plan("snapshot", holdfast_snapshot_file=str(path), **variables), None, {})

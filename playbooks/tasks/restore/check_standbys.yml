@@ -1,0 +1,27 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+---
+# Warns before the upload if steps/reload_standbys.yml could not make every standby load the restored data.
+- name: Find the standbys that cannot be resealed
+  holdfast.raft.standby_reload:
+    token: "{{ holdfast_api.token or omit }}"
+    token_file: "{{ holdfast_plan.restore_token.token_file }}"
+    token_command: "{{ holdfast_plan.restore_token.token_command }}"
+    seal_key_file: "{{ holdfast_plan.stored_seal_key or omit }}"
+  register: _hf_standbys
+  check_mode: true
+  changed_when: false
+  run_once: true
+
+- name: Inspect the hosts for a restart
+  holdfast.raft.raft_host_info:
+    location: "{{ _hf_location }}"
+  register: _hf_host
+  become: "{{ _hf_become }}"
+  run_once: false
+  when: _hf_standbys.stale | length > 0 or (_hf_standbys.resealed | length > 0 and holdfast_plan.other_shares != '')
+
+- name: Warn of standbys that would keep the old state
+  holdfast.raft.cluster_plan:
+    step: warn_of_standbys
+    result: "{{ _hf_standbys }}"
+  run_once: true

@@ -1,0 +1,136 @@
+#!/usr/bin/python
+
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+from __future__ import annotations
+
+DOCUMENTATION = r"""
+module: standby_reload
+short_description: Internal. Make OpenBao's standbys load restored data
+version_added: 0.6.0
+description:
+  - Internal and private. Its options and results may change in any version.
+  - The playbooks use it once they have stored a restored snapshot's keys. In your own play,
+    M(holdfast.raft.raft_snapshot) does the same.
+author:
+  - The holdfast developers (@holdfast)
+extends_documentation_fragment:
+  - holdfast.raft._attributes
+  - holdfast.raft._attributes.actiongroup_raft
+  - holdfast.raft._connection
+  - holdfast.raft._connection.many
+  - holdfast.raft._connection.token
+  - holdfast.raft._shares
+attributes:
+  check_mode:
+    support: full
+  diff_mode:
+    support: none
+  idempotent:
+    support: none
+options:
+  seal_key_file:
+    description: The file with the key of the C(static) seal, to verify the recovery keys.
+    type: path
+  restarted:
+    description: The API address of a standby that has been restarted. The module then only waits until it serves.
+    type: str
+  wait_timeout:
+    description: The maximum time to wait, in seconds.
+    type: int
+    default: 120
+seealso:
+  - module: holdfast.raft.raft_snapshot
+"""
+
+EXAMPLES = r"""
+- name: Seal and unseal each standby
+  holdfast.raft.standby_reload:
+    url: [https://10.0.0.1:8200]
+    ca_cert: /etc/pki/holdfast/ca.pem
+    token_file: ~/.holdfast/init.json
+    shares_file: ~/.holdfast/init.json
+  delegate_to: localhost
+"""
+
+RETURN = r"""
+resealed:
+  description: The API addresses of the standbys that were sealed and unsealed.
+  returned: without O(restarted)
+  type: list
+  elements: str
+  sample: [https://10.0.0.2:8200]
+stale:
+  description: The other standbys that answer requests themselves, each with the reason why it was not resealed.
+  returned: without O(restarted)
+  type: dict
+  sample: {"https://10.0.0.3:8200": no unseal keys were given}
+key_error:
+  description: The reason why the keys are not known to be the cluster's, or an empty string.
+  returned: without O(restarted)
+  type: str
+  sample: no unseal keys were given
+"""
+
+import contextlib
+
+from ansible.module_utils.basic import AnsibleModule
+
+from ansible_collections.holdfast.raft.plugins.module_utils import _module
+from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import KeyStoreError, RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._raft import standbys
+from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import seal_key_from_file
+from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.present import read_start
+
+
+def read_keys(module: AnsibleModule, leader: Client) -> standbys.Keys:
+    """Return whichever keys and seal records can be read. No server is sealed without them."""
+    contents = None
+    shares = []
+    seal_keys = []
+    with contextlib.suppress(RaftError):
+        contents = read_start(leader)
+    with contextlib.suppress(KeyStoreError):
+        shares = _module.shares_of(module)
+        if module.params["seal_key_file"]:
+            seal_keys.append(seal_key_from_file(module.params["seal_key_file"]))
+    return standbys.Keys(contents, shares, seal_keys)
+
+
+def run(module: AnsibleModule) -> dict[str, object]:
+    cluster = _module.cluster_of(module)
+    waiter = _module.waiter_of(module)
+    if module.params["restarted"]:
+        standbys.wait_until_serving(cluster, module.params["restarted"], waiter)
+        return {"changed": False}
+
+    keys = read_keys(module, cluster.leader())
+    obstacles = standbys.find(cluster, keys, waiter)
+    if module.check_mode:
+        stale = {name: obstacle for name, obstacle in obstacles.items() if obstacle}
+    else:
+        stale = standbys.reseal_all(cluster, obstacles, keys, waiter)
+    resealed = [name for name in obstacles if name not in stale]
+    return {"changed": bool(resealed), "resealed": resealed, "stale": stale, "key_error": keys.proof_error()}
+
+
+def main() -> None:
+    module = AnsibleModule(
+        argument_spec={
+            **_module.connection(),
+            **_module.authentication(),
+            **_module.shares(),
+            "seal_key_file": {"type": "path", "no_log": False},
+            "restarted": {"type": "str"},
+            "wait_timeout": {"type": "int", "default": 120},
+        },
+        supports_check_mode=True,
+    )
+    _module.run(module, run)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,111 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The restarts of OpenBao standbys that cannot be resealed after a restore. See decision 65.
+
+In both steps, `result` is that of the module standby_reload.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+
+from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.evidence import Evidence, ServerFacts
+from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.startup import restart_obstacles
+from ansible_collections.holdfast.raft.plugins.module_utils._raft.standbys import EFFECT, Standbys, describe
+from ansible_collections.holdfast.raft.plugins.module_utils._seal.unseal import takes_shares
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import command_line
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.evidence import gather
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule, raft_info
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, PlanResult, kept
+
+
+def warn_of_standbys(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
+    """Warn before the upload of the standbys that the run can neither reseal nor restart."""
+    stale = plan.result["stale"]
+    key_error = plan.result["key_error"]
+    if earlier["other_shares"]:  # raft_snapshot proves these keys before it sends anything.
+        names = [*plan.result["resealed"], *stale]
+        stale = dict.fromkeys(names, "a snapshot with other keys may need a restart")
+        key_error = ""
+    _hosts, obstacles = _choose_restarts(plan, run_module, earlier, stale, key_error)
+    if not obstacles:
+        return {}
+    warning = (
+        f"{EFFECT}. This run may be unable to do that for {describe(obstacles)}. It restores anyway. If they keep the "
+        "old state, it fails at its end with the command that finishes the restore"
+    )
+    return {"warnings": [warning]}
+
+
+def plan_standby_restarts(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
+    """Choose the standbys to restart, and describe those that keep the old state."""
+    hosts, obstacles = _choose_restarts(plan, run_module, earlier, plan.result["stale"], plan.result["key_error"])
+    remedy = f"Do not restore again. With the keys and access to the hosts, run: {_finishing_command(plan)}"
+    error = ""
+    if obstacles:
+        error = (
+            f"The snapshot is restored, but not every server uses it. {EFFECT}. This run could not do that for "
+            f"{describe(obstacles)}. Keep clients away from them until they are restarted. {remedy}"
+        )
+    return {**kept(earlier), "restarting_standbys": hosts, "standby_error": error, "standby_remedy": remedy}
+
+
+def _choose_restarts(
+    plan: Plan, run_module: RunModule, earlier: PlanResult, stale: Standbys, key_error: str
+) -> tuple[list[str], Standbys]:
+    """Return the hosts of the `stale` standbys that can be restarted, and the reasons for the others."""
+    if not stale:
+        return [], {}
+    token = {name: earlier["api"][name] for name in ("token_file", "token_command")}
+    info = raft_info(run_module, probe=False, token=plan.variables.text("holdfast_token") or None, **token)
+    # The evidence includes the hosts' reports only for a playbook that diagnoses.
+    diagnosing = dataclasses.replace(plan, playbook=dataclasses.replace(plan.playbook, diagnoses=True))
+    evidence = gather(diagnosing, info, earlier)
+    servers = {server.node.url: server for server in evidence.servers}
+    hosts = []
+    obstacles = {}
+    for name, reseal_error in stale.items():
+        server = servers.get(name)
+        if server is None:
+            obstacles[name] = f"{reseal_error}, and it is not in the inventory"
+        elif error := _restart_error(plan, evidence, server, key_error):
+            obstacles[server.name] = ", and ".join(dict.fromkeys([reseal_error, error]))
+        else:
+            hosts.append(server.name)
+    return hosts, obstacles
+
+
+def _restart_error(plan: Plan, evidence: Evidence, server: ServerFacts, key_error: str) -> str:
+    """Return why a server is not known to come back from a restart, or ""."""
+    if not server.node.reachable:
+        return "it could not be checked after a restart"
+    if takes_shares(server.node) and key_error:
+        return key_error
+    if server.name not in plan.play_hosts:
+        return "its host is not part of this run"
+    if plan.foreign(installs=False):
+        return "holdfast_service does not name its unit"
+    report = plan.registered(server.name).host_info
+    if report.get("error"):
+        return f"its host cannot be inspected: {report['error']}"
+    is_other_server = server.member is not None and report.get("node_id") not in ("", server.member.node_id)
+    if not report.get("pid") or not report.get("has_data") or is_other_server:
+        return "its process or its data were not found on its host"
+    causes = [fault["cause"] for fault in restart_obstacles(evidence, server) if fault["kind"] != "stale"]
+    causes += report.get("failed_probes", ())
+    if seal_error := report.get("seal_error"):
+        causes.append(f"its seal does not work: {seal_error}")
+    return f"it might not come back from a restart: {'; '.join(causes)}" if causes else ""
+
+
+def _finishing_command(plan: Plan) -> str:
+    words = "rolling_restart"
+    if plan.foreign(installs=False):
+        words += " -e holdfast_service=openbao"
+    if plan.leave_sealed:
+        words += " -e holdfast_leave_sealed=true"
+    sources = list(map(str, plan.variables.value("ansible_inventory_sources") or ()))
+    return command_line.command(words, plan.variables.text("playbook_dir"), sources)

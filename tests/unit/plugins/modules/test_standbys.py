@@ -1,0 +1,163 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Tests that OpenBao's standbys load a restored snapshot, and that none is sealed without a way to unseal it."""
+
+from __future__ import annotations
+
+import json
+
+import pytest
+from ansible.module_utils import basic
+
+from ansible_collections.holdfast.raft.plugins.module_utils._api.models import ClusterView, Node, Server
+from ansible_collections.holdfast.raft.plugins.module_utils._raft import standbys
+from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata import SnapshotContents
+from ansible_collections.holdfast.raft.plugins.modules import raft_snapshot, standby_reload
+from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
+from ansible_collections.holdfast.raft.tests.unit.plugins.fake_state import Seal, archive
+
+
+@pytest.fixture
+def cluster(lab):
+    cluster = lab.cluster("n1", "n2", "n3")
+    cluster.standby_reads = True
+    cluster.members["n3"].voter = False
+    cluster.members["n3"].permanent = True
+    return cluster
+
+
+@pytest.fixture
+def warnings(monkeypatch):
+    texts = []
+    monkeypatch.setattr(basic.AnsibleModule, "warn", lambda self, text: texts.append(text))
+    return texts
+
+
+@pytest.fixture
+def restore(lab, cluster, tmp_path):
+    path = tmp_path / "a.snap"
+    path.write_bytes(archive(cluster.state, cluster.key_id))
+
+    def run(check=False, **options):
+        options = {"path": str(path), "state": "restored", "shares": cluster.shares, "wait_timeout": 30, **options}
+        return run_module(raft_snapshot.main, lab.params(cluster, **options), check)
+
+    return run
+
+
+def stale_urls(lab):
+    return [node.url for node in lab.nodes.values() if node.stale]
+
+
+def test_standbys_are_resealed_one_at_a_time(lab, cluster, restore, warnings):
+    sealed_counts = set()
+    for node in lab.nodes.values():
+
+        def unseal(body, original=node.unseal):
+            sealed_counts.add(sum(other.sealed for other in lab.nodes.values()))
+            return original(body)
+
+        node.unseal = unseal
+    assert restore(check=True)["stale_standbys"] == cluster.calls == []
+    assert restore(url=[lab.nodes["n1"].url])["stale_standbys"] == stale_urls(lab) == warnings == []
+    assert cluster.calls == ["snapshot", "seal", "seal"]
+    assert sealed_counts == {1}
+
+
+@pytest.mark.parametrize("are_right", [True, False])
+def test_the_clusters_keys_are_used_only_if_they_open_the_snapshot(lab, cluster, restore, tmp_path, are_right):
+    keys = tmp_path / "init.json"
+    keys.write_text(json.dumps({"keys_base64": cluster.shares if are_right else Seal.make(5, 3).shares}))
+    assert restore(shares=[], cluster_shares_file=str(keys))["stale_standbys"] == stale_urls(lab)
+    assert cluster.calls.count("seal") == (2 if are_right else 0)
+
+
+@pytest.mark.parametrize(
+    ("options", "denied", "reason"),
+    [
+        ({"shares": []}, "", "no unseal keys were given"),
+        ({}, "sys/seal", "the token may not seal"),
+        ({}, "sys/storage/raft/configuration", "may not read the membership"),
+        ({"wait": False}, "", "wait or reseal_standbys is false"),
+    ],
+)
+def test_standbys_that_cannot_be_resealed_are_returned(lab, cluster, restore, warnings, options, denied, reason):
+    cluster.denied.add(denied)
+    for check in (True, False):
+        assert restore(check, **options)["stale_standbys"] == [lab.nodes["n2"].url, lab.nodes["n3"].url]
+        assert reason in warnings.pop()
+    assert cluster.calls == ["snapshot"]
+
+
+def test_a_denial_that_could_not_be_predicted(lab, cluster, restore, warnings):
+    cluster.capabilities = []
+    cluster.denied.add("sys/seal")
+    assert restore()["stale_standbys"] == stale_urls(lab) != []
+    assert "it cannot be sealed" in warnings[0]
+
+
+def test_standbys_that_forward_are_left_alone(cluster, restore, warnings):
+    cluster.standby_reads = False
+    assert restore()["stale_standbys"] == warnings == []
+    assert cluster.calls == ["snapshot"]
+
+
+@pytest.mark.parametrize("is_running", [True, False])
+def test_a_standby_that_does_not_respond_counts_if_the_leader_reaches_it(lab, cluster, restore, is_running):
+    lab.nodes["n3"].stop()
+    cluster.members["n3"].healthy = is_running
+    assert restore()["stale_standbys"] == ([lab.nodes["n3"].url] if is_running else [])
+    assert not lab.nodes["n2"].stale
+
+
+def test_no_other_standby_is_sealed_after_one_stays_sealed(lab, cluster, restore):
+    lab.nodes["n2"].after_force_unsealable = 1
+    with pytest.raises(ModuleFailed, match=r"the snapshot is restored, but.*the state before the restore") as failure:
+        restore()
+    assert failure.value.result["stale_standbys"] == stale_urls(lab)
+    assert cluster.calls == ["snapshot", "seal"]
+
+
+def test_a_playbook_reseals_in_a_later_task(lab, cluster, restore, warnings, tmp_path):
+    urls = restore(reseal_standbys=False)["stale_standbys"]
+    without_keys = run_module(standby_reload.main, lab.params(cluster, shares_file=str(tmp_path / "missing")))
+    assert without_keys["stale"] == dict.fromkeys(urls, without_keys["key_error"])
+    options = lab.params(cluster, shares=cluster.shares)
+    assert run_module(standby_reload.main, options, check=True)["resealed"] == stale_urls(lab) == urls != []
+    assert run_module(standby_reload.main, options)["resealed"] == urls
+    assert stale_urls(lab) == warnings == []
+
+
+@pytest.mark.parametrize(
+    ("seal_type", "key_count", "threshold", "error"),
+    [
+        ("shamir", 3, 3, ""),
+        ("shamir", 2, 3, "the unseal keys are too few, or not those of the restored data"),
+        ("shamir", 5, 2, "the restored data need another number of keys"),
+        ("shamir", 5, 4, "the restored data need another number of keys"),
+        ("static", 5, 3, "the recovery keys cannot be verified without the seal key"),
+        ("transit", 5, 3, "its seal transit cannot be tested over the API"),
+    ],
+)
+def test_keys_that_allow_a_reseal(seal_type, key_count, threshold, error):
+    seal = Seal.make(5, 3)
+    contents = SnapshotContents("a.snap")
+    contents.feed(seal.state(kind=seal_type))
+    node = Node("https://n2", seal_type=seal_type, threshold=threshold)
+    assert standbys.Keys(contents, seal.shares[:key_count]).reseal_error(node) == error
+    assert standbys.Keys(None, seal.shares).reseal_error(node)
+
+
+@pytest.mark.parametrize(
+    ("reported", "given", "used"),
+    [
+        ("a b c", "a b c", "a b c"),
+        ("a b c", "balancer", "a b c"),
+        ("a b c", "balancer a b c", "a b c"),
+        ("a b c", "tunnel1 tunnel2 tunnel3", "tunnel1 tunnel2 tunnel3"),
+        ("balancer balancer balancer", "a b c", "a b c"),
+        ("balancer balancer balancer", "balancer", ""),
+    ],
+)
+def test_no_server_is_sealed_through_a_load_balancer(reported, given, used):
+    servers = [Server(f"n{number}", "", True, api_address=url) for number, url in enumerate(reported.split())]
+    assert standbys.addresses(ClusterView(tuple(servers)), given.split()) == used.split()
