@@ -15,13 +15,14 @@
         wait_timeout: "{{ _hf_wait_timeout }}"
       register: _hf_standbys
       run_once: true
+      when: not holdfast_plan.restarts_all
 
     - name: Inspect the hosts for a restart
       holdfast.raft.raft_host_info:
         location: "{{ _hf_location }}"
       register: _hf_host
       become: "{{ _hf_become }}"
-      when: _hf_standbys.stale | length > 0
+      when: holdfast_plan.restarts_all or _hf_standbys.stale | length > 0
 
     - name: Choose the standbys to restart
       holdfast.raft.cluster_plan:
@@ -56,6 +57,7 @@
           holdfast.raft.standby_reload:
             restarted: "{{ _hf_member.url }}"
             wait_timeout: "{{ _hf_wait_timeout }}"
+          when: not holdfast_plan.restarts_all or inventory_hostname == holdfast_plan.restarting_standbys[-1]
       rescue:
         - name: Fail with the errors in the logs
           ansible.builtin.include_tasks: ../tasks/fail.yml

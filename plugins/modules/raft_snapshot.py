@@ -99,6 +99,7 @@ options:
         databases and cloud accounts.
       - Set this only if the original cluster is gone, or if these servers can reach neither it nor those systems.
         holdfast has no such leases, and does not need this option.
+      - With auto-unseal, restart all servers afterwards. Otherwise the next one that restarts may be locked out.
     type: bool
     default: false
     version_added: 0.2.0
@@ -164,7 +165,7 @@ options:
       - After a restore on OpenBao, whether to seal and unseal each standby that answers requests itself.
       - This needs O(wait), a token with C(update) and C(sudo) on C(sys/seal), and the snapshot's unseal keys. With the
         C(static) seal, it needs the recovery keys and O(seal_key_file). With any other seal, you must restart the
-        standbys.
+        standbys. With auto-unseal and another cluster's snapshot, you must restart all servers.
       - If something is missing, the module still restores, warns, and returns RV(stale_standbys). With V(false), it
         returns them without a warning, for a play that restarts them.
     type: bool
@@ -535,7 +536,10 @@ def send(
         api_token.check_survives_restore(leader, params["path"], archive.made)
     _module.mask(module, job.shares)
     for url in job.left_out():
-        module.warn(f"{url} is sealed or does not respond; the restore does not wait for it")
+        warning = f"{url} is sealed or does not respond; the restore does not wait for it"
+        if target == OPENBAO:
+            warning += ". It will come back with the old state in memory. Once it has caught up, restart it again"
+        module.warn(warning)
 
     authorise_and_back_up(module, job, leader)
     losses = job.find_losses(leader, params["cluster_shares_file"] or "")
@@ -548,9 +552,11 @@ def send(
         if target == OPENBAO and params["wait"]:
             stale = reseal_standbys(module, job)
     if stale and params["reseal_standbys"]:
+        remedy = "restart and unseal them one at a time, for example with the playbook rolling_restart"
+        if job.takes_over_unsealed:
+            remedy = "restart the standbys and then the leader, without waiting for them to be healthy"
         module.warn(
-            f"{standbys.EFFECT}. This task cannot do that for {standbys.describe(stale)}. After the restore, restart "
-            "and unseal them one at a time, for example with the playbook rolling_restart"
+            f"{standbys.EFFECT}. This task cannot do that for {standbys.describe(stale)}. After the restore, {remedy}"
         )
     diff = {"before": {"state": "that of the cluster"}, "after": metadata}
     return {
@@ -576,6 +582,8 @@ def predict_stale_standbys(module: AnsibleModule, job: transfer.Restore) -> stan
     if job.other_cluster and job.contents.seal_type == "shamir":
         return {}  # The restore itself seals them.
     obstacles = standbys.find(job.cluster, keys_for_standbys(module, job), job.waiter)
+    if job.takes_over_unsealed:
+        return dict.fromkeys(obstacles, standbys.TAKEOVER)
     if not module.params["wait"] or not module.params["reseal_standbys"]:
         return dict.fromkeys(obstacles, "wait or reseal_standbys is false")
     return {name: obstacle for name, obstacle in obstacles.items() if obstacle}
@@ -588,6 +596,8 @@ def reseal_standbys(module: AnsibleModule, job: transfer.Restore) -> standbys.St
     keys = keys_for_standbys(module, job)
     with explaining_failures(job):
         stale = standbys.find(job.cluster, keys, job.waiter)
+        if job.takes_over_unsealed:
+            return dict.fromkeys(stale, standbys.TAKEOVER)
         if not module.params["reseal_standbys"]:
             return stale
         return standbys.reseal_all(job.cluster, stale, keys, job.waiter)

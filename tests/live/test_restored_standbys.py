@@ -20,7 +20,8 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import run_mo
 if not LIVE:
     pytest.skip("no BAO_BIN names the program of an OpenBao or a Vault: none is restored", allow_module_level=True)
 
-pytestmark = [pytest.mark.gate, pytest.mark.skipif(IS_VAULT, reason="Vault's standbys forward every request")]
+pytestmark = pytest.mark.gate
+only_openbao = pytest.mark.skipif(IS_VAULT, reason="Vault's standbys forward every request")
 SEAL_KEY = "5e" * 32
 
 
@@ -72,6 +73,7 @@ def running(directory, seal=None):
         cluster.end()
 
 
+@only_openbao
 def test_unseal_keys(tmp_path):
     with running(tmp_path) as cluster:
         with cluster.restoring():
@@ -92,6 +94,7 @@ def test_unseal_keys(tmp_path):
         assert cluster.restart_count() == 1
 
 
+@only_openbao
 def test_static_seal(tmp_path):
     (tmp_path / "seal.key").write_text(SEAL_KEY)
     with running(tmp_path, {"static": {"current_key": SEAL_KEY, "current_key_id": "one"}}) as cluster:
@@ -116,7 +119,9 @@ def test_another_clusters_snapshot_with_a_key_service(tmp_path):
                 holdfast_snapshot_file=lost.snapshot, holdfast_restore_shares_file=lost.keys, holdfast_take_over=True
             )
             cluster.succeeds("restore")
-            assert cluster.restart_count() == 2
+            assert cluster.restart_count() == 3
             for server in cluster.servers.values():
                 server.token = lost.root_token
             lost.oracle.compare(cluster.servers)
+            lost.oracle.advance(cluster.servers)
+            cluster.catch_up()

@@ -11,6 +11,7 @@
   check_mode: true
   changed_when: false
   run_once: true
+  when: not holdfast_plan.restarts_all
 
 - name: Inspect the hosts for a restart
   holdfast.raft.raft_host_info:
@@ -18,7 +19,7 @@
   register: _hf_host
   become: "{{ _hf_become }}"
   run_once: false
-  when: _hf_standbys.stale | length > 0 or (_hf_standbys.resealed | length > 0 and holdfast_plan.other_shares != '')
+  when: holdfast_plan.restarts_all or holdfast_plan.other_shares | length > 0 or _hf_standbys.stale | length > 0
 
 - name: Warn of standbys that would keep the old state
   holdfast.raft.cluster_plan:

@@ -10,6 +10,7 @@ those again. Vault's standbys forward every request, and holdfast's reload by th
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import typing as t
 
@@ -32,6 +33,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
 )
 from ansible_collections.holdfast.raft.plugins.module_utils._products import OPENBAO
 from ansible_collections.holdfast.raft.plugins.module_utils._raft.membership import informed_view
+from ansible_collections.holdfast.raft.plugins.module_utils._raft.replication import ENTRY
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.unseal import SHAMIR, add
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata import SnapshotContents
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.transfer import routes
@@ -43,6 +45,7 @@ UNSEAL_TIMEOUT_S = 60.0  # A sealed standby gets this time, even if the task has
 EFFECT = (
     "OpenBao's standbys use the mounts, policies and transit keys from before a restore until they are unsealed again"
 )
+TAKEOVER = "after a takeover with auto-unseal, all servers need a restart to agree on the keys of the cluster port"
 
 
 @dataclasses.dataclass(frozen=True)
@@ -210,7 +213,7 @@ def _reseal(cluster: Cluster, url: str, keys: Keys, waiter: Waiter) -> str:
 
 
 def wait_until_serving(cluster: Cluster, url: str, waiter: Waiter) -> None:
-    """Wait until a server has caught up with a leader, and both serve requests. This needs no permission."""
+    """Wait until a server has caught up with a leader, and both serve requests."""
     client = Client(url, cluster.settings)
     target_index = 0
 
@@ -221,9 +224,11 @@ def wait_until_serving(cluster: Cluster, url: str, waiter: Waiter) -> None:
         if node.sealed:
             return "it is sealed"
         leader = cluster.leader()
-        target_index = target_index or read_node(leader).committed_index or 0
-        # A server that has just been unsealed knows no commit index until the leader has reached it.
-        if min(node.applied_index or 0, node.committed_index or 0) < target_index:
+        if not target_index:
+            with contextlib.suppress(Forbidden):  # Only a new entry shows that the leader reaches the server.
+                leader.delete(ENTRY)
+            target_index = read_node(leader).committed_index or 0
+        if (node.applied_index or 0) < target_index:
             return f"it has not reached index {target_index}"
         return "" if routes(leader) and routes(client) else "its requests fail"
 

@@ -522,6 +522,11 @@ class Restore:
         return self.same_cluster and (self.foreign or self.other_recovery_keys)
 
     @property
+    def takes_over_unsealed(self) -> bool:
+        """Return whether the servers may get another cluster's data without being sealed by it."""
+        return self.take_over and not self.same_cluster and self.contents.seal_type != "shamir"
+
+    @property
     def stays_sealed(self) -> bool:
         """Return whether the servers stay sealed, because the snapshot needs other unseal keys and none were given."""
         return self.foreign and not self.shares and self.contents.seal_type == "shamir"

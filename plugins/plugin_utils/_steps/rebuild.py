@@ -24,6 +24,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import jobs, l
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule, raft_info
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, Options, PlanResult, kept
+from ansible_collections.holdfast.raft.plugins.plugin_utils._steps.standbys import keeps_cluster_keys
 
 MANUAL = "docs/operate/rebuild.md"
 
@@ -158,10 +159,11 @@ def plan_phases(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanR
         summary = f"the saved keys fit, and {plan.name} gets the data of {os.path.basename(path)}"
     else:
         summary = "an earlier run has restored the snapshot"
-    # That run may have ended before it restarted the standbys. With unseal keys, the restore itself has sealed them.
-    reloads = phases == ["finish"] and bool(plan.release) and snapshot["seal_type"] != "shamir"
+    # That run may have ended before it had restarted all servers.
+    reloads = phases == ["finish"] and keeps_cluster_keys(leaders.statuses(run_module, plan.api()["url"]))
     return {
         **kept(earlier),
+        "restarts_all": reloads,
         "reloading": plan.wanted if reloads and not plan.check_mode else [],
         "rebuild": {
             "phases": [] if plan.check_mode else phases,

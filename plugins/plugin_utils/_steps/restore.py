@@ -28,6 +28,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import 
 )
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import snapshot_given
 from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import failure
+from ansible_collections.holdfast.raft.plugins.plugin_utils._steps.standbys import keeps_cluster_keys
 
 
 def restore(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
@@ -70,6 +71,7 @@ def restore(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResul
         "source": source,
         "roles_before": earlier["roles_before"] if "roles_before" in earlier else _replaced_roles(info),
         "checks_standbys": bool(leader) and _is_openbao(info) and not plan.in_database,
+        "restarts_all": variables.flag("holdfast_take_over") and keeps_cluster_keys(info.get("nodes", ())),
         "kept_token": uses_root_token,
         "has_token": has_token,
         "own_token": has_token and keys.has_separate_token and not uses_root_token,
@@ -169,8 +171,9 @@ def plan_report(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanR
     Two leaders stop a run only before it has changed anything.
     """
     warnings = leaders.rival_warnings(plan, run_module, [*plan.wanted, *plan.leavers])
-    reloading = plan.wanted if plan.result.get("stale_standbys") and not plan.check_mode else []
-    return {**restore(plan, run_module, earlier), "warnings": warnings, "reloading": reloading}
+    restore_plan = restore(plan, run_module, earlier)
+    reloads = (plan.result.get("stale_standbys") or restore_plan["restarts_all"]) and not plan.check_mode
+    return {**restore_plan, "warnings": warnings, "reloading": plan.wanted if reloads else []}
 
 
 def plan_repair(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:

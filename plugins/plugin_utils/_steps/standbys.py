@@ -2,19 +2,23 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The restarts of OpenBao standbys that cannot be resealed after a restore. See decision 65.
+"""The restarts after a restore: of OpenBao standbys that cannot be resealed, or after a takeover. See decision 65.
 
-In both steps, `result` is that of the module standby_reload.
+In both steps, `result` is that of the module standby_reload. That does not run if all servers need a restart.
 """
 
 from __future__ import annotations
 
 import dataclasses
+import typing as t
 
+from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis import remedies
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.evidence import Evidence, ServerFacts
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.startup import restart_obstacles
-from ansible_collections.holdfast.raft.plugins.module_utils._raft.standbys import EFFECT, Standbys, describe
-from ansible_collections.holdfast.raft.plugins.module_utils._seal.unseal import takes_shares
+from ansible_collections.holdfast.raft.plugins.module_utils._products import OPENBAO, VAULT
+from ansible_collections.holdfast.raft.plugins.module_utils._raft.standbys import EFFECT, TAKEOVER, Standbys, describe
+from ansible_collections.holdfast.raft.plugins.module_utils._results import NodeStatus
+from ansible_collections.holdfast.raft.plugins.module_utils._seal.unseal import SHAMIR, takes_shares
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import command_line
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.evidence import gather
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule, raft_info
@@ -22,15 +26,33 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Pl
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, PlanResult, kept
 
 
+class Restarts(t.NamedTuple):
+    """The hosts to restart in their order, the servers that keep the old state, and the way to finish by hand."""
+
+    hosts: list[str]
+    obstacles: Standbys
+    remedy: str
+    serve_old_state: bool = True  # Vault's standbys serve their clients correctly until the restart.
+
+
+def keeps_cluster_keys(nodes: t.Sequence[NodeStatus]) -> bool:
+    """Return whether these servers may keep their keys for the cluster port when they get another cluster's data.
+
+    A restarted server then has other keys than the rest, and is locked out until they have restarted too.
+    """
+    seal_types = {node.get("seal_type", SHAMIR) for node in nodes if node.get("product") in (OPENBAO.name, VAULT.name)}
+    return len(nodes) > 1 and bool(seal_types - {SHAMIR})
+
+
 def warn_of_standbys(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
     """Warn before the upload of the standbys that the run can neither reseal nor restart."""
-    stale = plan.result["stale"]
-    key_error = plan.result["key_error"]
+    stale = plan.result.get("stale", {})
+    key_error = plan.result.get("key_error", "")
     if earlier["other_shares"]:  # raft_snapshot proves these keys before it sends anything.
-        names = [*plan.result["resealed"], *stale]
+        names = [*plan.result.get("resealed", ()), *stale]
         stale = dict.fromkeys(names, "a snapshot with other keys may need a restart")
         key_error = ""
-    _hosts, obstacles = _choose_restarts(plan, run_module, earlier, stale, key_error)
+    obstacles = _choose_restarts(plan, run_module, earlier, stale, key_error).obstacles
     if not obstacles:
         return {}
     warning = (
@@ -42,29 +64,37 @@ def warn_of_standbys(plan: Plan, run_module: RunModule, earlier: PlanResult) -> 
 
 def plan_standby_restarts(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
     """Choose the standbys to restart, and describe those that keep the old state."""
-    hosts, obstacles = _choose_restarts(plan, run_module, earlier, plan.result["stale"], plan.result["key_error"])
-    remedy = f"Do not restore again. With the keys and access to the hosts, run: {_finishing_command(plan)}"
-    error = ""
-    if obstacles:
-        error = (
+    stale = plan.result.get("stale", {})
+    hosts, obstacles, remedy, serve_old_state = _choose_restarts(
+        plan, run_module, earlier, stale, plan.result.get("key_error", "")
+    )
+    entries: PlanResult = {"restarting_standbys": hosts, "standby_error": "", "standby_remedy": remedy}
+    if obstacles and not serve_old_state:
+        entries["warnings"] = [f"This run could not restart {describe(obstacles)}. {remedy}"]
+    elif obstacles:
+        entries["standby_error"] = (
             f"The snapshot is restored, but not every server uses it. {EFFECT}. This run could not do that for "
-            f"{describe(obstacles)}. Keep clients away from them until they are restarted. {remedy}"
+            f"{describe(obstacles)}. Keep clients away from the standbys, and do not restore again. {remedy}"
         )
-    return {**kept(earlier), "restarting_standbys": hosts, "standby_error": error, "standby_remedy": remedy}
+    return {**kept(earlier), **entries}
 
 
 def _choose_restarts(
     plan: Plan, run_module: RunModule, earlier: PlanResult, stale: Standbys, key_error: str
-) -> tuple[list[str], Standbys]:
-    """Return the hosts of the `stale` standbys that can be restarted, and the reasons for the others."""
-    if not stale:
-        return [], {}
-    token = {name: earlier["api"][name] for name in ("token_file", "token_command")}
-    info = raft_info(run_module, probe=False, token=plan.variables.text("holdfast_token") or None, **token)
-    # The evidence includes the hosts' reports only for a playbook that diagnoses.
-    diagnosing = dataclasses.replace(plan, playbook=dataclasses.replace(plan.playbook, diagnoses=True))
-    evidence = gather(diagnosing, info, earlier)
+) -> Restarts:
+    """Return the restarts that make the `stale` standbys load the restored data."""
+    if not stale and not earlier["restarts_all"]:
+        return Restarts([], {}, "")
+    evidence = _inspect(plan, run_module, earlier)
     servers = {server.node.url: server for server in evidence.servers}
+    remedy = f"With the keys and access to the hosts, run: {_rolling_restart_command(plan)}"
+    if earlier["restarts_all"]:
+        unsealed = [server for server in evidence.servers if server.unsealed]
+        unsealed.sort(key=lambda server: server.node.is_leader)
+        stale = {server.node.url: TAKEOVER for server in unsealed}
+        commands = [f"on {server.name}: {remedies.systemctl(server, 'restart').text}" for server in unsealed]
+        remedy = f"Restart all servers, without waiting for them to be healthy. As root, run {'; '.join(commands)}"
+
     hosts = []
     obstacles = {}
     for name, reseal_error in stale.items():
@@ -75,7 +105,18 @@ def _choose_restarts(
             obstacles[server.name] = ", and ".join(dict.fromkeys([reseal_error, error]))
         else:
             hosts.append(server.name)
-    return hosts, obstacles
+    if obstacles and earlier["restarts_all"]:
+        hosts = []
+    return Restarts(hosts, obstacles, remedy, serve_old_state=evidence.product != VAULT.name)
+
+
+def _inspect(plan: Plan, run_module: RunModule, earlier: PlanResult) -> Evidence:
+    """Return the state of the servers, with the reports that their hosts have just given."""
+    token = {name: earlier["api"][name] for name in ("token_file", "token_command")}
+    info = raft_info(run_module, probe=False, token=plan.variables.text("holdfast_token") or None, **token)
+    # The evidence includes the hosts' reports only for a playbook that diagnoses.
+    diagnosing = dataclasses.replace(plan, playbook=dataclasses.replace(plan.playbook, diagnoses=True))
+    return gather(diagnosing, info, earlier)
 
 
 def _restart_error(plan: Plan, evidence: Evidence, server: ServerFacts, key_error: str) -> str:
@@ -101,7 +142,7 @@ def _restart_error(plan: Plan, evidence: Evidence, server: ServerFacts, key_erro
     return f"it might not come back from a restart: {'; '.join(causes)}" if causes else ""
 
 
-def _finishing_command(plan: Plan) -> str:
+def _rolling_restart_command(plan: Plan) -> str:
     words = "rolling_restart"
     if plan.foreign(installs=False):
         words += " -e holdfast_service=openbao"

@@ -9,18 +9,27 @@ import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._api.models import Node
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.evidence import Observation
+from ansible_collections.holdfast.raft.plugins.plugin_utils._steps.standbys import keeps_cluster_keys
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import URLS, Servers, plan, step
 
 RUNNING = {"pid": 7, "has_data": True}
 MASKED = {"kind": "host", "cause": "its unit is masked", "remedy": "", "commands": []}
 
 
+def servers_with(seal_type, product="OpenBao"):
+    status = {"initialized": True, "sealed": False, "seal_type": seal_type, "product": product}
+    nodes = [Node(url, is_leader=url == URLS[0], **status) for url in URLS]
+    observed = dataclasses.asdict(Observation(time=0))
+    return Servers(raft_info={"nodes": [node.as_dict() for node in nodes], "observed": observed})
+
+
 def run(name, report=RUNNING, seal_type="shamir", key_error="", url=URLS[1], other_shares="", **variables):
     result = {"resealed": [], "stale": {url: "the token may not seal"}, "key_error": key_error}
     restore = plan("restore", hosts={"n1": {}, "n2": {"_hf_host": report}, "n3": {}}, result=result, **variables)
-    nodes = [Node(address, initialized=True, sealed=False, seal_type=seal_type).as_dict() for address in URLS]
-    servers = Servers(raft_info={"nodes": nodes, "observed": dataclasses.asdict(Observation(time=0))})
-    return step("restore", name)(restore, servers, {**restore.described(), "other_shares": other_shares})
+    servers = servers_with(seal_type)
+    return step("restore", name)(
+        restore, servers, {**restore.described(), "other_shares": other_shares, "restarts_all": False}
+    )
 
 
 @pytest.mark.parametrize(
@@ -63,3 +72,36 @@ def test_any_other_standby_gets_a_warning_and_then_an_error(case, reason, force)
 
 def test_the_keys_that_a_snapshot_replaces_need_not_be_here():
     assert run("warn_of_standbys", key_error="no unseal keys were given", other_shares="old.json") == {}
+
+
+@pytest.mark.parametrize(("report", "restarted"), [(RUNNING, ["n2", "n3", "n1"]), ({"error": "no login"}, [])])
+def test_a_takeover_restarts_all_servers_with_the_leader_last_or_none(report, restarted):
+    hosts = {"n1": {"_hf_host": RUNNING}, "n2": {"_hf_host": RUNNING}, "n3": {"_hf_host": report}}
+    restore = plan("restore", hosts=hosts, result={"skipped": True})
+    earlier = {**restore.described(), "restarts_all": True}
+    planned = step("restore", "plan_standby_restarts")(restore, servers_with("transit"), earlier)
+    assert planned["restarting_standbys"] == restarted
+    assert ("on n1: systemctl restart" in planned["standby_error"]) == (not restarted)
+
+
+@pytest.mark.parametrize(
+    ("product", "seal_type", "count", "expected"),
+    [
+        ("OpenBao", "transit", 3, True),
+        ("OpenBao", "static", 2, True),
+        ("OpenBao", "transit", 1, False),
+        ("OpenBao", "shamir", 3, False),
+        ("Vault", "transit", 3, True),
+        ("holdfast", "transit", 3, False),
+    ],
+)
+def test_clusters_that_a_takeover_must_restart(product, seal_type, count, expected):
+    assert keeps_cluster_keys([{"product": product, "seal_type": seal_type}] * count) is expected
+
+
+def test_vault_gets_only_a_warning_if_it_cannot_be_restarted():
+    restore = plan("restore")
+    earlier = {**restore.described(), "restarts_all": True}
+    planned = step("restore", "plan_standby_restarts")(restore, servers_with("transit", "Vault"), earlier)
+    assert (planned["restarting_standbys"], planned["standby_error"]) == ([], "")
+    assert "Restart all servers" in planned["warnings"][0]
