@@ -7,9 +7,12 @@ import os
 import pathlib
 import subprocess
 import sys
+from unittest import mock
 
 import pytest
 from framework import COLLECTIONS
+
+from ansible_collections.holdfast.raft.plugins.callback.brief import CallbackModule
 
 PLAYBOOK = """
 - name: One at a time
@@ -127,3 +130,15 @@ def test_a_play_without_work_is_not_named(output: str) -> None:
 
 def test_a_later_error_shows_only_what_it_adds(output: str) -> None:
     assert "Explain: failed\nThe log says why\n" in output
+
+
+def test_the_closing_check_is_silent_unless_it_fails_and_then_lists_the_changes() -> None:
+    callback = CallbackModule()
+    display = callback._display = mock.Mock()
+    task = mock.Mock(action="holdfast.raft.cluster_plan", args={"step": "check_result"})
+    callback._problems = ["no leader"]
+    callback._heading = "- Check the result"
+    callback.v2_runner_on_ok(mock.Mock(_task=task, _result={}))
+    display.display.assert_not_called()
+    callback.v2_runner_on_failed(mock.Mock(_task=task, _result={"msg": "no leader. This run removed n3"}))
+    assert "This run removed n3" in display.display.call_args.args[0]
