@@ -284,7 +284,8 @@ def test_a_cluster_without_an_active_server_is_not_healthy(victim: Victim) -> No
                 shlex.join(victim.cluster.command("unseal", "-e", "holdfast_wait_timeout=25"))
             )
             assert (unseal.returncode, cause in unseal.stdout) == (2, True), unseal.stdout
-        report = victim.operator.finds(cause)
+        report = victim.operator.finds("audit")  # The hosts also report that the log would prevent a restart.
+        assert any(cause in problem for problem in report.problems), report.text
         (unchecked,) = [line for line in report.text.splitlines() if line.startswith("not checked: ")]
         assert unchecked.split(": ")[2:] == ["the membership is unknown"]
     finally:
