@@ -11,7 +11,7 @@ module: standby_reload
 short_description: Internal. Make OpenBao's standbys load restored data
 version_added: 0.6.0
 description:
-  - Internal and private. Its options and results may change in any version.
+  - Internal. Its options and results are private, and may change in any version.
   - The playbooks use it once they have stored a restored snapshot's keys. In your own play,
     M(holdfast.raft.raft_snapshot) does the same.
 author:
