@@ -15,8 +15,9 @@ from tests.integration.harness import Server
 from tests.postgres import Postgres, programs
 
 # Hypothesis fails a test whose inputs or examples take long. That depends on the machine's load.
-settings.register_profile("untimed", deadline=None, suppress_health_check=[HealthCheck.too_slow])
-settings.register_profile("thorough", settings.get_profile("untimed"), max_examples=2000)
+# The examples are the same in each run, so that the result depends only on the commit.
+settings.register_profile("untimed", derandomize=True, deadline=None, suppress_health_check=[HealthCheck.too_slow])
+settings.register_profile("thorough", settings.get_profile("untimed"), derandomize=False, max_examples=2000)
 settings.load_profile("untimed")
 
 Server.forks = True
