@@ -102,6 +102,13 @@ async def test_a_renewal_needs_the_same_certificate_and_a_role_that_still_accept
     assert "no longer exists" in await renew(PLAIN)
 
 
+@pytest.mark.parametrize(("revoked", "renews"), [(WEB, True), (PLAIN, False)], ids=["another", "its own"])
+async def test_a_revoked_certificate_renews_no_token(node: Any, revoked: Holder, renews: bool) -> None:
+    token = (await send(node, PLAIN))["client_token"]
+    await node.done("POST", CRL_PATH, {"crl": ROOT.crl(revoked)})
+    assert ("client_token" if renews else "a CRL names it") in await send(node, PLAIN, "token/renew-self", token)
+
+
 async def test_the_alias_is_the_common_name_and_gets_metadata_on_request(node: Any) -> None:
     await node.done("POST", ROLE, {"allowed_metadata_extensions": "1.2.3.1,1.2.3.9"})
     for enabled in (False, True):

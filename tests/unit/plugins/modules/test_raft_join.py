@@ -209,14 +209,16 @@ def test_replace_removes_the_old_member_first(
     assert cluster.calls[0] == "remove-peer n2"
 
 
+@pytest.mark.parametrize(("voter", "replace"), [(False, False), (False, True), (True, True)])
 def test_a_node_id_in_use_is_refused(
-    lab: Lab, cluster: FakeCluster, joiner: FakeNode, params: dict[str, t.Any]
+    lab: Lab, cluster: FakeCluster, joiner: FakeNode, params: dict[str, t.Any], voter: bool, replace: bool
 ) -> None:
     other = lab.node("n9")
     other.cluster, other.sealed = cluster, False
-    cluster.members["n9"] = Member(other.address, rounds=10**6)
+    cluster.members["n9"] = Member(other.address, voter=voter, rounds=10**6)
     with pytest.raises(ModuleFailed, match=f"n9 is in use by the server at {other.url}"):
-        run({**params, "node_id": "n9"})
+        run({**params, "node_id": "n9", "replace": replace})
+    assert cluster.calls == []
     assert not joiner.initialized
 
 

@@ -24,8 +24,8 @@ def rebuild(tmp_path):
     snapshots = (f"snapshots/{NEWEST}", "snapshots/holdfast-1a2b3c4d-20200101T000000Z.snap")
     write(tmp_path, {"secrets/init.json": "saved", **dict.fromkeys(snapshots, "")})
 
-    def make_plan(has_data=False, **variables):
-        hosts = {name: {"_hf_data": {"members": ["n1"] * has_data, "damage": ""}} for name in ("n1", "n2")}
+    def make_plan(has_data=False, damage="", **variables):
+        hosts = {name: {"_hf_data": {"members": ["n1"] * has_data, "damage": damage}} for name in ("n1", "n2")}
         variables = {"holdfast_home": str(tmp_path), "holdfast_confirm": "holdfast", **variables}
         return plan("rebuild", hosts=hosts, **variables)
 
@@ -107,3 +107,20 @@ def test_an_interrupted_rebuild_never_restores_twice(rebuild, tmp_path, files, h
     write(tmp_path / "unfinished-rebuild", files)
     result = phases(rebuild(has_data), accepts=accepts)
     assert (result["phases"][0], result["starts_over"]) == (first_phase, not has_data)
+
+
+@pytest.mark.parametrize("override", [{}, {"holdfast_force": True}, {"holdfast_take_over": True}])
+@pytest.mark.parametrize("host", [{"has_data": True}, {"damage": "its log cannot be read"}])
+def test_a_host_with_any_data_is_not_rebuilt(rebuild, host, override):
+    assert phases(rebuild(**override))["phases"] == ["build", "restore", "finish"]
+    with pytest.raises(RaftError, match=r"n1, n2.*data"):
+        phases(rebuild(**host, **override))
+
+
+@pytest.mark.parametrize(("seal_type", "reloading"), [("static", ["n1", "n2"]), ("shamir", [])])
+def test_a_resumed_rebuild_repeats_the_restarts_of_the_takeover(rebuild, tmp_path, seal_type, reloading):
+    write(tmp_path, {"unfinished-rebuild/keys.json": "saved"})
+    statuses = {"nodes": [{"product": "OpenBao", "seal_type": seal_type}] * 2}
+    servers = Servers(raft_snapshot=SNAPSHOT, raft_info={"members": ["n1"]}, statuses=statuses)
+    planned = step("rebuild", "plan_phases")(rebuild(has_data=True), servers, {"restored_file": "a.snap"})
+    assert (planned["rebuild"]["phases"], planned["reloading"]) == (["finish"], reloading)

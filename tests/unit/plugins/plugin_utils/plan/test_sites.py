@@ -91,12 +91,15 @@ def test_a_switchover_has_all_roles_in_one_plan(variables):
         ({**CONFIRMED, "cluster": {"n3": clusters.SEALED}}, "n3 is sealed"),
         ({**CONFIRMED, "cluster": {"n3": {"probe": {"behind": True}}}}, "n3 is behind"),
         ({**CONFIRMED, "cluster": {"n3": {"member": None}}}, "n3 is not a member"),
+        ({**CONFIRMED, "cluster": {"n3": {"member": {"healthy": False}}}}, "n3 is behind"),
+        ({**CONFIRMED, "cluster": {"n3": {"member": {"healthy": None}}}}, "not known to be healthy"),
     ],
 )
-def test_an_unsafe_switchover_is_refused(options, error, monkeypatch):
+@pytest.mark.parametrize("force", [False, True])
+def test_an_unsafe_switchover_is_refused(options, error, force, monkeypatch):
     monkeypatch.setattr(switchover, "AUTOPILOT_LAG_S", 0)
     with pytest.raises(RaftError, match=error):
-        build(EAST_VOTES, **options)
+        build(EAST_VOTES, holdfast_force=force, **options)
 
 
 def test_a_sealed_cluster_does_not_switch_over_unconfirmed():
