@@ -175,7 +175,7 @@ RESTORE = Playbook[Plan](
     ),
     policies=("restore",),
     steps={
-        "plan": restore.restore,
+        "plan": restore.plan_start,
         "plan_repair": restore.plan_repair,
         "plan_report": restore.plan_report,
         "report_restore": restore.report_restore,

@@ -31,6 +31,22 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import failur
 from ansible_collections.holdfast.raft.plugins.plugin_utils._steps.standbys import keeps_cluster_keys
 
 
+def plan_start(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
+    """Plan the restore, and notice an interrupted one that has changed the keys but not the token."""
+    restore_plan = restore(plan, run_module, earlier)
+    if restore_plan["resumed"] or not restore_plan["replaces_keys"]:
+        return restore_plan
+    api = restore_plan["api"]
+    if not _rejects_keys(plan, run_module, api["shares_file"], restore_plan["restore_token"]):
+        return restore_plan
+    warning = (
+        f"the cluster rejects the keys in {api['shares_file']}, as it does after an interrupted restore. To undo such "
+        f"a restore, use the file that it saved in {plan.paths.snapshots}, not the one that this run saves. If the "
+        "snapshot is from before a rekey, run the playbook rekey afterwards to retire its keys again"
+    )
+    return {**restore_plan, "resumed": True, "warnings": [warning]}
+
+
 def restore(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
     """Plan a snapshot restore, including which token to use.
 
@@ -136,13 +152,18 @@ def _source(plan: Plan, run_module: RunModule, info: ClusterInfo, token: Options
                 hosts.append(host)
     rebuilt = False
     if snapshot == LATEST and snapshot_keys:
-        keys = {"shares_file": snapshot_keys, "seal_key_file": plan.seal_key if os.path.isfile(plan.seal_key) else None}
-        proofs = run_module(
-            "raft_keys_info", tolerate=True, token=plan.variables.text("holdfast_token") or None, **token, **keys
-        )
-        rebuilt = not proofs.get("failed") and proofs["shares"]["status"] == "wrong"
+        rebuilt = _rejects_keys(plan, run_module, snapshot_keys, token)
     cluster_id = next((node["cluster_id"] for node in reversed(nodes) if node["cluster_id"]), "")
     return {"snapshot": snapshot, "host": [*hosts, *plan.play_hosts][0], "cluster_id": cluster_id, "rebuilt": rebuilt}
+
+
+def _rejects_keys(plan: Plan, run_module: RunModule, shares_file: str, token: Options) -> bool:
+    """Return whether the keys in this file are provably not the cluster's."""
+    keys = {"shares_file": shares_file, "seal_key_file": plan.seal_key if os.path.isfile(plan.seal_key) else None}
+    proofs = run_module(
+        "raft_keys_info", tolerate=True, token=plan.variables.text("holdfast_token") or None, **token, **keys
+    )
+    return not proofs.get("failed") and proofs["shares"]["status"] == "wrong"
 
 
 def report_restore(plan: Plan, _run_module: RunModule, earlier: PlanResult) -> ModuleResult:

@@ -264,11 +264,26 @@ SEALED = {**members(), "leader": "", "sealed": URLS}
 def test_what_a_restore_forces_saves_and_resumes(home, other, variables, info, true):
     home.add("secrets/init.json")
     keys = home.add("given.json", text=other) if other else ""
-    found = home.run("restore", "plan", Servers(raft_info=info), holdfast_restore_shares_file=keys, **variables)
+    servers = Servers(raft_info=info, raft_keys_info=PROOFS)
+    found = home.run("restore", "plan", servers, holdfast_restore_shares_file=keys, **variables)
     assert {name for name in ("backup", "forced", "replaces_keys", "resumed", "unsealing") if found[name]} == true
     assert found["restore_token"]["token_file"] == (keys if "resumed" in true else found["api"]["token_file"])
     assert found["dump_api"]["shares_file"] == (keys or found["api"]["shares_file"])
     assert (f"{home.path}/old-keys" in found["directories"]) == bool(other)
+
+
+@pytest.mark.parametrize(
+    ("proofs", "resumed"),
+    [({"shares": WRONG}, True), ({"shares": PROVEN}, False), ({"shares": UNPROVEN}, False), ({"failed": True}, False)],
+)
+def test_an_interrupted_restore_is_noticed_although_the_token_still_works(home, proofs, resumed):
+    stored_keys = home.add("secrets/init.json")
+    servers = Servers(raft_info=members("n1"), raft_keys_info=proofs)
+    planned = home.run("restore", "plan", servers, holdfast_restore_shares_file=home.add("before-rekey.json"))
+    outcome = home.run("restore", "end", earlier=planned, result={"backup_file": "/s/second.snap"})
+    assert outcome["old_keys_file"].endswith("second.snap.keys.json") != resumed
+    assert ("interrupted restore" in str(planned.get("warnings"))) == resumed
+    assert dict(servers.asked)["raft_keys_info"]["shares_file"] == stored_keys
 
 
 @pytest.mark.parametrize(
