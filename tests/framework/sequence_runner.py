@@ -112,6 +112,9 @@ class Sequence:
         path, saved = list(self.snapshots.items())[index]
         before = self.state()
         older_backups = self.backups()
+        kill_after = self.kill_after
+        if saved.shares != before.shares:
+            self.kill_after = 0  # The first run will be refused, so kill the one that has the keys.
         try:
             output = self.play("restore", holdfast_snapshot_file=path)
         except PlayFailed as refusal:
@@ -129,6 +132,7 @@ class Sequence:
                 shutil.copy(*copy.groups())
                 self.play("build")
                 self.oracle.compare(self.servers())
+            self.kill_after = kill_after
             output = self.play(
                 "restore", holdfast_snapshot_file=path, holdfast_restore_shares_file=self.keys_of(saved)[0]
             )
