@@ -13,7 +13,7 @@ KILLS = 2  # The number of steps in a sequence whose controller is killed.
 TASK_COUNTS = {
     "build": {1: 9, 3: 9},
     "snapshot": {1: 1, 3: 1},
-    "restore": {1: 8, 3: 8},
+    "restore": {1: 8, 3: 14},
     "rekey": {1: 4, 3: 4},
     "rotate_seal_key": {1: 20, 3: 50},
     "migrate": {1: 10, 3: 25},
