@@ -71,13 +71,27 @@ def check_result(plan: Plan, run_module: RunModule, earlier: PlanResult) -> Modu
         sends_token = False
 
     # The first attempt does not wait for a dead host. The later ones give a slow server its full time.
-    options: Options = {"probe": sends_token and bool(run.started or run.updated), "status_timeout": STATUS_TIMEOUT_S}
+    options: Options = {
+        "probe": sends_token and bool(run.started or run.updated),
+        "read_metrics": sends_token and _may_have_missed_a_restore(plan, earlier, run),
+        "status_timeout": STATUS_TIMEOUT_S,
+    }
     while errors := verdict.find_errors(run, _read_state(plan, run_module, earlier, sends_token, options)):
         if options["status_timeout"] is None and time.monotonic() >= deadline:
             raise timeout_error(plan.name, errors, changes)
         options["status_timeout"] = None
         time.sleep(POLL_INTERVAL_S)
     return {}
+
+
+def _may_have_missed_a_restore(plan: Plan, earlier: PlanResult, run: verdict.Run) -> bool:
+    """Return whether the run has brought back a server that may keep old policies and transit keys in memory.
+
+    OpenBao does that if it was down during a restore. Only the full diagnosis compares those with the leader's.
+    """
+    may_be_openbao = bool(plan.release or plan.service)
+    returned = [host for host in run.started if host not in earlier["before"]["serving"]]
+    return may_be_openbao and bool(run.leaders_before) and bool(returned)
 
 
 def _describe_run(plan: Plan, earlier: PlanResult, changes: t.Sequence[Change]) -> verdict.Run:
@@ -116,7 +130,7 @@ def _is_partial(plan: Plan, earlier: PlanResult) -> bool:
 def _read_state(
     plan: Plan, run_module: RunModule, earlier: PlanResult, sends_token: bool, options: Options
 ) -> verdict.State:
-    options = {**options, "url": earlier["api"]["url"], "read_metrics": False}
+    options = {**options, "url": earlier["api"]["url"]}
     try:
         if sends_token:
             info = read_cluster(plan, run_module, **options)

@@ -145,6 +145,12 @@ def test_a_run_fails_after_the_wait(playbook, before, after, options, error, pau
     assert sum(pauses) == 2
 
 
+@pytest.mark.parametrize(("before", "is_compared"), [(N3_DEAD, True), (HEALTHY, False), (DEAD, False)])
+def test_the_policies_and_keys_of_a_server_that_was_down_are_compared(before, is_compared):
+    (arguments,) = check("rolling_restart", before, HEALTHY, holdfast_service="openbao", **RESTARTS)
+    assert arguments["read_metrics"] == is_compared
+
+
 def test_an_election_may_end_during_the_wait():
     assert len(check("shrink", HEALTHY, [DEAD, NO_ELECTION, SPLIT, HEALTHY])) == 4
 
