@@ -31,6 +31,7 @@ class Run:
     - `needed`: the files that are required to call the API. `missing`: those that do not exist.
     - `has_keys`: the file with the cluster's unseal keys or recovery keys exists.
     - `newborn`: this run initialized the cluster.
+    - `has_stale_standbys`: its restore has left standbys with the old state, even if no probe shows that.
     - `waiting`: hosts whose server runs an outdated configuration or version.
     - `service`: the systemd unit of unmanaged servers.
     - `not_checked`: the checks that were left out, each with the reason.
@@ -48,6 +49,7 @@ class Run:
     token_apart: bool = False
     has_keys: bool = False
     newborn: bool = False
+    has_stale_standbys: bool = False
     check_mode: bool = False
     waiting: t.Sequence[str] = ()
     not_checked: t.Sequence[str] = ()
@@ -119,7 +121,7 @@ def lines(info: ClusterInfo, run: Run, evidence: Evidence, findings: t.Sequence[
     if not is_built(info, run):
         return [f"cluster {run.name}: not built yet"]
     tolerance = failure_tolerance(evidence, findings)
-    health = "" if problems(findings) else " is healthy"
+    health = "" if problems(findings) or run.has_stale_standbys else " is healthy"
     tolerance_text = str(tolerance) if tolerance >= 0 else "unknown"
     summary = [f"cluster {run.name}{health}, failure tolerance: {tolerance_text}"]
     if not any(finding.rule in SPLIT_BRAIN for finding in findings):

@@ -205,6 +205,7 @@ def run_facts(plan: Plan, earlier: PlanResult, has_shell: bool) -> summary.Run:
         token_apart=(api["token_file"], api["token_command"]) != (api["shares_file"], api["shares_command"]),
         has_keys=os.path.isfile(plan.paths.keys.shares_file),
         newborn=not earlier.get("initialized", True),
+        has_stale_standbys=bool(earlier.get("standby_error")),
         check_mode=plan.check_mode,
         # With holdfast_restart=false, these wait for the rolling_restart playbook.
         waiting=[host for host in outdated if plan.registered(host).inspection.get("restart")],

@@ -108,6 +108,7 @@ ROWS: dict[str, tuple[dict[str, t.Any], dict[str, t.Any], list[str], list[str]]]
         ["not checked: a, c: no login; b: the token may not read sys/auth. The playbook policies"],
         [],
     ),
+    "a restore left stale standbys": ({}, {"has_stale_standbys": True}, ["cluster prod, failure tolerance"], []),
     "a check was left out": ({}, {"not_checked": ["disks: denied"]}, ["is healthy", "not checked: disks: denied"], []),
     "after an upgrade": (
         {},
