@@ -114,7 +114,7 @@
         step: restore
       register: holdfast_plan
 
-- name: Restart servers that need another number of unseal keys
+- name: Restart servers that need it to use the restored keys
   ansible.builtin.import_playbook: steps/stop_and_start.yml
 
 - name: Prove the move

@@ -25,6 +25,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._migration import lo
 from ansible_collections.holdfast.raft.plugins.module_utils._migration import record as inventories
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST
 from ansible_collections.holdfast.raft.plugins.module_utils._results import NodeStatus
+from ansible_collections.holdfast.raft.plugins.module_utils._seal.unseal import SHAMIR
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import conversion
 from ansible_collections.holdfast.raft.plugins.plugin_utils._migration import activity, record, rules
 from ansible_collections.holdfast.raft.plugins.plugin_utils._migration.clusters import Clusters, token_of
@@ -84,6 +85,8 @@ class Migration:
             return {}
         if stage == "stopping":
             return {"starting": old.wanted}
+        if stage == "restored" and self._keeps_cluster_keys():  # The earlier run may have ended before this restart.
+            return {"stopping": filled.wanted, "starting": filled.wanted}
         # OpenBao and Vault may need a restart before they accept the restored keys.
         sealed_hosts = []
         if stage in record.HAS_COPY:
@@ -219,8 +222,20 @@ class Migration:
             self._wait(new, "to receive the snapshot", lambda nodes: all(node["sealed"] for node in nodes))
         elif result.get("failed"):
             raise RaftError(result["msg"])
+        elif self._keeps_cluster_keys():
+            restarting = new.wanted
         self._advance("restored")
         return {"stopping": restarting, "starting": restarting}
+
+    def _keeps_cluster_keys(self) -> bool:
+        """Return whether the restored server may keep its old keys for the cluster port until it restarts.
+
+        No other server could join it. See decision 65.
+        """
+        if self._record.target == HOLDFAST.name:
+            return False
+        nodes = self._clusters.nodes(self._clusters.filled).values()
+        return any(node["seal_type"] != SHAMIR for node in nodes)
 
     def _remove_followers(self, token: Options) -> None:
         """Leave the leader as the only member.

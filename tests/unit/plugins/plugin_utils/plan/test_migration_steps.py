@@ -57,6 +57,7 @@ class Cluster:
         self.running, self.sealed, self.data, self.canaries, self.index = set(self.hosts), False, name, False, 50
         # The servers in `filled` have the cluster's data.
         self.members, self.filled = list(self.hosts), list(self.hosts)
+        self.seal_type = "shamir"
 
     @property
     def serves(self):
@@ -68,6 +69,7 @@ class Cluster:
             **{"url": f"https://{host}:8200", "reachable": up, "silent": not up, "sealed": up and self.sealed},
             **{"is_leader": self.serves and host == self.hosts[0], "committed_index": self.index},
             **{"product": self.product, "version": self.version, "cluster_id": self.name},
+            "seal_type": self.seal_type,
         }
 
 
@@ -434,6 +436,24 @@ def test_servers_are_restarted_if_the_restored_keys_need_it(tmp_path):
     world.assert_moved(world.run())
     world.new.sealed = True
     assert world.run(STEPS[:1]) == {}, "a finished migration restarts nothing"
+
+
+@pytest.mark.parametrize(
+    ("target", "seal_type", "hosts"),
+    [
+        ("OpenBao", "static", ["new1"]),
+        ("Vault", "transit", ["new1"]),
+        ("OpenBao", "shamir", []),
+        ("holdfast", "static", []),
+    ],
+)
+def test_a_server_with_auto_unseal_is_restarted_before_others_join(tmp_path, target, seal_type, hosts):
+    world = World(tmp_path, target=target)
+    world.new.seal_type = seal_type
+    assert world.run(STEPS[:3]) == {"stopping": hosts, "starting": hosts}
+    world.run(STEPS[3:4])
+    assert world.run(STEPS[:1]) == {"stopping": hosts, "starting": hosts}
+    world.assert_moved(world.run())
 
 
 def test_no_server_is_restarted_before_it_has_the_snapshot(tmp_path):
