@@ -101,12 +101,13 @@ def test_static_seal(tmp_path):
         with cluster.restoring():
             assert cluster.restore(shares_file=cluster.keys, seal_key_file=str(tmp_path / "seal.key")) == []
 
+        (tmp_path / "token").write_text(cluster.narrow_token)
         with cluster.restoring():
             run = cluster.play("restore", "--limit", cluster.leader())
             assert run.status != 0
             with pytest.raises(Mismatch):
                 cluster.oracle.compare(cluster.servers, lag=0)
-            finish = cluster.typed(re.search(r"access to the hosts, run: (.*?rolling_restart)", run.text)[1])
+            finish = cluster.typed(re.search(r"access to the hosts, run: (.*? --limit [\w,]+)", run.text)[1])
             assert finish.status == 0, finish.text
 
 

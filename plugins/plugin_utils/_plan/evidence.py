@@ -35,8 +35,11 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import 
 )
 
 
-def gather(plan: Plan, info: ClusterInfo, earlier: PlanResult) -> Evidence:
-    """Return the evidence about the servers that `info` describes."""
+def gather(plan: Plan, info: ClusterInfo, earlier: PlanResult, with_reports: bool = False) -> Evidence:
+    """Return the evidence about the servers that `info` describes.
+
+    The results of raft_host_info are current in the playbook status, or if `with_reports` says so.
+    """
     nodes = {node["url"]: from_mapping(Node, node) for node in info["nodes"]}
     members = [member for member in earlier["members"].values() if member["url"] in nodes]
     days = None
@@ -64,17 +67,17 @@ def gather(plan: Plan, info: ClusterInfo, earlier: PlanResult) -> Evidence:
         wrong_keys=earlier.get("wrong_keys", ()),
         old_keys=plan.paths.old_keys if glob.glob(f"{glob.escape(plan.paths.old_keys)}/*") else "",
     )
-    expected = [_expected(plan, member) for member in members]
+    expected = [_expected(plan, member, with_reports or plan.playbook.diagnoses) for member in members]
     return Evidence(
         Observation.from_dict(info["observed"]), [nodes[member["url"]] for member in members], expected, controller
     )
 
 
-def _expected(plan: Plan, member: MemberEntry) -> Expected:
+def _expected(plan: Plan, member: MemberEntry, with_report: bool) -> Expected:
     host = member["host"]
     service = plan.service_of(member["host"])
     certificate = "" if service else certificates(addresses.certificate_file(plan, host))
-    report = _report(plan, host)
+    report = plan.registered(host).host_info if with_report else HostInfo()
     installed = report.get("certificate", "")
     installed_facts = {
         "certificate_expiry": describe_certificate(installed)[0],
@@ -93,11 +96,6 @@ def _expected(plan: Plan, member: MemberEntry) -> Expected:
         built_names=None if service else addresses.built_names(plan, host),
         report=from_mapping(HostReport, {**report, **installed_facts}),
     )
-
-
-def _report(plan: Plan, host: str) -> HostInfo:
-    """Return the result of raft_host_info for a host. Only the playbook status has a current one."""
-    return plan.registered(host).host_info if plan.playbook.diagnoses else {}
 
 
 def uninspected(plan: Plan, evidence: Evidence) -> list[str]:

@@ -9,7 +9,7 @@ In both steps, `result` is that of the module standby_reload. That does not run 
 
 from __future__ import annotations
 
-import dataclasses
+import shlex
 import typing as t
 
 from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis import remedies
@@ -32,16 +32,16 @@ class Restarts(t.NamedTuple):
     hosts: list[str]
     obstacles: Standbys
     remedy: str
-    serve_old_state: bool = True  # Vault's standbys serve their clients correctly until the restart.
+    serve_old_state: bool = True  # Vault, and a single server, serve their clients correctly until the restart.
 
 
 def keeps_cluster_keys(nodes: t.Sequence[NodeStatus]) -> bool:
     """Return whether these servers may keep their keys for the cluster port when they get another cluster's data.
 
-    A restarted server then has other keys than the rest, and is locked out until they have restarted too.
+    A server that restarts or joins then has other keys than the rest, and is locked out until they have restarted too.
     """
     seal_types = {node.get("seal_type", SHAMIR) for node in nodes if node.get("product") in (OPENBAO.name, VAULT.name)}
-    return len(nodes) > 1 and bool(seal_types - {SHAMIR})
+    return bool(seal_types - {SHAMIR})
 
 
 def warn_of_standbys(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
@@ -52,8 +52,8 @@ def warn_of_standbys(plan: Plan, run_module: RunModule, earlier: PlanResult) -> 
         names = [*plan.result.get("resealed", ()), *stale]
         stale = dict.fromkeys(names, "a snapshot with other keys may need a restart")
         key_error = ""
-    obstacles = _choose_restarts(plan, run_module, earlier, stale, key_error).obstacles
-    if not obstacles:
+    _hosts, obstacles, _remedy, serve_old_state = _choose_restarts(plan, run_module, earlier, stale, key_error)
+    if not obstacles or not serve_old_state:
         return {}
     warning = (
         f"{EFFECT}. This run may be unable to do that for {describe(obstacles)}. It restores anyway. If they keep the "
@@ -87,7 +87,10 @@ def _choose_restarts(
         return Restarts([], {}, "")
     evidence = _inspect(plan, run_module, earlier)
     servers = {server.node.url: server for server in evidence.servers}
-    remedy = f"With the keys and access to the hosts, run: {_rolling_restart_command(plan)}"
+    stale_hosts = [servers[name].name for name in stale if name in servers]
+    remedy = "Restart and unseal them, one at a time"
+    if len(stale_hosts) == len(stale):
+        remedy = f"With the keys and access to the hosts, run: {_rolling_restart_command(plan, stale_hosts)}"
     if earlier["restarts_all"]:
         unsealed = [server for server in evidence.servers if server.unsealed]
         unsealed.sort(key=lambda server: server.node.is_leader)
@@ -107,16 +110,16 @@ def _choose_restarts(
             hosts.append(server.name)
     if obstacles and earlier["restarts_all"]:
         hosts = []
-    return Restarts(hosts, obstacles, remedy, serve_old_state=evidence.product != VAULT.name)
+    is_alone = len(evidence.servers) == 1 and not evidence.unmatched
+    serve_old_state = evidence.product != VAULT.name and not is_alone
+    return Restarts(hosts, obstacles, remedy, serve_old_state)
 
 
 def _inspect(plan: Plan, run_module: RunModule, earlier: PlanResult) -> Evidence:
     """Return the state of the servers, with the reports that their hosts have just given."""
     token = {name: earlier["api"][name] for name in ("token_file", "token_command")}
     info = raft_info(run_module, probe=False, token=plan.variables.text("holdfast_token") or None, **token)
-    # The evidence includes the hosts' reports only for a playbook that diagnoses.
-    diagnosing = dataclasses.replace(plan, playbook=dataclasses.replace(plan.playbook, diagnoses=True))
-    return gather(diagnosing, info, earlier)
+    return gather(plan, info, earlier, with_reports=True)
 
 
 def _restart_error(plan: Plan, evidence: Evidence, server: ServerFacts, key_error: str) -> str:
@@ -142,8 +145,9 @@ def _restart_error(plan: Plan, evidence: Evidence, server: ServerFacts, key_erro
     return f"it might not come back from a restart: {'; '.join(causes)}" if causes else ""
 
 
-def _rolling_restart_command(plan: Plan) -> str:
-    words = "rolling_restart"
+def _rolling_restart_command(plan: Plan, hosts: t.Sequence[str]) -> str:
+    """Return the command that restarts only these hosts. For the leader, the token would need more permissions."""
+    words = f"rolling_restart --limit {shlex.quote(','.join(hosts))}"
     if plan.foreign(installs=False):
         words += " -e holdfast_service=openbao"
     if plan.leave_sealed:

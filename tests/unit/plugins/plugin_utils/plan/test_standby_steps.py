@@ -67,7 +67,7 @@ def test_any_other_standby_gets_a_warning_and_then_an_error(case, reason, force)
     planned = run("plan_standby_restarts", holdfast_force=force, **case)
     assert planned["restarting_standbys"] == []
     assert reason in planned["standby_error"]
-    assert "rolling_restart" in planned["standby_error"]
+    assert ("Restart and unseal them" if "url" in case else " --limit n2") in planned["standby_error"]
 
 
 def test_the_keys_that_a_snapshot_replaces_need_not_be_here():
@@ -89,7 +89,7 @@ def test_a_takeover_restarts_all_servers_with_the_leader_last_or_none(report, re
     [
         ("OpenBao", "transit", 3, True),
         ("OpenBao", "static", 2, True),
-        ("OpenBao", "transit", 1, False),
+        ("OpenBao", "transit", 1, True),
         ("OpenBao", "shamir", 3, False),
         ("Vault", "transit", 3, True),
         ("holdfast", "transit", 3, False),
@@ -99,9 +99,10 @@ def test_clusters_that_a_takeover_must_restart(product, seal_type, count, expect
     assert keeps_cluster_keys([{"product": product, "seal_type": seal_type}] * count) is expected
 
 
-def test_vault_gets_only_a_warning_if_it_cannot_be_restarted():
-    restore = plan("restore")
+@pytest.mark.parametrize(("product", "hosts"), [("Vault", ["n1", "n2", "n3"]), ("OpenBao", ["n1"])])
+def test_servers_that_answer_correctly_get_only_a_warning_if_they_cannot_be_restarted(product, hosts):
+    restore = plan("restore", hosts={host: {} for host in hosts})
     earlier = {**restore.described(), "restarts_all": True}
-    planned = step("restore", "plan_standby_restarts")(restore, servers_with("transit", "Vault"), earlier)
+    planned = step("restore", "plan_standby_restarts")(restore, servers_with("transit", product), earlier)
     assert (planned["restarting_standbys"], planned["standby_error"]) == ([], "")
     assert "Restart all servers" in planned["warnings"][0]
