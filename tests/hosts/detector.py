@@ -21,7 +21,8 @@ from .ledger import Ledger, Write
 MOUNT = "detector"
 KEYS = f"{MOUNT}/metadata/"
 PAUSE = 0.1  # Seconds between a client's writes.
-SLOW_POLL = 2.0  # Seconds between polls if the clients need the CPU for their rate. Each poll makes TLS handshakes.
+SLOW_POLL = 2.0  # Seconds between polls if the clients need the CPU for their rate.
+RECONNECT = 2.0  # Seconds for which the polls share their connections. TLS handshakes take much CPU time.
 
 
 class Detector:
@@ -123,14 +124,17 @@ class Detector:
         return self.api("", refused).session()
 
     def _look(self) -> None:
-        while urls := self._urls:
-            self.ledger.looked([name for name, url in urls.items() if self._is_away(url)])
-            time.sleep(SLOW_POLL if self.rate else PAUSE)
+        while self._urls:
+            reconnect_at = time.monotonic() + RECONNECT
+            with self._session() as session:
+                while (urls := self._urls) and time.monotonic() < reconnect_at:
+                    self.ledger.looked([name for name, url in urls.items() if self._is_away(session, url)])
+                    time.sleep(SLOW_POLL if self.rate else PAUSE)
 
-    def _is_away(self, url: str) -> bool:
+    def _is_away(self, session: requests.Session, url: str) -> bool:
         """Return whether the server is sealed or down. A server that is only slow does not count."""
         try:
-            return bool(self._session().get(f"{url}/v1/sys/seal-status", timeout=2).json()["sealed"])
+            return bool(session.get(f"{url}/v1/sys/seal-status", timeout=2).json()["sealed"])
         except requests.ConnectionError:
             return True
         except (requests.RequestException, KeyError):

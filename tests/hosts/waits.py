@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import bisect
 import contextlib
-import pathlib
+import os
 import threading
 import time
 
@@ -28,7 +28,7 @@ class Waits:
         return self._totals[min(last, len(self._totals) - 1)] - self._totals[max(first - 1, 0)]
 
     def _watch(self) -> None:
-        before: dict[pathlib.Path, int] = {}
+        before: dict[str, int] = {}
         while True:
             now = threads()
             waited = sum(delay - before.get(thread, delay) for thread, delay in now.items())
@@ -38,11 +38,21 @@ class Waits:
             time.sleep(EVERY)
 
 
-def threads() -> dict[pathlib.Path, int]:
+def threads() -> dict[str, int]:
     """Return the nanoseconds that each server thread has waited for a CPU."""
-    found = {}
-    for process in pathlib.Path("/proc").glob("[0-9]*"):
+    delays = {}
+    for pid in filter(str.isdecimal, os.listdir("/proc")):
         with contextlib.suppress(OSError, IndexError):  # The process may have exited.
-            if (process / "comm").read_text() == "holdfast\n":
-                found.update({path: int(path.read_text().split()[1]) for path in process.glob("task/*/schedstat")})
-    return found
+            if _read(f"/proc/{pid}/comm") == b"holdfast\n":
+                for thread in os.listdir(f"/proc/{pid}/task"):
+                    delays[thread] = int(_read(f"/proc/{pid}/task/{thread}/schedstat").split()[1])
+    return delays
+
+
+def _read(path: str) -> bytes:
+    """Read a short file. This happens a thousand times a second, which is too often for pathlib."""
+    descriptor = os.open(path, os.O_RDONLY)
+    try:
+        return os.read(descriptor, 256)
+    finally:
+        os.close(descriptor)

@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import pathlib
 import threading
 import time
@@ -30,9 +31,9 @@ def test_each_scenario_says_why_it_cannot_run(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.setattr("os.getuid", lambda: 1000)
-    assert program.main(["build", "replace"]) == 0
+    assert program.main(["awx", "sites"]) == 0
     *lines, last = capsys.readouterr().out.splitlines()
-    assert lines == [f"{name}: skipped, only root can start machines" for name in ("build", "replace")]
+    assert lines == [f"{name}: skipped, only root can start machines" for name in ("awx", "sites")]
     assert last == "0 passed, 0 failed, 2 skipped"
 
 
@@ -44,8 +45,8 @@ def test_scenarios_are_skipped_without_a_debian_image(
 
     monkeypatch.setattr(program, "missing", lambda: "")
     monkeypatch.setattr(program, "image", none)
-    assert program.main(["build"]) == 0
-    assert capsys.readouterr().out.startswith("build: skipped, apt names no mirror\n")
+    assert program.main(["awx"]) == 0
+    assert capsys.readouterr().out.startswith("awx: skipped, apt names no mirror\n")
 
 
 def test_scenarios_are_skipped_without_an_openbao_or_vault_binary(
@@ -124,12 +125,13 @@ def detector(monkeypatch: pytest.MonkeyPatch) -> Detector:
 def test_the_last_poll_ends_before_the_next_step(detector: Detector, monkeypatch: pytest.MonkeyPatch) -> None:
     polling = threading.Event()
 
-    def is_away(url: str) -> bool:
+    def is_away(session: object, url: str) -> bool:
         polling.set()
         time.sleep(0.2)
         return True
 
     monkeypatch.setattr(detector, "_is_away", is_away)
+    monkeypatch.setattr(detector, "_session", contextlib.nullcontext)
     detector.follow({"n1": "unused"})
     assert polling.wait(60)
     detector.follow({})
