@@ -44,7 +44,7 @@ class Cluster:
         self.key_service = key_service
         self.servers = [Server(lab.machines[name]) for name in lab.members]
         self._token = json.loads(lab.keys.read_text())["root_token"]
-        self._home = lab.home / ".holdfast"
+        self._home = lab.holdfast_home
         self._saved_home = lab.place / "saved-home"
 
     def request(self, server: Server, method: str, path: str, body: object = None) -> requests.Response:

@@ -132,17 +132,17 @@ class Lab:
         return path
 
     @property
-    def _holdfast_home(self) -> pathlib.Path:
+    def holdfast_home(self) -> pathlib.Path:
         return self._example.holdfast_home if self._example else self.home / ".holdfast" / self.cluster
 
     @property
     def keys(self) -> pathlib.Path:
         """Return the path of this controller's file for the unseal keys and root token, which may not exist."""
-        return self.home / "init.json" if self.service != OURS else self._holdfast_home / "secrets" / "init.json"
+        return self.home / "init.json" if self.service != OURS else self.holdfast_home / "secrets" / "init.json"
 
     @property
     def ca(self) -> pathlib.Path:
-        return self.home / "ca.pem" if self.service != OURS else self._holdfast_home / "pki" / "ca.pem"
+        return self.home / "ca.pem" if self.service != OURS else self.holdfast_home / "pki" / "ca.pem"
 
     def url(self, name: str) -> str:
         return f"{self._scheme}://{self._address(name)}:8200"

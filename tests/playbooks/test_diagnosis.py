@@ -95,7 +95,7 @@ def test_a_server_without_file_descriptors_gets_more(victim: Victim) -> None:
     victim.operator.repairs("has run out of file descriptors")
 
 
-@gate  # The host scenario replace covers the repair in CI.
+@gate  # The host scenario own_playbook covers the repair in CI.
 def test_a_member_that_came_back_empty_joins_again(victim: Victim) -> None:
     host = victim.follower()
     victim.wipe(host)

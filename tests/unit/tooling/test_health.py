@@ -36,9 +36,9 @@ def test_an_impossible_case_is_refused(argument: str) -> None:
 
 
 def test_ci_runs_a_harmless_seed_and_a_harmful_one() -> None:
-    replace = scenario.load("replace")
-    assert replace.ci
-    assert [str(cases.of_seed(seed)) for seed in replace.steps[-1].value] == [
+    lifecycle = scenario.load("own_playbook")
+    assert lifecycle.ci
+    assert [str(cases.of_seed(seed)) for seed in lifecycle.steps[-1].value] == [
         "configuration_copied@leader,shamir,status",
         "sealed@leader,shamir,root",
     ]
