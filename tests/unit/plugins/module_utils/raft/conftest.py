@@ -7,4 +7,5 @@ from hypothesis import HealthCheck, settings
 
 # The examples are the same in each run, so that the result depends only on the commit.
 settings.register_profile("untimed", derandomize=True, deadline=None, suppress_health_check=[HealthCheck.too_slow])
+settings.register_profile("thorough", settings.get_profile("untimed"), derandomize=False)  # For `make nightly`.
 settings.load_profile("untimed")
