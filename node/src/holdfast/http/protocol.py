@@ -76,6 +76,8 @@ class ApiProtocol(HttpToolsProtocol):
         self._outside = 0  # bytes since the last chunk of a chunked body
         self._held = b""  # bytes that may be the start of LIST or SCAN
         self._kept = b""  # pipelined requests that wait for earlier responses
+        self._cycle_received = False  # Whether the request of `cycle` has arrived completely.
+        self._last_response = b""  # A 400 response that waits for the responses to earlier requests.
         self._verb = ""  # the real method of the message that was rewritten
         self._head_timer: asyncio.TimerHandle | None = None
         self._body_timer: asyncio.TimerHandle | None = None
@@ -242,12 +244,15 @@ class ApiProtocol(HttpToolsProtocol):
             return
         self._outside += len(data)
         self._parse(data)
-        if self._between or self._in_head:
+        if self._between or self._in_head or self._last_response:
             self._outside = 0
         elif self._outside > _MAX_TRAILERS:
             self._end_body(400, "the trailers of the request are too large")
 
     def _parse(self, data: bytes) -> None:
+        if self._last_response:
+            self.flow.pause_reading()
+            return
         self._idle_since = None
         self._piece = len(data)
         self._seen += self._piece
@@ -322,6 +327,7 @@ class ApiProtocol(HttpToolsProtocol):
         length = headers.get(b"content-length")
         if length is not None:
             self._body_left = int(length)
+        self._cycle_received = False
         if self.application.streams(path):
             self._begin_stream(method)
             return
@@ -370,7 +376,7 @@ class ApiProtocol(HttpToolsProtocol):
     def on_message_complete(self) -> None:
         if self.parser.should_upgrade():  # Only the head is complete. `_parse` continues with the body.
             return
-        self._between = True
+        self._between = self._cycle_received = True
         self._body_left = 0
         if self._body_timer is not None:
             self._stop_body_timer()
@@ -399,11 +405,19 @@ class ApiProtocol(HttpToolsProtocol):
         self.tasks.add(task)
 
     def send_400_response(self, msg: str) -> None:
-        """Send a 400 response for invalid HTTP or an oversized head, and close the connection."""
+        """Send a 400 response for invalid HTTP or an oversized head, and close the connection.
+
+        The responses to earlier requests are sent first, or the client would take this one for theirs.
+        """
         body = (_LARGE_HEAD if self._large_head() else msg).encode()
         head = b"content-type: text/plain; charset=utf-8\r\ncontent-length: %d\r\nconnection: close\r\n\r\n" % len(body)
         common = self.application.common_headers[400]
-        self.transport.write(b"".join((STATUS_LINE[400], common, head, body)))
+        self._last_response = b"".join((STATUS_LINE[400], common, head, body))
+        if not self._cycle_received or self.cycle is None or self.cycle.response_complete:
+            self._send_last_response()
+
+    def _send_last_response(self) -> None:
+        self.transport.write(self._last_response)
         self.transport.close()
 
     # time limits
@@ -416,6 +430,9 @@ class ApiProtocol(HttpToolsProtocol):
             self._start_asgi_task(*self.pipeline.pop())
             if not self.pipeline:
                 self._read_on()
+            return
+        if self._last_response:
+            self._send_last_response()
             return
         if self.flow.read_paused:
             self.flow.resume_reading()

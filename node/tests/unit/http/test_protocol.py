@@ -179,3 +179,14 @@ async def test_raw_utf_8_in_the_request_line(running: Any, connection: Any, verb
     assert request.path.rstrip("/") == "kv/schlüssel/ключ"
     assert request.query_values() == {"after": ["ä"]}
     assert request.headers[b"x-other"] == "ü".encode()
+
+
+@pytest.mark.parametrize("count", [1, 2, 40])
+@pytest.mark.parametrize("invalid", [b"\x00", b"GET /v1/a HTTP/1.1\r\nno colon\r\n\r\n"])
+async def test_writes_before_an_invalid_request_get_their_responses(
+    connection: Any, count: int, invalid: bytes
+) -> None:
+    write = b"POST /v1/a HTTP/1.1\r\nHost: t\r\nContent-Length: 2\r\n\r\n{}"
+    await connection.send(write * count + invalid + write)
+    assert [(await connection.answer()).status for _ in range(count + 1)] == [200] * count + [400]
+    assert await connection.reader.read() == b""
