@@ -5,26 +5,52 @@ from __future__ import annotations
 
 import gc
 import os
+import random
+import re
 from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
 
 import pytest
-from hypothesis import HealthCheck, settings
+import uvloop
+from hypothesis import HealthCheck, core, settings
+from hypothesis.internal.conjecture import providers
 
 from holdfast.auth import passwords
 from tests.integration.harness import Server
+from tests.modes import LONG, NIGHTLY, SEED
+from tests.pauses import random_pauses
+from tests.ports import free_ports
 from tests.postgres import Postgres, programs
 
 # Hypothesis fails a test whose inputs or examples take long. That depends on the machine's load.
-# The examples are the same in each run, so that the result depends only on the commit.
-settings.register_profile("untimed", derandomize=True, deadline=None, suppress_health_check=[HealthCheck.too_slow])
-settings.register_profile("thorough", settings.get_profile("untimed"), derandomize=False, max_examples=2000)
-settings.load_profile("untimed")
+settings.register_profile(
+    "untimed", derandomize=False, database=None, deadline=None, suppress_health_check=[HealthCheck.too_slow]
+)
+settings.register_profile("brief", settings.get_profile("untimed"), max_examples=30)
+settings.register_profile("thorough", settings.get_profile("untimed"), max_examples=2000)
+settings.load_profile("untimed" if NIGHTLY else "brief")
+core.global_force_seed = SEED  # --hypothesis-seed replaces it.
+if not NIGHTLY:
+    # Hypothesis also draws constants from all imported modules, so its examples would depend on the other test files.
+    providers._get_local_constants = lambda: providers._local_constants
 
 Server.forks = True
+
+_SLOW_MARKERS = ("slow", "root", "postgres")
+_SLOW_FILE = re.compile(rf"^pytestmark = \[?\s*pytest\.mark\.({'|'.join(_SLOW_MARKERS)})\b", re.MULTILINE)
 
 
 def pytest_configure() -> None:
     gc.set_threshold(20_000, 20, 20)  # As in the server.
+
+
+def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
+    """Do not import a file for the fast selection if all its tests are slow."""
+    fast_selection = config.option.markexpr == f"not ({' or '.join(_SLOW_MARKERS)})"
+    if fast_selection and collection_path.match("test_*.py") and _SLOW_FILE.search(collection_path.read_text("utf-8")):
+        return True
+    return None
 
 
 def pytest_collection_finish() -> None:
@@ -38,12 +64,44 @@ def pytest_itemcollected(item: pytest.Item) -> None:
         item.add_marker(pytest.mark.skipif(os.geteuid() != 0, reason=root.kwargs["reason"]))
 
 
+def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
+    """Deselect the tests of the longer runs, unless this is such a run."""
+    for marker, wanted in (("nightly", NIGHTLY), ("long", LONG)):
+        if not wanted:
+            config.hook.pytest_deselected(items=[item for item in items if item.get_closest_marker(marker)])
+            items[:] = [item for item in items if not item.get_closest_marker(marker)]
+
+
+def pytest_asyncio_loop_factories() -> dict[str, Any]:
+    return {"uvloop": uvloop.new_event_loop}
+
+
+def pytest_make_collect_report(collector: pytest.Collector) -> None:
+    random.seed(f"{SEED} {collector.nodeid}")
+
+
+def pytest_runtest_setup(item: pytest.Item) -> None:
+    random.seed(f"{SEED} {item.nodeid}")
+    # Most slow tests kill or stop leaders. In the others, a busy machine must not cause an election.
+    Server.performance_multiplier = None if _is_slow(item) else 5
+
+
+def _is_slow(item: pytest.Item) -> bool:
+    return any(marker.name in _SLOW_MARKERS for marker in item.iter_markers())
+
+
+@pytest.fixture(scope="module", autouse=NIGHTLY)
+def paused_at_random(request: pytest.FixtureRequest) -> Iterator[None]:
+    with random_pauses(f"{SEED} {request.node.nodeid}"):
+        yield
+
+
 @pytest.fixture(scope="module")
 def postgres() -> Iterator[Postgres]:
     """Yield a database server shared by the tests of one file."""
     if programs() is None:
         pytest.skip(Postgres.missing)
-    found = Postgres()
+    found = Postgres(port=free_ports(1)[0])
     yield found
     found.close()
 

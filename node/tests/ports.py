@@ -1,32 +1,56 @@
 # SPDX-License-Identifier: Apache-2.0
 """Port allocation for test servers.
 
-Ephemeral ports are avoided because an outgoing connection could take one before the server binds it.
+Ephemeral ports are avoided because an outgoing connection could take one before the server binds it. A process reserves
+blocks of ports until it exits, and hands out each port once, so a stopped server can always return to its own.
 """
 
 from __future__ import annotations
 
-import os
-import random
 import socket
+import threading
+from collections.abc import Iterator
+from itertools import islice
 
-_FIRST, _EACH, _WORKERS = 10_000, 3_000, 3  # below the ephemeral range and the playbook tests' range
-_BLOCKED = 10_080  # Browsers refuse to connect to it.
-_RANDOM = random.SystemRandom()
+# Above the last port that browsers refuse, and below those of the collection's tests.
+_BLOCKS = range(10_100, 20_000, 50)
+_LOCK = threading.Lock()
+_RESERVATIONS: list[socket.socket] = []
+
+
+def _reserve(base: int) -> bool:
+    """Reserve a block, unless another process has it. The kernel releases the name when this process ends."""
+    reservation = socket.socket(socket.AF_UNIX)
+    try:
+        reservation.bind(f"\0holdfast-test-ports-{base}")
+    except OSError:
+        reservation.close()
+        return False
+    _RESERVATIONS.append(reservation)
+    return True
+
+
+def _is_free(port: int) -> bool:
+    with socket.socket() as probe:
+        try:
+            probe.bind(("127.0.0.1", port))
+        except OSError:
+            return False
+    return True
+
+
+def _reserved_ports() -> Iterator[int]:
+    for base in _BLOCKS:
+        if _reserve(base):
+            yield from filter(_is_free, range(base, base + _BLOCKS.step))
+
+
+_PORTS = _reserved_ports()
 
 
 def free_ports(count: int) -> list[int]:
-    """Return ports from this test process's range that are free on 127.0.0.1."""
-    worker = int(os.environ.get("PYTEST_XDIST_WORKER", "gw0")[2:]) % _WORKERS
-    found: list[int] = []
-    while len(found) < count:
-        port = _FIRST + worker * _EACH + _RANDOM.randrange(_EACH)
-        if port in found or port == _BLOCKED:
-            continue
-        with socket.socket() as probe:
-            try:
-                probe.bind(("127.0.0.1", port))
-            except OSError:
-                continue
-        found.append(port)
-    return found
+    """Return ports that are free on 127.0.0.1, and that no other test gets while this process runs."""
+    with _LOCK:
+        ports = list(islice(_PORTS, count))
+    assert len(ports) == count, f"all ports from {_BLOCKS.start} to {_BLOCKS.stop} are in use or reserved"
+    return ports

@@ -61,8 +61,8 @@ class Postgres:
 
     missing = _MISSING
 
-    def __init__(self, *, durable: bool = False) -> None:
-        """Prepare a server. `durable` enables fsync, as in production."""
+    def __init__(self, *, durable: bool = False, port: int = 0) -> None:
+        """Prepare a server. `durable` enables fsync, as in production. The default port is an ephemeral one."""
         self._fsync = f"fsync={'on' if durable else 'off'}"
         place = programs()
         assert place is not None, _MISSING
@@ -74,7 +74,7 @@ class Postgres:
             self._user = {"user": nobody.pw_uid, "group": nobody.pw_gid, "extra_groups": []}
         self.data = self.folder / "data"
         with socket.socket() as probe:
-            probe.bind(("127.0.0.1", 0))
+            probe.bind(("127.0.0.1", port))
             self.port = int(probe.getsockname()[1])
         self.process: subprocess.Popen[bytes] | None = None
         (self.folder / "password").write_text(PASSWORD)
@@ -134,7 +134,7 @@ class Postgres:
                 cwd=self.folder,
                 **self._user,
             )
-        for _ in range(200):
+        for _ in range(1200):
             done = subprocess.run(
                 [self._place / "pg_isready", "-h", "127.0.0.1", "-p", str(self.port), "-q"], check=False
             )

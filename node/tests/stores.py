@@ -9,6 +9,8 @@ from collections.abc import AsyncIterator, Callable, Collection, Mapping, Sequen
 from random import Random
 from typing import Protocol
 
+import pytest
+
 from holdfast.barrier.barrier import Barrier, View
 from holdfast.barrier.keyring import Keyring
 from holdfast.storage.inmem import InmemStorage
@@ -178,3 +180,7 @@ async def value_of(storage: Readable, key: str) -> bytes:
 async def values_of(storage: Readable, prefix: str = "") -> dict[str, bytes]:
     """Return all keys under `prefix` with their values."""
     return {key: await value_of(storage, key) for key in await keys_of(storage, prefix)}
+
+
+# The parameters of a fixture that runs its tests on both. The second run belongs to the slow suite.
+BACKENDS = [InmemStorage, pytest.param(Slow, marks=pytest.mark.slow)]

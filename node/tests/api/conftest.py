@@ -19,8 +19,7 @@ from holdfast.http.app import Application
 from holdfast.http.context import Context
 from holdfast.http.listener import Listener
 from holdfast.http.server import HttpServer
-from holdfast.storage.inmem import InmemStorage
-from tests.stores import Slow
+from tests.stores import BACKENDS
 
 
 @dataclass
@@ -59,7 +58,7 @@ class Api:
         return Received(int(first.split()[1]), found, json.loads(rest) if rest.strip() else "", rest)
 
 
-@pytest.fixture(params=[InmemStorage, Slow])
+@pytest.fixture(params=BACKENDS)
 async def api(request: pytest.FixtureRequest) -> AsyncIterator[Api]:
     """Yield an uninitialised server, once on plain storage and once on storage that suspends at every call."""
     core = HoldfastCore(

@@ -11,6 +11,9 @@ import hvac
 import pytest
 from hvac.exceptions import Forbidden, InvalidPath, InvalidRequest, UnexpectedError, VaultDown
 
+# hvac also warns about its own calls.
+pytestmark = pytest.mark.filterwarnings("ignore:The raise_on_deleted_version parameter:DeprecationWarning")
+
 POLICY = 'path "secret/data/app/*" { capabilities = ["read"] }'
 
 

@@ -19,6 +19,7 @@ from holdfast.cluster.ca import new_request
 from tests.integration.harness import Answer, Server, ServerGroup
 from tests.integration.sharing import Group
 from tests.polling import wait_for
+from tests.ports import free_ports
 from tests.postgres import Postgres
 
 RAFT = "sys/storage/raft/"
@@ -194,7 +195,7 @@ def ask(folder: Path, pause: float = 0) -> Answers:
     """Send every request to every kind of server and return the responses."""
     found: Answers = {call.name: {} for call in CALLS}
     with (
-        closing(Postgres()) as postgres,
+        closing(Postgres(port=free_ports(1)[0])) as postgres,
         closing(ServerGroup(folder / "raft")) as cluster,
         closing(Group(folder / "ha", _TABLE, {"BAO_PG_CONNECTION_URL": postgres.url()})) as group,
     ):

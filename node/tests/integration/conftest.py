@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Fixtures of the tests with real processes."""
+"""Fixtures of the tests with real processes. Only the nightly run detects stalls."""
 
 from __future__ import annotations
 
@@ -12,6 +12,7 @@ import pytest
 
 from holdfast.eventloop import watchdog
 from tests.integration.harness import ServerGroup, held
+from tests.modes import NIGHTLY
 
 # CPU milliseconds allowed for one step of a server's event loop. The goal is 20 (try HOLDFAST_STEP_LIMIT=20), but steps
 # take up to 2.5 times as long on shared CPUs.
@@ -26,7 +27,7 @@ def _place(line: str) -> str:
     return line.partition('stack="')[2].partition(" <")[0]
 
 
-@pytest.fixture(scope="session", autouse=True)
+@pytest.fixture(scope="session", autouse=NIGHTLY)
 def watched() -> Iterator[None]:
     """Enable the event loop watchdog in every server."""
     with pytest.MonkeyPatch.context() as patch:
@@ -34,7 +35,7 @@ def watched() -> Iterator[None]:
         yield
 
 
-@pytest.fixture(autouse=True)
+@pytest.fixture(autouse=NIGHTLY)
 def never_held(tmp_path: Path) -> Iterator[None]:
     """Fail if a request blocks a server's event loop, which would stall all other clients.
 

@@ -10,6 +10,9 @@ import signal
 import subprocess
 import sys
 import tempfile
+import threading
+import time
+import weakref
 from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
@@ -18,11 +21,13 @@ import urllib3
 
 from holdfast.eventloop import watchdog
 from tests.integration.forked import ForkedProcess, can_fork
-from tests.polling import wait_for
+from tests.polling import ServerTimeout, wait_for, wait_for_server
 from tests.ports import free_ports
 
 SOURCE = Path(__file__).parents[2] / "src"
 HOLDFAST = [sys.executable, "-m", "holdfast"]
+_RESPONSE_TIMEOUT_S = 30.0
+_STOP_TIMEOUT_S = 20.0
 
 
 def environment(**extra_variables: str) -> dict[str, str]:
@@ -74,6 +79,7 @@ class Answer:
         return self.json.get("data") or {}
 
 
+SERVERS: list[weakref.ref[Server]] = []  # for the random pauses
 LOGS: dict[Path, int] = {}  # each started server's log, and how much of it `held` has read
 
 
@@ -101,6 +107,7 @@ class Server:
 
     program = HOLDFAST
     forks = False  # The tests switch this on (forked.py). Benchmarks measure new interpreters.
+    performance_multiplier: int | None = None  # None keeps the default of the program.
 
     def __init__(
         self, folder: Path, node_id: str, data: Path | None = None, tls: tuple[Path, Path] | None = None
@@ -117,6 +124,12 @@ class Server:
         self.wrapper: list[str] = []  # a command that runs the server's, given as its arguments
         self.config = folder / "config.json"
         self.log = folder / "log"
+        self._signalling = threading.Lock()
+        self._stopped_by_test = False
+        SERVERS.append(weakref.ref(self))
+        raft: dict[str, Any] = {"path": str(self.data), "node_id": node_id}
+        if self.performance_multiplier:
+            raft["performance_multiplier"] = self.performance_multiplier
         trust: dict[str, Any] = {"ca_certs": str(tls[0])} if tls else {}
         self._pool = urllib3.PoolManager(maxsize=32, retries=False, **trust)
         listener: dict[str, Any] = {
@@ -130,7 +143,7 @@ class Server:
         self.config.write_text(
             json.dumps(
                 {
-                    "storage": {"raft": {"path": str(self.data), "node_id": node_id}},
+                    "storage": {"raft": raft},
                     "listener": {"tcp": listener},
                     "api_addr": self.address,
                     "cluster_addr": f"https://127.0.0.1:{self.cluster_port}",
@@ -152,7 +165,7 @@ class Server:
 
     def start(self) -> None:
         self.launch()
-        wait_for(lambda: self.get("sys/seal-status").status == 200 or self.ended(), f"{self.node_id} answers")
+        wait_for_server(lambda: self.get("sys/seal-status").status == 200 or self.ended(), f"{self.node_id} answers")
         assert not self.ended(), self.log.read_text()[-2000:]
 
     def start_with(self, hcl: str, *flags: str) -> None:
@@ -162,6 +175,7 @@ class Server:
             self.config.write_text(hcl, encoding="utf-8")
             flags = (f"-config={self.config}", *flags)
         self.launch(*flags)
+        wait_for_server(lambda: self.ended() or self.output(), f"{self.node_id} starts")
         address, tls = self.expect_output(r'Listener 1: tcp \(addr: "([^"]+)", tls: "(\w+)"\)').groups()
         scheme = "http" if tls == "disabled" else "https"
         self.address = f"{scheme}://{address}"
@@ -187,11 +201,26 @@ class Server:
     def stop(self) -> int:
         assert self.process is not None
         self.process.terminate()
-        return self.process.wait(20)
+        try:
+            return self.process.wait(_STOP_TIMEOUT_S)
+        except subprocess.TimeoutExpired:
+            self.kill()
+            raise ServerTimeout(f"{self.node_id} did not stop within {_STOP_TIMEOUT_S} s") from None
 
     def signal(self, number: signal.Signals) -> None:
         assert self.process is not None
-        self.process.send_signal(number)
+        with self._signalling:
+            if number in (signal.SIGSTOP, signal.SIGCONT):
+                self._stopped_by_test = number == signal.SIGSTOP
+            self.process.send_signal(number)
+
+    def pause(self, seconds: float) -> None:
+        """Keep the process from running for `seconds`, unless the test has stopped it."""
+        with self._signalling:
+            if (process := self.process) and not self._stopped_by_test:
+                process.send_signal(signal.SIGSTOP)
+                time.sleep(seconds)
+                process.send_signal(signal.SIGCONT)
 
     def request(
         self,
@@ -199,18 +228,26 @@ class Server:
         path: str,
         body: Any = None,
         token: str | None = None,
-        timeout: float = 30.0,
+        timeout: float | None = None,
         headers: dict[str, str] | None = None,
     ) -> Answer:
+        """Send a request. A late response has the status 0 if `timeout` is given, and else raises ServerTimeout."""
         headers = {"X-Vault-Request": "true", **(headers or {})}
         if token or (token is None and self.token):
             headers["X-Vault-Token"] = token or self.token
         data = body if isinstance(body, bytes) or body is None else json.dumps(body).encode()
         try:
             answer = self._pool.request(
-                method, f"{self.address}/v1/{path}", body=data, headers=headers, redirect=False, timeout=timeout
+                method,
+                f"{self.address}/v1/{path}",
+                body=data,
+                headers=headers,
+                redirect=False,
+                timeout=timeout or _RESPONSE_TIMEOUT_S,
             )
-        except urllib3.exceptions.HTTPError:
+        except urllib3.exceptions.HTTPError as error:
+            if timeout is None and isinstance(error, urllib3.exceptions.ReadTimeoutError):
+                raise ServerTimeout(f"{self.node_id} did not respond to {method} {path[:200]}") from None
             return Answer(0, b"")
         return Answer(answer.status, answer.data, {k.lower(): v for k, v in answer.headers.items()})
 
@@ -252,7 +289,7 @@ class ServerGroup:
         self.keys, self.token = answer.json["keys"], answer.json["root_token"]
         first.token = self.token
         self.unseal(first)
-        wait_for(lambda: first.get("sys/health").status == 200, "the first server leads")
+        wait_for_server(lambda: first.get("sys/health").status == 200, "the first server leads")
         for number in range(2, count + 1):
             self.join(self.add(node_id.format(number)), first)
         self.wait_voters(count)
@@ -262,7 +299,7 @@ class ServerGroup:
         for key in self.keys[: self.threshold]:
             answer = server.post("sys/unseal", {"key": key})
             assert answer.status == 200, answer.body
-        wait_for(lambda: not server.get("sys/seal-status").json["sealed"], f"{server.node_id} is unsealed")
+        wait_for_server(lambda: not server.get("sys/seal-status").json["sealed"], f"{server.node_id} is unsealed")
 
     def join(self, server: Server, leader: Server, **more: Any) -> None:
         answer = server.post("sys/storage/raft/join", {"leader_api_addr": leader.address, **self._trust(), **more})
@@ -282,7 +319,13 @@ class ServerGroup:
                     return server
             return None
 
-        found: Server = wait_for(find, "there is an active server", timeout)
+        try:
+            found: Server = wait_for_server(find, "there is an active server", timeout)
+        except ServerTimeout:
+            for server in self.servers.values():
+                status = server.process and server.process.poll()
+                assert status in (None, 0, -signal.SIGKILL), f"no leader, and {server.node_id} ended with {status}"
+            raise
         return found
 
     def configuration(self) -> dict[str, Any]:

@@ -237,6 +237,7 @@ def test_a_blocked_pipe_stalls_only_requests(make_cluster: Make) -> None:
         os.close(reader)
 
 
+@pytest.mark.nightly
 def test_huge_bodies_do_not_hold_the_event_loop(make_cluster: Make) -> None:
     """The `never_held` fixture makes the assertion."""
     server, _ = audited(make_cluster(1))

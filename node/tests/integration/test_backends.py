@@ -21,6 +21,7 @@ from holdfast.storage.postgresql.settings import PostgresSettings
 from holdfast.storage.postgresql.table import PostgresTable
 from holdfast.storage.shared_file import SharedFileTable
 from holdfast.storage.types import ABSENT, Backend, EntryTooLarge, PreconditionFailed, StorageError, Version
+from tests.modes import NIGHTLY, SEED
 from tests.postgres import Postgres
 from tests.stores import keys_of, value_of
 
@@ -96,7 +97,7 @@ def children_of(model: dict[str, bytes], prefix: str, after: str, limit: int) ->
     return kept[:limit] if limit else kept
 
 
-@pytest.mark.parametrize("seed", range(4))
+@pytest.mark.parametrize("seed", range(SEED, SEED + (4 if NIGHTLY else 1)))
 async def test_lists_and_scans_are_those_of_a_model(storage: Backend, seed: int) -> None:
     chance = random.Random(seed)
     model: dict[str, bytes] = {}

@@ -118,6 +118,7 @@ def test_a_certificate_of_the_clusters_ca_logs_in_until_a_crl_names_it(cluster: 
     assert token not in log
 
 
+@pytest.mark.slow
 def test_clients_log_in_through_an_intermediate_ca(cluster: ServerGroup, tmp_path: Path) -> None:
     cluster.listener["tls_min_version"] = "tls12"
     server = cluster.build(1).leader()

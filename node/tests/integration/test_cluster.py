@@ -187,6 +187,7 @@ def test_a_removal_that_would_leave_no_majority_is_refused(make_cluster: Make) -
     assert put(leader, "a", "alone") == 200
 
 
+@pytest.mark.slow
 def test_a_non_voter_is_not_promoted_and_a_join_survives_wrong_unseal_keys(make_cluster: Make) -> None:
     cluster = make_cluster(1)
     leader = cluster.leader()
@@ -207,6 +208,7 @@ def test_a_non_voter_is_not_promoted_and_a_join_survives_wrong_unseal_keys(make_
     cluster.wait_voters(2)
 
 
+@pytest.mark.slow
 def test_a_server_with_data_of_another_cluster_does_not_join_and_keeps_its_data(make_cluster: Make) -> None:
     cluster, other = make_cluster(1), make_cluster(1)
     stranger = other.leader()

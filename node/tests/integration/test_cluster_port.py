@@ -7,6 +7,7 @@ import asyncio
 import contextlib
 import json
 import os
+import random
 import signal
 import socket
 import ssl
@@ -35,7 +36,7 @@ from holdfast.storage.raft.backend import RaftStorage
 from holdfast.storage.types import Identity
 from tests.integration.harness import SOURCE, ServerGroup
 from tests.integration.host import settings
-from tests.polling import wait_for
+from tests.polling import wait_for, wait_for_server
 from tests.ports import free_ports
 
 pytestmark = pytest.mark.slow
@@ -74,7 +75,7 @@ class Host:
                 cwd=root,
                 env={**os.environ, "PYTHONPATH": f"{SOURCE}{os.pathsep}{root}"},
             )
-        wait_for(lambda: self.say("status")["leads"], "the server leads")
+        wait_for_server(lambda: self.say("status")["leads"], "the server leads")
         self.say("add n2 127.0.0.1:1")
         self.say("add n3 127.0.0.1:2")
         assert self.say("remove n2") is True
@@ -210,7 +211,12 @@ def unharmed(host: Host, lines: int = 1, words: str = "", writes: int = 0) -> It
 
 
 def test_plain_tcp_garbage(host: Host) -> None:
-    for data in (b"GET / HTTP/1.1\r\n\r\n", b"\x00" * 5000, b"\x16\x03\x01\xff\xff" + bytes(300), os.urandom(2000)):
+    for data in (
+        b"GET / HTTP/1.1\r\n\r\n",
+        b"\x00" * 5000,
+        b"\x16\x03\x01\xff\xff" + bytes(300),
+        random.randbytes(2000),
+    ):
         with unharmed(host), socket.create_connection(("127.0.0.1", host.port), 5) as raw:
             raw.sendall(data)
             assert closed(raw)
@@ -324,7 +330,7 @@ def test_a_first_frame_other_than_hello_is_rejected(host: Host, kind: int, paylo
     ("kind", "payload", "words"),
     [
         (RAFT, b"\xc1", "not msgpack"),
-        (RAFT, os.urandom(500) + b"\xc1", "not"),
+        (RAFT, random.randbytes(500) + b"\xc1", "not"),
         (RAFT, b"\x91" * 100_000, "not"),
         (RAFT, msgpack.packb([2, -1, 1]), "wrong type"),
         (RAFT, msgpack.packb([2, 2**64 - 1, 1]), "wrong type"),

@@ -22,7 +22,8 @@ from holdfast.snapshot.inspect import pieces_of, verify
 from tests.integration.harness import Server, ServerGroup
 from tests.integration.sharing import Group, filled_by_one
 from tests.integration.test_join import certificate
-from tests.polling import wait_for
+from tests.polling import wait_for, wait_for_server
+from tests.ports import free_ports
 from tests.postgres import Postgres, programs
 
 pytestmark = [pytest.mark.slow, pytest.mark.skipif(shutil.which("curl") is None, reason="curl is not installed")]
@@ -99,7 +100,7 @@ def group(tmp_path: Path, tls: tuple[Path, Path] | None, monkeypatch: pytest.Mon
         pytest.skip(Postgres.missing)
     if tls:
         monkeypatch.setenv("SSL_CERT_FILE", str(tls[0]))
-    postgres = Postgres()
+    postgres = Postgres(port=free_ports(1)[0])
     storage = {"postgresql": {"table": f"t{uuid.uuid4().hex[:12]}"}}
     found = Group(tmp_path / "c", storage, {"BAO_PG_CONNECTION_URL": postgres.url()}, tls)
     yield found
@@ -164,7 +165,7 @@ def test_the_requests_of_the_page_with_ha_storage(group: Group, reader: Reader) 
     """Raft beside another storage: `bootstrap` forms the cluster, a join names no address, there are no snapshots."""
     leader = filled_by_one(group)
     assert reader.runs(BOOTSTRAP, leader) == (200, b"")
-    wait_for(lambda: leader.get("sys/health").status == 200, "it leads")
+    wait_for_server(lambda: leader.get("sys/health").status == 200, "it leads")
 
     def enters(node_id: str) -> Server:
         server = group.server(node_id)

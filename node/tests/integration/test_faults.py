@@ -9,6 +9,7 @@ from __future__ import annotations
 import contextlib
 import json
 import os
+import random
 import re
 import signal
 import subprocess
@@ -29,7 +30,7 @@ from holdfast.state import files
 from holdfast.state.machine import State
 from tests.integration.harness import Answer, Server, ServerGroup
 from tests.integration.test_cluster import Writer, put, value_of
-from tests.polling import wait_for
+from tests.polling import wait_for, wait_for_server
 
 pytestmark = pytest.mark.slow
 
@@ -190,7 +191,7 @@ def test_full_disk_refuses_writes_and_recovers(
     server.kill()
     server.start()  # a full disk does not keep a server from starting
     cluster.unseal(server)
-    wait_for(lambda: server.get("sys/health").status == 200, "the server leads")
+    wait_for_server(lambda: server.get("sys/health").status == 200, "the server leads")
     read_all(server, [*acknowledged, "before", "after"])
     filler.unlink()
 
@@ -224,16 +225,16 @@ def test_deletions_go_on_where_a_full_disk_copies_on_write(tmp_path: Path, copyi
 
     def unseal() -> None:
         assert server.post("sys/unseal", {"key": keys["keys"][0]}).status == 200
-        wait_for(lambda: server.get("sys/health").status == 200, "the server is active")
+        wait_for_server(lambda: server.get("sys/health").status == 200, "the server is active")
 
     unseal()
     assert server.post("sys/mounts/kv1", {"type": "kv"}).status == 204
     for number in range(100):
         assert server.post(f"kv1/{number}", {"v": "x" * 2000}).status == 204
     for size in (1024 * 1024, 4096, 4096):
-        with contextlib.suppress(OSError), (copying_disk / f"{size}-{os.urandom(2).hex()}").open("wb", 0) as file:
+        with contextlib.suppress(OSError), (copying_disk / f"{size}-{random.randbytes(2).hex()}").open("wb", 0) as file:
             while True:
-                file.write(os.urandom(size))
+                file.write(random.randbytes(size))
     os.sync()
     for start in (0, 40):
         # The space reserved before the disk filled up still accepts some writes.
@@ -304,7 +305,7 @@ def test_a_leader_with_a_full_disk_hands_over(
     full = cluster.servers["n1"]
     assert cluster.leader() is full
     filler = ballast(small_disk)
-    wait_for(lambda: cluster.leader() is not full, "another server leads")
+    wait_for_server(lambda: cluster.leader() is not full, "another server leads")
     wait_for(lambda: put(full, "after", "after") == 200, "writes go on, through the full server too")
     filler.unlink()
 
@@ -512,15 +513,15 @@ def test_a_server_that_missed_a_compaction_catches_up_by_snapshot(make_cluster: 
 def test_a_stopping_leader_does_not_wait_for_servers_that_are_gone(make_cluster: Make) -> None:
     cluster = make_cluster(3)
     leader = cluster.leader()
-    others = [server.process for server in cluster.servers.values() if server is not leader and server.process]
+    others = [server for server in cluster.servers.values() if server is not leader]
     assert leader.process is not None
     assert len(others) == 2
-    for process in others:
-        process.send_signal(signal.SIGSTOP)  # They still count as successors, but cannot take over.
+    for server in others:
+        server.signal(signal.SIGSTOP)  # They still count as successors, but cannot take over.
     leader.process.terminate()
     time.sleep(0.1)
-    for process in others:
-        process.kill()
+    for server in others:
+        server.signal(signal.SIGKILL)
     assert leader.process.wait(60) == 0
     assert "TimeoutError" not in leader.log.read_text()
 

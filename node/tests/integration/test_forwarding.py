@@ -6,6 +6,7 @@ from __future__ import annotations
 import contextlib
 import http.client
 import os
+import random
 import re
 import signal
 import time
@@ -31,7 +32,7 @@ def filled(make_cluster: Make, mib: int) -> tuple[ServerGroup, Server, Server]:
     cluster.mount()
     leader = cluster.leader()
     for number in range(mib):
-        value = os.urandom(MIB // 2 - 200).hex()
+        value = random.randbytes(MIB // 2 - 200).hex()
         assert leader.post(f"secret/data/big{number}", {"data": {"v": value}}).status == 200
     return cluster, leader, next(s for s in cluster.servers.values() if s is not leader)
 

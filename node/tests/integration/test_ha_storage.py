@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from tests.integration.sharing import Group, enter, filled_by_one, judge_pauses, without_ha_storage
-from tests.polling import wait_for
+from tests.polling import wait_for, wait_for_server
 from tests.postgres import Postgres
 
 pytestmark = pytest.mark.slow
@@ -54,7 +54,7 @@ def test_end_to_end(three: Group) -> None:
         again = server.post("sys/storage/raft/bootstrap")
         assert (again.status, "cluster already has state" in again.json["errors"][0]) == (500, True)
     leader.kill()
-    wait_for(lambda: standby.get("secret/data/a", timeout=2).status == 200, "another server leads")
+    wait_for_server(lambda: standby.get("secret/data/a", timeout=2).status == 200, "another server leads")
     other = three.leader()
     assert other is not leader
     assert other.get("secret/data/a").data["data"] == {"v": 2}
@@ -115,7 +115,7 @@ def test_of_bootstraps_at_once_one_forms_the_cluster(group: Group) -> None:
         formed = list(threads.map(lambda server: server.post("sys/storage/raft/bootstrap"), servers))
     assert sorted(answer.status for answer in formed) == [200, 500, 500], [answer.body for answer in formed]
     first = servers[[answer.status for answer in formed].index(200)]
-    wait_for(lambda: first.get("sys/health").status == 200, "it leads")
+    wait_for_server(lambda: first.get("sys/health").status == 200, "it leads")
     for voters, server in enumerate((server for server in servers if server is not first), 2):
         enter(server)
         group.wait_voters(voters)
@@ -143,7 +143,7 @@ def test_a_store_of_one_server_gets_a_cluster_by_bootstrap(group: Group) -> None
     assert (refused.status, "unable to fetch leadership entry" in refused.json["errors"][0]) == (500, True)
     formed = alone.post("sys/storage/raft/bootstrap")
     assert (formed.status, formed.body) == (200, b"")
-    wait_for(lambda: alone.get("sys/health").status == 200, "it leads")
+    wait_for_server(lambda: alone.get("sys/health").status == 200, "it leads")
     assert alone.get("one/a").data == {"v": 1}
     group.grow("n2")
     group.wait_voters(2)

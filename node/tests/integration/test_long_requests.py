@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Tests that maximum-length input in any part of a request does not block the event loop.
 
-A blocked leader loses its leadership. The `never_held` fixture in conftest.py makes the assertion.
+A blocked leader loses its leadership. The nightly run detects stalls with `never_held`; other runs check the responses.
 """
 
 from __future__ import annotations
@@ -15,12 +15,14 @@ import pytest
 from holdfast.api.table import router
 from holdfast.core.request import AuthRequirement, BodyFormat
 from holdfast.core.router import Route
-from holdfast.logical.path_spec import Parameter
+from holdfast.logical.path_spec import MAX_COLLECTION_CHARS, Parameter
 from holdfast.logical.response import Operation
 from tests.integration.harness import Server, ServerGroup
+from tests.modes import NIGHTLY
 
 pytestmark = pytest.mark.slow
 
+REPEATS = 2 if NIGHTLY else 1  # A single stall may be the machine's fault.
 HEAD = 60_000  # bytes; 64 KiB are the limit
 PARTS = ("a/", "a", "%41", "%2F", "%2E%2E%2F", "./", "//", "+/", "{{", "a,")
 PLACES = (
@@ -56,6 +58,9 @@ def ask(server: Server, method: str, target: str, headers: dict[str, str], body:
 
 def attempts(server: Server) -> Iterator[None]:
     """Yield once, and again if the server has logged anything meanwhile, because only a repeated stall counts."""
+    if not NIGHTLY:
+        yield
+        return
     log_size = server.log.stat().st_size
     yield
     server.get("sys/health")  # A stall is logged after its step, which may already have sent the response.
@@ -64,20 +69,20 @@ def attempts(server: Server) -> Iterator[None]:
 
 
 def test_long_request_lines_and_headers(make_cluster: Callable[[int], ServerGroup]) -> None:
-    """Send each request with and without a token, and twice, because a single stall may be the machine's fault."""
+    """Send each request with and without a token."""
     cluster = make_cluster(1)
     cluster.mount()
     server = cluster.leader()
     plain = {"Host": "x"}
     for known in (plain, plain | {"X-Vault-Token": server.token}):
-        for part in PARTS * 2:
+        for part in PARTS * REPEATS:
             for place in PLACES:
                 ask(server, "GET", place + part * (HEAD // len(part)), known)
-        for part in QUERIES * 2:
+        for part in QUERIES * REPEATS:
             for place in ("sys/health", "secret/data/a", "secret/metadata"):
                 ask(server, "GET", f"{place}?{part * (HEAD // len(part))}", known)
         for name in HEADERS:
-            for part in HEADER_PARTS * 2:
+            for part in HEADER_PARTS * REPEATS:
                 ask(server, "GET", "sys/health", known | {name: part * (HEAD // len(part))})
     many = {f"a{number}": "b" for number in range(6000)}
     assert ask(server, "GET", "sys/health", plain | many).startswith(b"HTTP/1.1 200")
@@ -107,6 +112,7 @@ def rows() -> list[Route]:
 
 
 @pytest.mark.parametrize("stranger", [True, False])
+@pytest.mark.nightly
 def test_every_field_of_a_body(make_cluster: Callable[[int], ServerGroup], stranger: bool) -> None:
     cluster = make_cluster(1)
     cluster.mount()
@@ -149,7 +155,10 @@ def test_megabytes_in_every_field(make_cluster: Callable[[int], ServerGroup]) ->
         target = "/".join("a" if part[:1] in ":*" else part for part in row.path.split("/"))
         stranger = row.token is AuthRequirement.NONE
         for item in row.parameters:
-            body = json.dumps({item.name: MEGABYTES[:BY_STRANGERS] if stranger else MEGABYTES}).encode()
+            length = BY_STRANGERS if stranger else len(MEGABYTES)
+            if not NIGHTLY and not item.longest:
+                length = MAX_COLLECTION_CHARS + 1  # Anything longer can only show a stall.
+            body = json.dumps({item.name: MEGABYTES[:length]}).encode()
             for _ in attempts(server):
                 answer = server.post(target, body, token=token)
                 assert answer.status not in (0, 500), (row.path, item.name)

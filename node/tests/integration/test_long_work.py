@@ -10,11 +10,14 @@ from typing import Any
 import pytest
 
 from tests.integration.harness import ServerGroup
-from tests.polling import wait_for
+from tests.modes import NIGHTLY
+from tests.polling import wait_for_server
 
 pytestmark = pytest.mark.slow
 
 Make = Callable[[int], ServerGroup]
+# Both are more than a batch. The larger numbers can only show a stall.
+TOKENS, KEYS = (2500, 4000) if NIGHTLY else (1100, 1100)
 
 
 def many(ask: Callable[[int], Any], numbers: Iterable[int]) -> list[Any]:
@@ -34,8 +37,8 @@ def test_a_token_with_many_children_is_revoked(make_cluster: Make) -> None:
         assert answer.status == 200, answer.body
         return str(answer.json["auth"]["client_token"])
 
-    children = many(child, range(2500))
-    assert len(server.request("LIST", "auth/token/accessors").data["keys"]) == 2502
+    children = many(child, range(TOKENS))
+    assert len(server.request("LIST", "auth/token/accessors").data["keys"]) == TOKENS + 2
     assert server.post("auth/token/revoke", {"token": parent}).status == 204
     for token in (parent, *children[::100]):
         assert server.post("auth/token/create", body, token=token).status == 403
@@ -61,7 +64,7 @@ def test_large_policies_are_read_after_a_restart(make_cluster: Make) -> None:
     server.kill()
     server.start()
     cluster.unseal(server)
-    wait_for(lambda: server.get("sys/health").status == 200, "the server leads")
+    wait_for_server(lambda: server.get("sys/health").status == 200, "the server leads")
 
     def read(number: int) -> int:
         return server.get("secret/data/shared", token=tokens[number % len(tokens)]).status
@@ -75,9 +78,9 @@ def test_large_policies_are_read_after_a_restart(make_cluster: Make) -> None:
 def test_a_mount_with_many_keys_is_removed(make_cluster: Make) -> None:
     server = make_cluster(1).leader()
     assert server.post("sys/mounts/kv", {"type": "kv"}).status == 204
-    assert set(many(lambda number: server.post(f"kv/{number}", {"a": 1}).status, range(4000))) == {204}
-    assert len(server.request("LIST", "kv/").data["keys"]) == 4000
-    assert len(server.request("SCAN", "kv/").data["keys"]) == 4000
+    assert set(many(lambda number: server.post(f"kv/{number}", {"a": 1}).status, range(KEYS))) == {204}
+    assert len(server.request("LIST", "kv/").data["keys"]) == KEYS
+    assert len(server.request("SCAN", "kv/").data["keys"]) == KEYS
     assert server.request("DELETE", "sys/mounts/kv").status == 204
     assert server.post("sys/mounts/kv", {"type": "kv"}).status == 204
     assert server.request("LIST", "kv/").status == 404

@@ -250,6 +250,7 @@ def test_the_telemetry_block(alone: Alone) -> None:
     assert "bao.token.count" not in gauges
 
 
+@pytest.mark.nightly
 def test_a_thousand_mounts_do_not_block_the_event_loop(alone: Alone) -> None:
     """The `never_held` fixture makes the assertion."""
     server = alone()

@@ -8,7 +8,7 @@ from dataclasses import replace
 from random import Random
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 
 from tests.linearizability import Model, Operation, Register, Revisions, Versioned, check
@@ -39,7 +39,6 @@ SMALL = st.builds(
 
 
 @pytest.mark.parametrize("name", OBJECTS)
-@settings(max_examples=60, deadline=None)
 @given(seed=SEEDS, shape=SHAPES)
 def test_histories_of_a_real_object_are_accepted(name: str, seed: int, shape: Shape) -> None:
     generate, model = OBJECTS[name]

@@ -13,6 +13,7 @@ import pytest
 from holdfast.storage.database import Database
 from holdfast.storage.postgresql.settings import PostgresSettings
 from holdfast.storage.postgresql.table import PostgresTable
+from tests.ports import free_ports
 from tests.postgres import Postgres, programs
 
 
@@ -38,7 +39,7 @@ def own() -> Iterator[Postgres]:
     """Yield a database server that the test may stop."""
     if programs() is None:
         pytest.skip(Postgres.missing)
-    found = Postgres()
+    found = Postgres(port=free_ports(1)[0])
     yield found
     found.close()
 
@@ -56,6 +57,6 @@ def postgres() -> Iterator[Postgres]:
     """Yield a database server shared by all tests. Each test uses its own tables."""
     if programs() is None:
         pytest.skip(Postgres.missing)
-    found = Postgres()
+    found = Postgres(port=free_ports(1)[0])
     yield found
     found.close()

@@ -6,11 +6,11 @@ Nothing acknowledged is lost to kill -9, and the check itself would notice a los
 
 from __future__ import annotations
 
-import random
 from pathlib import Path
 
 import pytest
 
+from tests.modes import SEED
 from tests.raft.cluster import Cluster
 from tests.raft.kills import run
 
@@ -18,9 +18,8 @@ pytestmark = pytest.mark.slow
 
 
 def test_acknowledged_writes_survive_kills(tmp_path: Path) -> None:
-    seed = random.SystemRandom().randrange(1 << 31)
-    found = run(tmp_path, 30_000, seed, writers=64)
-    assert found.lost == [], f"python -m tests.raft.kills 30000 {seed}"
+    found = run(tmp_path, 30_000, SEED, writers=64)
+    assert found.lost == [], f"python -m tests.raft.kills 30000 {SEED}"
     assert found.acknowledged >= 30_000
     assert found.kills + found.pauses >= 5
 

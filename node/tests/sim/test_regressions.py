@@ -143,6 +143,7 @@ def test_a_server_missing_a_restore_file_leads_if_no_other_can() -> None:
 
 
 @pytest.mark.parametrize("seed", [12, 14, 15])
+@pytest.mark.slow
 def test_a_snapshot_and_a_restore_file_do_not_push_each_other_out(seed: int) -> None:
     """A server that missed a restore is offered the file by one peer and a snapshot by the leader.
 
@@ -217,7 +218,8 @@ def test_the_answer_to_a_message_of_an_earlier_term_confirms_no_read(late: t.Mes
     assert world.checks.reads == before
 
 
-@pytest.mark.parametrize("alone", [pytest.param(1, marks=pytest.mark.slow), 3])
+@pytest.mark.slow
+@pytest.mark.parametrize("alone", [1, 3])
 def test_a_quarter_of_an_hour_without_a_leader(alone: int) -> None:
     """The exponential backoff between elections must not overflow, which would stop Raft."""
     stage = Stage(7, random.Random(7), 3)

@@ -10,13 +10,15 @@ import random
 
 import pytest
 
+from tests.modes import NIGHTLY, SEED
 from tests.sim.scenario import run
 from tests.sim.version import source_hash
 
-_RANDOM = random.Random(source_hash())  # The same code is tested with the same seeds.
-FRESH = [_RANDOM.randrange(1 << 31) for _ in range(8)]  # `make sim` runs hundreds more.
+_RANDOM = random.Random(f"{SEED} {source_hash()}")  # The same code is tested with the same seeds.
+FRESH = [_RANDOM.randrange(1 << 31) for _ in range(8 if NIGHTLY else 2)]  # `make sim` runs hundreds more.
 
 
+@pytest.mark.slow
 def test_fixed_seeds() -> None:
     results = [run(seed).checks for seed in (1, 2)]
     assert sum(len(checks.acked) for checks in results) > 100
@@ -32,6 +34,7 @@ def test_fresh_seeds(seed: int) -> None:
     assert leader.raft.commit >= leader.raft.leadership.noop_index
 
 
+@pytest.mark.slow
 def test_a_seed_is_deterministic() -> None:
     first, second = run(7), run(7)
     assert first.checks.committed == second.checks.committed

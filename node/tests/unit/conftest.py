@@ -3,20 +3,26 @@
 
 from __future__ import annotations
 
-import asyncio
+import functools
+import itertools
 import json
 import logging
-import threading
+import random
 import time
 import zlib
-from collections.abc import AsyncIterator, Awaitable, Callable
+from collections import defaultdict
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
+from cryptography.hazmat.primitives.asymmetric import rsa
+from pytest_asyncio import is_async_test
 
 from holdfast.api.status import seal_status
 from holdfast.api.table import router
 from holdfast.cli.dev import start_dev
+from holdfast.consensus.replica import replica
 from holdfast.core.core import HoldfastCore
 from holdfast.core.pipeline.pipeline import Pipeline, status_of
 from holdfast.core.request import Request
@@ -30,12 +36,14 @@ from holdfast.storage.types import (
     Event,
     Storage,
 )
+from tests.controlled_time import CLOCK, new_event_loop
 from tests.fake_raft import FakeCluster, RaftStorage
 from tests.pocket import PocketSettings
 
 LOGGER = logging.getLogger("holdfast.test")
 NOW = 1_900_000_000  # The Unix time of `frozen_clocks`.
-_LONGEST_STEP_S = 0.004  # The most that `steady_clock` advances between two readings.
+_ROUTER = router()
+_generate_rsa_key = rsa.generate_private_key
 
 
 _VERBS = {
@@ -60,7 +68,7 @@ class Node:
 
     def __init__(self, core: HoldfastCore, storage: Any, cluster: FakeCluster | None) -> None:
         self.core = core
-        self.pipeline = Pipeline(core, router())
+        self.pipeline = Pipeline(core, _ROUTER)
         self.storage = storage
         self.cluster = cluster
         self.keys: list[str] = []
@@ -159,7 +167,7 @@ def make_node(
         "cluster_name": "",
         "api_addr": f"http://{node_id}.test:8200",
         "logger": LOGGER,
-        "paths": router().paths,
+        "paths": _ROUTER.paths,
     }
     core = HoldfastCore(storage, **{**fields, **options})
     if cluster is not None:
@@ -177,7 +185,7 @@ async def restarted(node: Node, **options: Any) -> Node:
         cluster_name="",
         api_addr="http://x.test:8200",
         logger=LOGGER,
-        paths=router().paths,
+        paths=_ROUTER.paths,
         **options,
     )
     if node.cluster is not None:
@@ -294,32 +302,38 @@ def frozen_clocks(clocks: Clocks, monkeypatch: pytest.MonkeyPatch) -> Clocks:
     return clocks
 
 
-@pytest.fixture
-async def steady_clock() -> AsyncIterator[None]:
-    """Hide stalls of this process from `time.monotonic`, and so from the event loop's timers.
+def _controls_time(item: pytest.Item) -> bool:
+    needs_real_time = item.get_closest_marker("real_clock") or item.get_closest_marker("postgres")
+    return is_async_test(item) and not needs_real_time
 
-    Use it where something must happen within a short timeout or sleep. Code that blocks the loop is hidden too, so
-    do not use it to test speed. Raft's own clock is not affected.
-    """
-    real_clock, lock = time.monotonic, threading.RLock()
-    steady_time = last_reading = real_clock()
 
-    def monotonic() -> float:
-        nonlocal steady_time, last_reading
-        with lock:
-            reading = real_clock()
-            steady_time += min(reading - last_reading, _LONGEST_STEP_S)
-            last_reading = reading
-            return steady_time
+def pytest_asyncio_loop_factories() -> dict[str, Any]:
+    return {"uvloop": new_event_loop}
 
-    def tick() -> None:
-        """Wake the loop, so that idle time does not look like a stall."""
-        nonlocal timer
-        timer = loop.call_later(_LONGEST_STEP_S / 2, tick)
 
-    loop = asyncio.get_running_loop()
+@pytest.fixture(autouse=True)
+def controlled_time(request: pytest.FixtureRequest) -> Iterator[None]:
+    """Control the clock and seed Raft's timeouts."""
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(time, "monotonic", monotonic)
-        timer = loop.call_soon(tick)
+        if _controls_time(request.node):
+            CLOCK.install(patch)
+        patch.setattr(replica, "random", SimpleNamespace(Random=lambda: random.Random(random.random())))
         yield
-        timer.cancel()
+
+
+@functools.cache
+def _rsa_key(public_exponent: int, key_size: int, number: int) -> rsa.RSAPrivateKey:
+    return _generate_rsa_key(public_exponent, key_size)
+
+
+@pytest.fixture(autouse=True)
+def reused_rsa_keys() -> Iterator[None]:
+    """Give each test the RSA keys that earlier tests have generated. Within one test, all keys differ."""
+    numbers: dict[int, Iterator[int]] = defaultdict(itertools.count)
+
+    def next_key(public_exponent: int, key_size: int) -> rsa.RSAPrivateKey:
+        return _rsa_key(public_exponent, key_size, next(numbers[key_size]))
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(rsa, "generate_private_key", next_key)
+        yield

@@ -11,12 +11,11 @@ import pytest
 
 from holdfast.core.request import Request
 from holdfast.logical.response import ApiError, Operation
-from holdfast.storage.inmem import InmemStorage
 from holdfast.storage.types import EntryTooLarge, NoSpace, NotLeader, OutcomeUnknown, PreconditionFailed
-from tests.stores import Slow
+from tests.stores import BACKENDS
 
 
-@pytest.fixture(params=[InmemStorage, Slow])
+@pytest.fixture(params=BACKENDS)
 def backend(request: pytest.FixtureRequest) -> Any:
     """Run each test also on a storage backend that suspends at every call."""
     return request.param

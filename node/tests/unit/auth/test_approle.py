@@ -10,14 +10,13 @@ import pytest
 
 from holdfast.auth.approle.store import AppRoleStore
 from holdfast.auth.token.entry import TokenEntry
-from holdfast.storage.inmem import InmemStorage
 from holdfast.storage.types import NotLeader, Unavailable
-from tests.stores import Slow
+from tests.stores import BACKENDS
 
 ROLE, LOGIN = "auth/approle/role/web", "auth/approle/login"
 
 
-@pytest.fixture(params=[InmemStorage, Slow])
+@pytest.fixture(params=BACKENDS)
 def backend(request: pytest.FixtureRequest) -> Any:
     return request.param
 

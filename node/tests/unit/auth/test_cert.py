@@ -203,6 +203,7 @@ async def test_a_damaged_crl_does_not_replace_the_stored_one(node: Any, crl: str
 
 
 @pytest.mark.parametrize("field", ["crl", "url"])
+@pytest.mark.slow
 async def test_a_large_crl_counts_and_a_larger_one_is_told_the_way_out(node: Any, monkeypatch: Any, field: str) -> None:
     async def write(padding: int) -> tuple[int, Any]:
         comment = unusual_der.sequence(unusual_der.extension(100, element(0x04, bytes(padding))))

@@ -7,7 +7,7 @@ import itertools
 import random
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 
 from holdfast.barrier import shamir
@@ -35,7 +35,6 @@ def test_multiplication_is_that_of_the_field(a: int, b: int, c: int) -> None:
         assert shamir.multiply(shamir.divide(a, b), b) == a
 
 
-@settings(max_examples=60, deadline=None)
 @given(st.data(), st.binary(min_size=1, max_size=40))
 def test_any_threshold_of_parts_restores_the_secret(data: st.DataObject, secret: bytes) -> None:
     shares = data.draw(st.integers(2, 12))

@@ -108,7 +108,6 @@ async def test_a_refusal_is_classified_when_the_server_is_trusted(new_node: NewN
     await node.core.shutdown()
 
 
-@pytest.mark.usefixtures("steady_clock")
 async def test_there_is_one_loop_for_the_last_retry_and_the_stanzas(new_node: NewNode) -> None:
     node = new_node("raft2")
     async with refusing(503, "x") as stanza, refusing(503, "x") as first, refusing(503, "x") as second:

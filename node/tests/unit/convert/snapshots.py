@@ -25,6 +25,7 @@ from holdfast.snapshot.archive import Meta
 
 _FILE = Path(__file__).parents[2] / "fixtures" / "openbao-2.6.2.snap"
 _KEYS = _FILE.with_suffix(".snap.json").read_bytes()
+_ORIGINALS: dict[str, Snapshot] = {}  # by product; each test gets a copy
 
 
 def _quiet(stage: str, done: int, total: int) -> None:
@@ -50,8 +51,11 @@ class Snapshot:
     @classmethod
     async def of(cls, product: Product) -> Snapshot:
         """Return a snapshot of `product` that converts without consent."""
-        found = await cls.read(OPENBAO, _FILE.read_bytes())
-        return found if product is OPENBAO else await found.converted(product)
+        if product.name not in _ORIGINALS:
+            recorded = await cls.read(OPENBAO, _FILE.read_bytes())
+            _ORIGINALS[product.name] = recorded if product is OPENBAO else await recorded.converted(product)
+        original = _ORIGINALS[product.name]
+        return cls(product, dict(original.values), original._meta, original._seal, original._keyring)
 
     def put(self, key: str, value: Any) -> None:
         """Store bytes as they are, and anything else as JSON."""

@@ -50,6 +50,7 @@ async def test_a_method_that_was_stored_twice_stays_disabled(node: Any) -> None:
     assert list((await node.done("GET", "sys/auth"))["data"]) == ["token/"]
 
 
+@pytest.mark.slow
 async def test_many_tokens_take_few_queries(node: Any) -> None:
     await node.done("POST", "auth/approle/role/web", {"role_id": "web"})
     await node.done("POST", "auth/approle/role/web/custom-secret-id", {"secret_id": "s"})

@@ -23,13 +23,14 @@ from holdfast.storage.types import EntryTooLarge
 
 VALUE = 1_048_576
 LONG = 2_200_000
+LONG_VALUES = ("a" * LONG, ["a" * LONG], {"a": "b" * LONG}, [0] * LONG, Number("1" * LONG))
 ROUTES = router().routes
 
 
 @pytest.mark.parametrize("route", [row for row in ROUTES if row.parameters], ids=lambda row: row.path)
 async def test_every_declared_field_has_a_length_limit(route: Route) -> None:
     for item in route.parameters:
-        for value in ("a" * LONG, ["a" * LONG], {"a": "b" * LONG}, [0] * LONG, Number("1" * LONG)):
+        for value in LONG_VALUES:
             with pytest.raises(ApiError) as refused:
                 await check(route, {item.name: value}, VALUE)
             assert refused.value.status == 400

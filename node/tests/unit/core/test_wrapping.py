@@ -8,16 +8,15 @@ from typing import Any
 
 import pytest
 
-from holdfast.storage.inmem import InmemStorage
 from holdfast.storage.types import NotLeader
 from tests.polling import eventually
-from tests.stores import Slow
+from tests.stores import BACKENDS
 
 UNWRAP, REWRAP = "sys/wrapping/unwrap", "sys/wrapping/rewrap"
 SECRET = {"password": "nobody-may-see-this"}
 
 
-@pytest.fixture(params=[InmemStorage, Slow])
+@pytest.fixture(params=BACKENDS)
 def backend(request: pytest.FixtureRequest) -> Any:
     return request.param
 

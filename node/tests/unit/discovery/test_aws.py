@@ -19,6 +19,8 @@ from holdfast.discovery import aws, threads
 from holdfast.discovery.registry import provider, search
 from holdfast.discovery.types import DiscoveryError
 
+pytestmark = pytest.mark.slow
+
 KEY_ID, SECRET, SESSION = "AKIAPLANTEDPLANTED00", "planted/secret+access=key", "planted-session-token"
 IMAGE = "ami-12c6146b"
 

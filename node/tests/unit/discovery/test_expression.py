@@ -11,6 +11,7 @@ from hypothesis import strategies as st
 
 from holdfast.discovery.expression import parse, quoted
 from holdfast.discovery.types import DiscoveryError
+from tests.strategies import CHARACTERS
 
 
 @pytest.mark.parametrize(
@@ -89,7 +90,7 @@ def test_a_syntax_error_shows_no_possible_secret(text: str) -> None:
     assert "hunter2" not in str(caught.value)
 
 
-@given(st.dictionaries(st.text(min_size=1), st.text(), max_size=5))
+@given(st.dictionaries(st.text(CHARACTERS, min_size=1), st.text(CHARACTERS), max_size=5))
 def test_quoted_values_round_trip(settings: dict[str, str]) -> None:
     text = " ".join(f"{quoted(key)}={quoted(value)}" for key, value in settings.items())
     if len(text) <= 8192:

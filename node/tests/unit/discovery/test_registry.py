@@ -117,6 +117,7 @@ async def test_a_provider_without_its_packages_says_which_extra(monkeypatch: pyt
         )
 
 
+@pytest.mark.slow
 def test_nothing_is_imported_before_it_is_used() -> None:
     code = (
         "import sys, holdfast.node, holdfast.discovery.registry\n"

@@ -11,10 +11,9 @@ import pytest
 from holdfast.engines.kv1 import Kv1
 from holdfast.engines.kv2 import Kv2
 from holdfast.logical.response import ApiError, Operation
-from holdfast.storage.inmem import InmemStorage
 from holdfast.storage.types import Storage
 from tests.mounts import request_for
-from tests.stores import Slow, view_of
+from tests.stores import BACKENDS, view_of
 
 Caller = Callable[..., Awaitable[tuple[int, Any]]]
 
@@ -34,7 +33,7 @@ def caller(engine: Any) -> Caller:
     return call
 
 
-@pytest.fixture(params=[InmemStorage, Slow])
+@pytest.fixture(params=BACKENDS)
 def storage(request: pytest.FixtureRequest) -> Storage:
     made: Storage = request.param()
     return made

@@ -21,6 +21,7 @@ from holdfast.storage.inmem import InmemStorage
 from holdfast.storage.types import Item, PreconditionFailed, Storage, Version
 from tests.mounts import request_for
 from tests.stores import keys_of, view_of
+from tests.strategies import CHARACTERS
 
 
 async def test_as_recorded(kv2: Any) -> None:
@@ -480,8 +481,8 @@ async def test_a_lost_precondition_never_leaves_half_a_write(storage: Storage) -
 
 
 json_values = st.recursive(
-    st.none() | st.booleans() | st.integers() | st.text(),
-    lambda inner: st.lists(inner, max_size=3) | st.dictionaries(st.text(max_size=3), inner, max_size=3),
+    st.none() | st.booleans() | st.integers() | st.text(CHARACTERS),
+    lambda inner: st.lists(inner, max_size=3) | st.dictionaries(st.text(CHARACTERS, max_size=3), inner, max_size=3),
     max_leaves=8,
 )
 

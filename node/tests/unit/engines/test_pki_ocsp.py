@@ -168,6 +168,7 @@ async def test_the_body_for_such_a_path_is_not_decoded_without_a_token(pki: Moun
         assert (await Application(Context(pki.node.pipeline)).answer(request)).status == 403, path
 
 
+@pytest.mark.slow
 async def test_a_full_queue_delays_only_ocsp(pki: Mounted) -> None:
     await pki.write("root/generate/internal", common_name="Slow", key_bits=3072, issuer_name="slow")
     released = threading.Event()

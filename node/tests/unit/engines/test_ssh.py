@@ -39,6 +39,7 @@ async def ssh(leader: Any) -> Mounted:
         ("-t ed25519", "default", "ssh-ed25519"),
     ],
 )
+@pytest.mark.slow
 async def test_openssh_reads_what_an_imported_ca_signs(
     ssh: Mounted, tmp_path: Path, options: str, signer: str, algorithm: str
 ) -> None:
@@ -111,6 +112,7 @@ async def test_a_policy_limits_each_spelling(ssh: Mounted, path: str, field: str
 
 
 @pytest.mark.parametrize(("form", "name"), [("RFC4716", "RFC 4716"), ("PKCS8", "PEM"), ("PEM", "PKCS #1")])
+@pytest.mark.slow
 async def test_the_error_for_another_key_form_has_a_command_that_converts_it(
     ssh: Mounted, tmp_path: Path, form: str, name: str
 ) -> None:

@@ -22,9 +22,14 @@ from holdfast.storage.inmem import InmemStorage
 from holdfast.storage.types import Version
 from tests.mounts import request_for
 from tests.stores import view_of
+from tests.strategies import CHARACTERS
 
-_LEAVES = st.none() | st.booleans() | st.integers() | st.floats(allow_nan=False, allow_infinity=False) | st.text()
-_VALUES = st.recursive(_LEAVES, lambda inner: st.lists(inner) | st.dictionaries(st.text(), inner), max_leaves=8)
+_LEAVES = (
+    st.none() | st.booleans() | st.integers() | st.floats(allow_nan=False, allow_infinity=False) | st.text(CHARACTERS)
+)
+_VALUES = st.recursive(
+    _LEAVES, lambda inner: st.lists(inner) | st.dictionaries(st.text(CHARACTERS), inner), max_leaves=8
+)
 
 
 @given(_VALUES)

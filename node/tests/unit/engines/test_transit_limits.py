@@ -258,6 +258,7 @@ async def test_a_signature_without_a_hash(transit: Mounted) -> None:
         assert field in await transit.refusal("sign/app", **body | {field: value})
 
 
+@pytest.mark.slow
 async def test_the_backup_of_a_key_with_many_versions_is_restored(transit: Mounted) -> None:
     await transit.write("keys/app", exportable=True, allow_plaintext_backup=True)
     key = json.loads(base64.b64decode((await transit.read("backup/app"))["backup"]))
@@ -308,6 +309,7 @@ async def test_a_backup_that_does_not_fit_is_told_the_setting(transit: Mounted, 
     assert answer["errors"] == ["too large; raise max_entry_size, or trim the key before its backup"]
 
 
+@pytest.mark.slow
 async def test_the_largest_batch_can_be_decrypted(transit: Mounted) -> None:
     batch = [{"plaintext": zeros(MIB * 3 // 4 - 12)}] * 8
     results = (await transit.write("encrypt/app", batch_input=batch))["batch_results"]

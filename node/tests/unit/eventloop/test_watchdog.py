@@ -20,6 +20,7 @@ from holdfast.http.envelope import encode, encode_in_slices
 from holdfast.logical.response import Operation, Response
 from holdfast.state.machine import State
 from holdfast.storage.raft.backend import RaftStorage
+from tests.modes import NIGHTLY
 from tests.unit.http.conftest import run_server
 
 Run = Callable[[Callable[[], Awaitable[Any]]], list[str]]
@@ -61,12 +62,11 @@ def run(monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture) -> It
     gc.callbacks[:] = callbacks
 
 
-def held(run: Run, job: Callable[[], Awaitable[None]]) -> list[str]:
-    """Return the stacks of slow steps only if all three attempts have some. A busy machine can slow down any one."""
-    for _ in range(3):
-        if not (found := run(job)):
-            break
-    return found
+def check(run: Run, job: Callable[[], Awaitable[None]]) -> None:
+    """Run a job. The nightly run also fails if three attempts have slow steps; a busy machine can slow down any one."""
+    slow_steps = run(job)
+    if NIGHTLY:
+        assert not (slow_steps and run(job) and run(job)), slow_steps
 
 
 def test_slow_steps_are_logged_with_their_stack(run: Run) -> None:
@@ -113,6 +113,7 @@ def test_the_step_that_ends_the_startup_is_not_logged(run: Run) -> None:
     assert run(job) == []
 
 
+@pytest.mark.nightly
 def test_time_sliced_work_does_not_block_the_loop(run: Run) -> None:
     async def job() -> None:
         async def long() -> None:
@@ -123,11 +124,11 @@ def test_time_sliced_work_does_not_block_the_loop(run: Run) -> None:
 
         await asyncio.gather(long(), long())
 
-    assert held(run, job) == []
+    check(run, job)
 
 
 def test_a_long_listing_does_not_block_the_loop(run: Run) -> None:
-    keys = [f"a/{number:07}{'/x' if number % 5 == 0 else ''}" for number in range(300_000)]
+    keys = [f"a/{number:07}{'/x' if number % 5 == 0 else ''}" for number in range(300_000 if NIGHTLY else 30_000)]
     state = State.load((key, (b"", 1)) for key in keys)
     storage = object.__new__(RaftStorage)
     storage._life = SimpleNamespace(replica=SimpleNamespace(machine=SimpleNamespace(state=state)))
@@ -138,12 +139,12 @@ def test_a_long_listing_does_not_block_the_loop(run: Run) -> None:
         assert await storage.list("a/", "0000004", 2) == ["0000005/", "0000006"]
         assert len([key async for page in storage.scan("a/") for key in page]) == len(keys)
 
-    assert held(run, job) == []
+    check(run, job)
     assert found == [key[2:].removesuffix("x") for key in keys]
 
 
 def test_a_long_response_does_not_block_the_loop(run: Run) -> None:
-    keys = [f"{number:012}" for number in range(600_000)]
+    keys = [f"{number:012}" for number in range(600_000 if NIGHTLY else 60_000)]
 
     async def job() -> None:
         async with run_server() as running:
@@ -160,7 +161,7 @@ def test_a_long_response_does_not_block_the_loop(run: Run) -> None:
             assert commas >= len(keys)
             connection.writer.close()
 
-    assert held(run, job) == []
+    check(run, job)
 
 
 def test_thousands_of_requests_in_one_packet_do_not_block_the_loop(run: Run) -> None:
@@ -170,7 +171,7 @@ def test_thousands_of_requests_in_one_packet_do_not_block_the_loop(run: Run) -> 
         b"LIST /v1/a/%d HTTP/1.1\r\n\r\n",
         b"POST /v1/a/%d HTTP/1.1\r\ncontent-length: 2\r\n\r\n{}",
     )
-    requests = [kinds[number % 3] % number for number in range(3000)]
+    requests = [kinds[number % 3] % number for number in range(3000 if NIGHTLY else 300)]
     packet = b"".join(requests)
     found: list[str] = []
 
@@ -188,7 +189,7 @@ def test_thousands_of_requests_in_one_packet_do_not_block_the_loop(run: Run) -> 
                 assert (await connection.answer()).status == 200
             connection.writer.close()
 
-    assert held(run, job) == []
+    check(run, job)
     assert found == [f"a/{number}" for number in range(len(requests))]
 
 

@@ -7,10 +7,11 @@ import string
 from typing import Any
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 
 from holdfast.hcl.syntax import HclError, Item, Object, parse
+from tests.strategies import CHARACTERS
 
 
 def plain(value: Any) -> Any:
@@ -81,7 +82,7 @@ def test_items_have_line_numbers() -> None:
 
 
 _WORD = st.text(string.ascii_letters + "_", min_size=1, max_size=5).filter(lambda word: word not in ("true", "false"))
-_TEXT = st.text(st.characters(exclude_categories=["Cs"]), max_size=8)
+_TEXT = st.text(CHARACTERS, max_size=8)
 _SCALAR = _TEXT | st.booleans() | st.integers(-(2**63), 2**63) | st.floats(allow_nan=False, allow_infinity=False)
 _SPACE = st.sampled_from(["", " ", "\n", '\t# it\'s "so"\n', "// }\n", "/* { \n */"])
 
@@ -134,7 +135,6 @@ class Printer:
         return '"' + escaped.replace("${", "\\x24{") + '"'
 
 
-@settings(max_examples=40)
 @given(_objects(_VALUE), st.data())
 def test_printed_items_round_trip(items: Object, data: st.DataObject) -> None:
     assert plain(parse(Printer(data).items(items))) == plain(items)

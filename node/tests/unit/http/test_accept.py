@@ -12,7 +12,6 @@ import socket
 import ssl
 import subprocess
 import sys
-from asyncio.sslproto import SSLProtocol
 from typing import Any
 
 import pytest
@@ -136,7 +135,6 @@ async def test_a_new_connection_is_closed_if_none_can_be_evicted(running: Any, c
     assert len([record for record in caplog.records if "which is the limit" in record.getMessage()]) == 1
 
 
-@pytest.mark.usefixtures("steady_clock")
 async def test_a_client_that_does_not_read_is_evicted(running: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(protocol, "_STALLED_AFTER_S", 0.1)
     running.core.answer = lambda request: Response(data={"a": "x" * 100_000})
@@ -161,7 +159,6 @@ async def test_a_client_that_does_not_read_is_evicted(running: Any, monkeypatch:
     await given_back(server)
 
 
-@pytest.mark.usefixtures("steady_clock")
 async def test_a_client_that_does_not_finish_its_request_is_evicted(
     running: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -181,7 +178,6 @@ async def test_a_client_that_does_not_finish_its_request_is_evicted(
     await given_back(server)
 
 
-@pytest.mark.usefixtures("steady_clock")
 async def test_a_client_that_does_not_read_its_last_response_is_evicted(
     running: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -271,7 +267,6 @@ async def test_a_connection_that_has_just_been_opened_keeps_its_slot(running: An
     await given_back(server)
 
 
-@pytest.mark.usefixtures("steady_clock")
 async def test_stalled_handshakes_are_evicted(running: Any) -> None:
     server = await serve(running.context.pipeline, 2, ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER))
     try:
@@ -322,13 +317,13 @@ async def test_one_scan_evicts_several_connections(running: Any, monkeypatch: py
 async def test_a_silent_connection_gets_no_tls_buffers(running: Any, monkeypatch: Any) -> None:
     """The buffers take 300 KiB per connection, and thousands of connections may be waiting."""
     made: list[object] = []
-    real = SSLProtocol.__init__
+    real = ssl.SSLContext.wrap_bio
 
-    def counted(self: Any, *arguments: Any, **more: Any) -> None:
+    def counted(self: Any, *arguments: Any, **more: Any) -> Any:
         made.append(self)
-        real(self, *arguments, **more)
+        return real(self, *arguments, **more)
 
-    monkeypatch.setattr(SSLProtocol, "__init__", counted)
+    monkeypatch.setattr(ssl.SSLContext, "wrap_bio", counted)
     server = await serve(running.context.pipeline, 10, ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER))
     try:
         opened = [await asyncio.open_connection("127.0.0.1", server.port) for _ in range(3)]

@@ -84,7 +84,6 @@ async def test_a_late_body_ends_the_connection(serve: Any) -> None:
         assert await closed(connection)
 
 
-@pytest.mark.usefixtures("steady_clock")
 async def test_the_time_limit_of_a_body_ends_with_the_body(serve: Any) -> None:
     async with serve(read_timeout=0.05) as running:
         connection = await running.connect()
@@ -102,7 +101,6 @@ async def test_connections_without_keep_alive_are_closed(connection: Any, versio
     assert await closed(connection)
 
 
-@pytest.mark.usefixtures("steady_clock")
 async def test_idle_connections_are_closed_and_busy_ones_are_not(serve: Any) -> None:
     listener = replace(Listener(address=("127.0.0.1", 0), tls_disable=True), http_idle_timeout=1.0)
     async with serve(listener) as running:
@@ -208,7 +206,6 @@ async def test_a_body_above_the_limit_is_refused_with_a_token_too(serve: Any) ->
         assert (answer.status, answer.json()) == (413, {"errors": ["http: request body too large"]})
 
 
-@pytest.mark.usefixtures("steady_clock")
 async def test_the_shared_body_budget_is_enforced_and_released(serve: Any) -> None:
     async with serve(bodies=Budget(100_000)) as running:
         first, second, third = [await running.connect() for _ in range(3)]
@@ -227,7 +224,6 @@ async def test_the_shared_body_budget_is_enforced_and_released(serve: Any) -> No
         assert running.context.bodies.take(100_000)
 
 
-@pytest.mark.usefixtures("steady_clock")
 async def test_unauthenticated_bodies_have_a_separate_budget(serve: Any) -> None:
     join = b"POST /v1/sys/storage/raft/join HTTP/1.1\r\nhost: a\r\ncontent-length: 90000\r\n\r\n"
     async with serve(anonymous_bodies=Budget(100_000)) as running:
@@ -247,7 +243,6 @@ async def test_unauthenticated_bodies_have_a_separate_budget(serve: Any) -> None
 
 
 @pytest.mark.parametrize("patience", [0.0, 30.0])
-@pytest.mark.usefixtures("steady_clock")
 async def test_draining_a_refused_body_is_time_limited(
     serve: Any, patience: float, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -260,7 +255,6 @@ async def test_draining_a_refused_body_is_time_limited(
 
 
 @pytest.mark.parametrize("late", [b"x" * 60, b"\r\n"], ids=["after a refusal", "an empty line"])
-@pytest.mark.usefixtures("steady_clock")
 async def test_an_idle_connection_has_a_timer_whatever_came_before(serve: Any, late: bytes) -> None:
     listener = Listener(address=("127.0.0.1", 0), tls_disable=True, http_idle_timeout=1.0)
     async with serve(listener, max_request_size=20) as running:
@@ -271,7 +265,6 @@ async def test_an_idle_connection_has_a_timer_whatever_came_before(serve: Any, l
         assert await closed(connection)
 
 
-@pytest.mark.usefixtures("steady_clock")
 async def test_a_trickling_body_hits_the_read_timeout(serve: Any) -> None:
     async with serve(read_timeout=0.3) as running:
         connection = await running.connect()

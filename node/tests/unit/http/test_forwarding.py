@@ -191,7 +191,6 @@ async def test_a_repeatable_request_whose_response_was_lost_is_retried(serve: An
         assert (await (await standby.connect()).ask(method, f"/v1/{path}")).status == 200
 
 
-@pytest.mark.usefixtures("steady_clock")
 async def test_forwarded_reads_and_writes_when_the_leader_freezes(serve: Any) -> None:
     """Requests to a frozen leader must not keep waiting once another server leads."""
     async with serve() as leader, serve(cluster=FakeCluster(), election_wait=0.05) as standby:
@@ -214,7 +213,6 @@ async def test_forwarded_reads_and_writes_when_the_leader_freezes(serve: Any) ->
         assert len(standby.context.cluster.sent) == 1
 
 
-@pytest.mark.usefixtures("steady_clock")
 async def test_a_forwarded_request_carries_its_deadline(serve: Any) -> None:
     async with serve() as leader, serve(cluster=FakeCluster(), max_request_duration=0.3) as standby:
         standby.context.cluster.link = leader.app.forwarded

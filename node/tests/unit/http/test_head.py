@@ -90,7 +90,6 @@ async def test_unauthenticated_routes_have_small_body_limits(
     assert (await connection.answer()).status == status
 
 
-@pytest.mark.usefixtures("steady_clock")
 async def test_requests_refused_by_the_listener_are_audited(serve: Any) -> None:
     seen: list[tuple[str, int]] = []
 
@@ -126,7 +125,6 @@ async def test_requests_refused_by_the_listener_are_audited(serve: Any) -> None:
     ]
 
 
-@pytest.mark.usefixtures("steady_clock")
 async def test_a_request_that_times_out_during_token_lookup_is_audited_once(serve: Any, monkeypatch: Any) -> None:
     seen: list[int] = []
 
@@ -156,7 +154,6 @@ async def test_a_request_that_times_out_during_token_lookup_is_audited_once(serv
 
 
 @pytest.mark.parametrize("more", [0, 1, 900_000])
-@pytest.mark.usefixtures("steady_clock")
 async def test_a_refused_body_does_not_drop_earlier_responses(running: Any, connection: Any, more: int) -> None:
     running.core.tokens = {"t"}
     release = asyncio.Event()

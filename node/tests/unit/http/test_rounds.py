@@ -80,6 +80,6 @@ async def test_a_client_with_a_token_does_not_wait_for_unauthenticated_ones(serv
             await connection.send(b"GET /v1/secret/a HTTP/1.1\r\nHost: t\r\n\r\n" * 50)
         begin.set()
         for _ in range(10):
-            await honest.send(b"GET /v1/secret/a HTTP/1.1\r\nHost: t\r\nX-Vault-Token: good\r\n\r\n")
+            honest.writer.write(b"GET /v1/secret/a HTTP/1.1\r\nHost: t\r\nX-Vault-Token: good\r\n\r\n")
             assert (await honest.answer()).status == 200
         assert 0 < strangers < 1000

@@ -6,7 +6,7 @@ from __future__ import annotations
 import asyncio
 import hashlib
 import io
-import os
+import random
 import tarfile
 from collections.abc import Callable, Iterator
 from contextlib import asynccontextmanager
@@ -184,7 +184,6 @@ async def test_snapshots_are_not_wrapped(setup: Any) -> None:
 
 
 @pytest.mark.parametrize("rest", [b"x: " + b"y" * 1000 + b"\r\n", b"10\r\n" + b"x" * 16 + b"\r\n"])
-@pytest.mark.usefixtures("steady_clock")
 async def test_a_refused_upload_does_not_go_on_for_ever(setup: Any, rest: bytes, monkeypatch: Any) -> None:
     monkeypatch.setattr("holdfast.http.protocol.DRAIN", (100, 0.2))
     async with setup() as found:
@@ -379,7 +378,6 @@ async def test_a_download_that_fails_at_once_is_a_500(setup: Any) -> None:
         assert (answer.status, answer.json()) == (500, {"errors": ["raft error when taking snapshot"]})
 
 
-@pytest.mark.usefixtures("steady_clock")
 async def test_one_restore_at_a_time_and_progress(setup: Any) -> None:
     async with setup() as found:
         data = await download(found)
@@ -514,7 +512,7 @@ async def test_which_requests_are_retried_when_the_leader_is_lost(setup: Any, se
 async def test_a_download_stops_when_its_client_disconnects(
     setup: Any, serve: Any, tmp_path: Path, monkeypatch: Any
 ) -> None:
-    monkeypatch.setitem(globals(), "ENTRIES", [(f"{n:06}", os.urandom(4000)) for n in range(8000)])
+    monkeypatch.setitem(globals(), "ENTRIES", [(f"{n:06}", random.randbytes(4000)) for n in range(8000)])
     async with behind(setup, serve, tmp_path) as (leader, standby):
         for found in (leader, standby):
             leader.cluster.source.closed = False

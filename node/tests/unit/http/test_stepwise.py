@@ -16,10 +16,11 @@ from holdfast.http import complexity
 from holdfast.http.body import decode_object
 from holdfast.http.complexity import JsonLimits, TooComplex
 from holdfast.logical import numbers, stepwise
+from tests.strategies import CHARACTERS
 from tests.unit.http.test_body import finish
 
 INVALID = object()
-STRINGS = st.text(st.sampled_from('"\\/\n\x00u0aü€😀') | st.characters(codec="utf-8"), max_size=30)
+STRINGS = st.text(st.sampled_from('"\\/\n\x00u0aü€😀') | CHARACTERS, max_size=30)
 VALUES = st.recursive(
     st.none() | st.booleans() | st.integers() | st.floats(allow_nan=False, allow_infinity=False) | STRINGS,
     lambda inner: st.lists(inner, max_size=5) | st.dictionaries(STRINGS, inner, max_size=5),
@@ -78,6 +79,7 @@ def test_the_number_of_strings_is_exact(strings: list[str], ascii_only: bool, si
 
 @pytest.mark.parametrize("ascii_only", [True, False])
 @pytest.mark.parametrize("unit", ['{"a":"b"},', "Grüße ", "😀", "\\", "x" * 1000 + "é"], ids=lambda unit: unit[:10])
+@pytest.mark.slow
 async def test_large_secrets_with_the_real_piece_size(unit: str, ascii_only: bool) -> None:
     for shift in range(12):
         secret: dict[str, Any] = {"value": "x" * shift + unit * (300_000 // len(unit.encode()))}

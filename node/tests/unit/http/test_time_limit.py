@@ -28,7 +28,6 @@ async def fails() -> int:
     return 1 // 0
 
 
-@pytest.mark.usefixtures("steady_clock")
 async def test_each_task_is_cancelled_at_its_own_deadline() -> None:
     limit, ended = TimeLimit(0.04), []
 

@@ -20,9 +20,8 @@ from holdfast.eventloop.time_slice import TimeSlicer
 from holdfast.identity.records import PREFIX, REVISION, Entity
 from holdfast.identity.store import IdentityStore
 from holdfast.storage.batches import MAX_KEYS
-from holdfast.storage.inmem import InmemStorage
 from holdfast.storage.types import Unavailable
-from tests.stores import Slow
+from tests.stores import BACKENDS
 
 READ_ALL = 'path "kv/*" { capabilities = ["read"] }'
 OWN_FOLDER = 'path "kv/{{%s}}/*" { capabilities = ["create", "read", "update"] }'
@@ -94,7 +93,7 @@ class Site:
 ANN, EVERYTHING = ["ann", "ann/inner"], ["ann", "bob", "ann/inner"]
 
 
-@pytest.fixture(params=[InmemStorage, Slow])
+@pytest.fixture(params=BACKENDS)
 def backend(request: pytest.FixtureRequest) -> Any:
     """Run each test also on a storage backend that suspends at every call, as PostgreSQL does."""
     return request.param

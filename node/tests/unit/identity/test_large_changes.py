@@ -11,9 +11,10 @@ import pytest
 
 from holdfast.identity import change
 from holdfast.identity.records import Entity, Group
+from tests.modes import NIGHTLY
 
 
-@pytest.mark.parametrize("seed", range(8))
+@pytest.mark.parametrize("seed", range(8 if NIGHTLY else 2))
 async def test_no_step_of_a_change_mixes_old_and_new_access(
     dev: Any, monkeypatch: pytest.MonkeyPatch, seed: int
 ) -> None:

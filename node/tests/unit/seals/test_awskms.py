@@ -17,7 +17,6 @@ from botocore.exceptions import (
     EndpointConnectionError,
     NoCredentialsError,
 )
-from moto.moto_server.threaded_moto_server import ThreadedMotoServer
 
 from holdfast.barrier import blob
 from holdfast.hcl.block import from_plain
@@ -205,12 +204,15 @@ def test_a_missing_aws_extra_is_reported(monkeypatch: pytest.MonkeyPatch) -> Non
         settings()
 
 
+@pytest.mark.slow
 async def test_with_the_api_of_kms(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     monkeypatch.setenv("AWS_EC2_METADATA_DISABLED", "true")
     monkeypatch.setenv("AWS_CONFIG_FILE", str(tmp_path / "config"))
     monkeypatch.setenv("AWS_SHARED_CREDENTIALS_FILE", str(tmp_path / "credentials"))
     monkeypatch.setattr(awskms, "_CALL_TIMEOUT_S", 60.0)  # moto shares the processor with the tests
     monkeypatch.setattr(awskms, "_READ_TIMEOUT_S", 60.0)
+    from moto.moto_server.threaded_moto_server import ThreadedMotoServer  # It is too slow to import for every run.
+
     server = ThreadedMotoServer(ip_address="127.0.0.1", port=0, verbose=False)
     server.start()
     try:

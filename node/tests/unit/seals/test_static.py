@@ -4,7 +4,7 @@
 from __future__ import annotations
 
 import base64
-import os
+import random
 from pathlib import Path
 from typing import Any
 
@@ -58,7 +58,7 @@ async def test_every_form_of_a_key(text: str, tmp_path: Path) -> None:
 
 
 async def test_a_file_of_32_bytes_may_begin_and_end_with_blanks(tmp_path: Path) -> None:
-    key = b"\n" + os.urandom(30) + b" "
+    key = b"\n" + random.randbytes(30) + b" "
     (tmp_path / "key").write_bytes(key)
     seal = await settings(current_key_id="a", current_key=f"file://{tmp_path}/key").open()
     found = blob.parse(await seal.wrap(b"secret", b"for"))

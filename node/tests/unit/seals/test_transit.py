@@ -41,7 +41,7 @@ class Other(ThreadingHTTPServer):
         self.rsa = False
         self.ttl = 3600
         self.asked: list[tuple[str, str | None]] = []
-        Thread(target=self.serve_forever, daemon=True).start()
+        Thread(target=self.serve_forever, args=(0.01,), daemon=True).start()
 
 
 class Handler(BaseHTTPRequestHandler):
@@ -260,7 +260,7 @@ async def test_a_proxy_on_a_unix_socket(other: Other, tmp_path_factory: pytest.T
     with pytest.raises(SealUnavailable, match="No such file"):
         await seal.wrap(b"x")
     with ThreadingUnixStreamServer(str(path), lambda request, _, __: Handler(request, ("", 0), other)) as proxy:
-        Thread(target=proxy.serve_forever, daemon=True).start()
+        Thread(target=proxy.serve_forever, args=(0.01,), daemon=True).start()
         try:
             assert await seal.unwrap(await seal.wrap(b"x")) == b"x"
         finally:
@@ -285,7 +285,7 @@ async def test_a_directory_of_cas(other: Other, tmp_path: Path) -> None:
     context = certificates.serving(certificates.issue(tmp_path, "localhost", ca))
     with ThreadingHTTPServer(("127.0.0.1", 0), lambda request, client, _: Handler(request, client, other)) as secure:
         secure.socket = context.wrap_socket(secure.socket, server_side=True)
-        Thread(target=secure.serve_forever, daemon=True).start()
+        Thread(target=secure.serve_forever, args=(0.01,), daemon=True).start()
         given = {"address": f"https://127.0.0.1:{secure.server_port}", "disable_renewal": True}
         try:
             with pytest.raises(SealUnavailable, match="certificate is not accepted"):

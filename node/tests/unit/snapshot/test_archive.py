@@ -78,6 +78,7 @@ def test_any_compression(level: int) -> None:
     assert read(tar_of(list(good_members(b"abc" * 900).items()), level)).state_size == 2700
 
 
+@pytest.mark.slow
 def test_every_truncation_is_refused(make_archive: Callable[..., bytes]) -> None:
     data = make_archive([("core/keyring", b"v" * 700), ("logical/a", b"w")])
     for length in range(len(data)):
@@ -148,6 +149,7 @@ def test_duplicates_links_and_trailing_data() -> None:
         read(b"garbage" * 100)
 
 
+@pytest.mark.slow
 def test_a_decompression_bomb_is_stopped_early() -> None:
     members = dict(good_members())
     members["SHA256SUMS.sealed"] = bytes(64 * 1024 * 1024)

@@ -10,8 +10,9 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from holdfast.state.records import EntryDecoder, RecordError, decode_entries, encode_entries, encode_entry, encoded_size
+from tests.strategies import CHARACTERS
 
-ENTRIES = st.lists(st.tuples(st.text(max_size=300), st.binary(max_size=400)), max_size=8)
+ENTRIES = st.lists(st.tuples(st.text(CHARACTERS, max_size=300), st.binary(max_size=400)), max_size=8)
 
 
 @given(ENTRIES, st.integers(1, 500))

@@ -6,7 +6,7 @@ from __future__ import annotations
 import asyncio
 import gzip
 import io
-import os
+import random
 from collections.abc import AsyncIterator, Callable
 from pathlib import Path
 from types import SimpleNamespace
@@ -118,6 +118,7 @@ async def test_records_without_a_key_are_refused_at_the_first(
         await restorer.restore(whole(make_archive([("", b"")] * 100_000)), True)
 
 
+@pytest.mark.slow
 async def test_an_archive_that_holds_more_than_the_disk_is_refused_while_it_is_unpacked(
     restorer: Restorer, snapshots: Gated, make_archive: Callable[..., bytes], tmp_path: Path
 ) -> None:
@@ -160,7 +161,7 @@ async def in_pieces(data: bytes) -> AsyncIterator[bytes]:
 async def test_the_batches_of_a_large_upload_are_spooled_in_order(
     restorer: Restorer, snapshots: Gated, make_archive: Callable[..., bytes], tmp_path: Path
 ) -> None:
-    entries = [(f"logical/{number:04}", os.urandom(5000)) for number in range(1200)]
+    entries = [(f"logical/{number:04}", random.randbytes(5000)) for number in range(1200)]
     asking = asyncio.create_task(restorer.restore(in_pieces(make_archive(entries)), True))
     await reaches(restorer, "replicating")
     (spooled,) = (tmp_path / "spool").iterdir()

@@ -15,12 +15,17 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 from holdfast.state import files
+from tests.strategies import CHARACTERS
 
 ITEMS = {f"key/{n}": (bytes([n]) * (n * 7), n + 1) for n in range(40)}
 
 
-@settings(max_examples=60, suppress_health_check=[HealthCheck.function_scoped_fixture, HealthCheck.too_slow])
-@given(st.dictionaries(st.text(max_size=9), st.tuples(st.binary(max_size=40), st.integers(0, 2**60)), max_size=20))
+@settings(suppress_health_check=[HealthCheck.function_scoped_fixture, HealthCheck.too_slow])
+@given(
+    st.dictionaries(
+        st.text(CHARACTERS, max_size=9), st.tuples(st.binary(max_size=40), st.integers(0, 2**60)), max_size=20
+    )
+)
 def test_round_trip(tmp_path: Path, items: dict[str, tuple[bytes, int]]) -> None:
     path = tmp_path / "s.state"
     size, sha = files.write(path, items.items())
@@ -37,7 +42,7 @@ def test_a_state_file_is_private_and_written_in_blocks(tmp_path: Path) -> None:
         nonlocal pauses
         pauses += 1
 
-    big = {f"{n}": (os.urandom(100_000), n) for n in range(12)}
+    big = {f"{n}": (random.randbytes(100_000), n) for n in range(12)}
     files.write(path, big.items(), pause)
     assert stat.S_IMODE(path.stat().st_mode) == 0o600
     assert pauses >= 5

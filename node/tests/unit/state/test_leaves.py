@@ -99,6 +99,7 @@ def test_a_view_discarded_during_iteration_never_ends_silently() -> None:
         list(view)
 
 
+@pytest.mark.slow
 def test_the_garbage_collector_untracks_the_leaves() -> None:
     """A full collection must not walk over millions of values: it would stop the event loop."""
     items = Leaves.build((f"{n:04}", (b"v", n)) for n in range(1000))

@@ -3,7 +3,8 @@
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator
+import os
+from collections.abc import AsyncIterator, Iterator
 from pathlib import Path
 from typing import Any
 
@@ -85,8 +86,17 @@ class Group:
 
 
 @pytest.fixture
-async def group(tmp_path: Path, steady_clock: None) -> AsyncIterator[Group]:
-    """Yield an empty group. Its servers give each other only a second to respond, hence the steady clock."""
+async def group(tmp_path: Path) -> AsyncIterator[Group]:
+    """Yield an empty group."""
     made = Group(tmp_path)
     yield made
     await made.stop()
+
+
+@pytest.fixture(scope="module", autouse=True)
+def instant_syncs() -> Iterator[None]:
+    """Do not wait for the real disk, which other processes may keep busy. A closed descriptor is still an error."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(os, "fsync", os.fstat)
+        patch.setattr(os, "fdatasync", os.fstat)
+        yield

@@ -44,6 +44,7 @@ async def moved(group: Any, node_id: str, port: int) -> Any:
     return again
 
 
+@pytest.mark.slow
 async def test_addresses_changed_one_after_the_other_are_committed(group: Any) -> None:
     await three(group)
     await eventually(lambda: healthy(group))
@@ -61,6 +62,7 @@ async def test_addresses_changed_one_after_the_other_are_committed(group: Any) -
 
 
 @pytest.mark.parametrize("leads", ["somebody else", "one of them"])
+@pytest.mark.slow
 async def test_two_servers_that_swap_addresses(group: Any, leads: str) -> None:
     """At first both dial themselves. Both reach the third server, which tells the leader the other's new address."""
     await three(group)

@@ -56,7 +56,6 @@ class Table(SlowTable):
 
 
 @pytest.mark.parametrize("trouble", ["the database cannot be reached", "silent"])
-@pytest.mark.usefixtures("steady_clock")
 async def test_a_leader_that_cannot_reach_the_storage_hands_over(monkeypatch: pytest.MonkeyPatch, trouble: str) -> None:
     """Otherwise all writes would fail during the outage, although the other servers can reach the storage."""
     monkeypatch.setattr(shared, "_CHECK_INTERVAL_S", 0.01)

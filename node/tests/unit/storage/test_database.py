@@ -194,7 +194,6 @@ async def test_retries_stop_when_the_table_has_been_rolled_back() -> None:
     assert sizes == [4, 2]
 
 
-@pytest.mark.usefixtures("steady_clock")
 async def test_stopping_ends_pending_writes_and_refuses_new_ones() -> None:
     table = Table()
     storage = Database("file", table)

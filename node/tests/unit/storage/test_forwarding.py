@@ -20,6 +20,8 @@ from tests.polling import eventually
 
 from .conftest import Group
 
+pytestmark = pytest.mark.slow
+
 MIB = 1024 * 1024
 
 

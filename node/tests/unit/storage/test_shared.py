@@ -117,7 +117,6 @@ async def test_a_leader_alone_goes_on_trying(caplog: pytest.LogCaptureFixture) -
 
 
 @pytest.mark.parametrize("error", [NoSpace("full"), Unavailable("away")])
-@pytest.mark.usefixtures("steady_clock")
 async def test_full_storage_or_another_active_leader_causes_no_handover(error: Exception) -> None:
     elector = Elector()
     elector.leads = isinstance(error, NoSpace)

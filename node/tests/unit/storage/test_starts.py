@@ -133,6 +133,7 @@ async def test_an_identity_without_a_wal_is_not_treated_as_a_new_server(group: A
 
 
 @pytest.mark.parametrize("step", range(13))
+@pytest.mark.slow
 async def test_a_first_start_interrupted_by_a_power_cut_can_be_repeated(
     group: Any, monkeypatch: pytest.MonkeyPatch, step: int
 ) -> None:

@@ -90,6 +90,7 @@ async def test_json_has_the_last_whole_interval_or_the_first(monkeypatch: pytest
     assert b"true" not in text
 
 
+@pytest.mark.slow
 def test_the_library_is_loaded_at_the_first_scrape() -> None:
     code = "import sys, holdfast.node; sys.exit('prometheus_client' in sys.modules)"
     assert subprocess.run([sys.executable, "-c", code], check=False).returncode == 0

@@ -13,12 +13,12 @@ from holdfast.eventloop.time_slice import free_in_slices, sorted_in_slices
 from holdfast.storage.inmem import InmemStorage
 from holdfast.storage.types import Unavailable
 from tests.polling import eventually
-from tests.stores import Slow, keys_of
+from tests.stores import BACKENDS, keys_of
 
 LOGIN = "auth/approle/login"
 
 
-@pytest.fixture(params=[InmemStorage, Slow])
+@pytest.fixture(params=BACKENDS)
 def backend(request: pytest.FixtureRequest) -> Any:
     return request.param
 
@@ -135,6 +135,7 @@ async def test_revoke_accessor_removes_an_expired_token(node: Any, clocks: Any) 
 
 @pytest.mark.parametrize("backend", [InmemStorage])
 @pytest.mark.parametrize("end", ["expire", "lose their method", "lose their parent", "become orphans"])
+@pytest.mark.slow
 async def test_many_tokens_take_few_commits(node: Any, clocks: Any, monkeypatch: pytest.MonkeyPatch, end: str) -> None:
     top = await create(node)
     for number in range(500):

@@ -13,13 +13,12 @@ import pytest
 from holdfast.auth.token import records as tokens
 from holdfast.core.request import Request
 from holdfast.logical.response import ApiError, Operation
-from holdfast.storage.inmem import InmemStorage
 from holdfast.storage.types import NoSpace, NotLeader, Version
 from tests.polling import eventually
-from tests.stores import Slow, keys_of, values_of
+from tests.stores import BACKENDS, keys_of, values_of
 
 
-@pytest.fixture(params=[InmemStorage, Slow])
+@pytest.fixture(params=BACKENDS)
 def backend(request: pytest.FixtureRequest) -> Any:
     """Run each test also on a storage backend that suspends at every call."""
     return request.param

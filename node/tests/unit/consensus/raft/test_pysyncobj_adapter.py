@@ -75,6 +75,7 @@ def test_no_name_of_pickle_is_left_in_pysyncobj() -> None:
     assert found >= 4
 
 
+@pytest.mark.slow
 def test_the_node_works_where_unpickling_raises(tmp_path: Path) -> None:
     """Import `holdfast.node` and run a server's full lifecycle in a process where any unpickling raises."""
     code = f"""

@@ -14,6 +14,7 @@ import pytest
 from pysyncobj.syncobj import SyncObj
 
 from holdfast.consensus.raft import pysyncobj_adapter
+from tests.modes import NIGHTLY
 from tests.sim import scenario
 
 DECISION = Path(__file__).parents[5] / "docs/decisions/0005-pysyncobj-methods.md"
@@ -53,7 +54,7 @@ def running(wanted: set[str]) -> set[str]:
             )
         for seed in range(1, 41):
             scenario.run(seed)
-            if seed >= 5 and seen >= wanted | {"__init__"}:
+            if seed >= (5 if NIGHTLY else 1) and seen >= wanted | {"__init__"}:
                 break
     return seen - {"__init__"}
 

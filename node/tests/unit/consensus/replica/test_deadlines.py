@@ -22,7 +22,6 @@ async def test_a_future_that_misses_its_deadline_fails() -> None:
             await future
 
 
-@pytest.mark.usefixtures("steady_clock")
 async def test_a_later_future_gets_its_full_timeout() -> None:
     deadlines = Deadlines(0.05, lambda: ValueError("late"))
     first = deadlines.future()

@@ -14,6 +14,7 @@ from hypothesis import strategies as st
 from holdfast.consensus import types as t
 from holdfast.consensus.transport import codec
 from holdfast.consensus.transport.transport import Hello
+from tests.strategies import CHARACTERS
 
 pytestmark = pytest.mark.slow
 
@@ -26,8 +27,8 @@ FIELDS: dict[str, st.SearchStrategy[Any]] = {
     "transfer": st.booleans(),
     "complete": st.booleans(),
     "full": st.booleans(),
-    "file": st.text(max_size=30),
-    "sha256": st.text(max_size=64),
+    "file": st.text(CHARACTERS, max_size=30),
+    "sha256": st.text(CHARACTERS, max_size=64),
     "data": st.binary(max_size=100),
     "snapshot": st.lists(st.integers(0, 9), max_size=4),
     "entries": st.just([]),
@@ -68,9 +69,9 @@ ANYTHING = st.recursive(
     | st.booleans()
     | st.integers(-(2**63), 2**64 - 1)
     | st.floats()
-    | st.text(max_size=5)
+    | st.text(CHARACTERS, max_size=5)
     | st.binary(max_size=9),
-    lambda inner: st.lists(inner, max_size=4) | st.dictionaries(st.text(max_size=3), inner, max_size=3),
+    lambda inner: st.lists(inner, max_size=4) | st.dictionaries(st.text(CHARACTERS, max_size=3), inner, max_size=3),
     max_leaves=8,
 )
 
@@ -137,14 +138,18 @@ def test_any_hello_is_valid_or_a_wire_error(data: bytes) -> None:
 # --- what is packed inside messages and records ---
 
 MEMBERS = st.builds(
-    t.Member, st.text(min_size=1, max_size=8), st.text(max_size=8), st.sampled_from(t.Role), st.integers(1, 9)
+    t.Member,
+    st.text(CHARACTERS, min_size=1, max_size=8),
+    st.text(CHARACTERS, max_size=8),
+    st.sampled_from(t.Role),
+    st.integers(1, 9),
 )
 CONFIGURATIONS = st.builds(
     t.Configuration,
-    st.text(max_size=8),
+    st.text(CHARACTERS, max_size=8),
     st.lists(MEMBERS, max_size=4).map(tuple),
-    st.lists(st.text(max_size=8), max_size=2).map(tuple),
-    st.lists(st.text(max_size=8), max_size=3).map(tuple),
+    st.lists(st.text(CHARACTERS, max_size=8), max_size=2).map(tuple),
+    st.lists(st.text(CHARACTERS, max_size=8), max_size=3).map(tuple),
 )
 
 
@@ -167,7 +172,7 @@ def _usable(found: t.Configuration) -> None:
     assert all(type(number) is int for number in (found.format, *(m.format for m in found.members)))
 
 
-NAME = st.text(max_size=3) | st.integers(0, 3)
+NAME = st.text(CHARACTERS, max_size=3) | st.integers(0, 3)
 NUMBER = st.integers(0, 3) | st.none()
 
 

@@ -16,11 +16,12 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+import uvloop
 
 from holdfast.consensus import types
 from holdfast.consensus.raft.log import RaftLog
 from holdfast.consensus.raft.raft import Raft
-from holdfast.consensus.replica import replica
+from holdfast.consensus.replica import bootstrap, replica
 from holdfast.consensus.replica.driver import Driver
 from holdfast.consensus.replica.fsm import StateMachine
 from holdfast.consensus.replica.replica import Addresses, Replica
@@ -106,7 +107,8 @@ class World:
         self.nodes = {f"n{i}": Server(self, folder / f"n{i}", f"n{i}") for i in range(count)}
         for server in self.nodes.values():
             self.recorder.watch(server.path / "raft", server.disk)
-        patch.setattr(replica, "SEGMENT", 32 * 1024)
+        for module in (bootstrap, replica):
+            patch.setattr(module, "SEGMENT", 32 * 1024)
         patch.setattr(replica, "Raft", self._raft)
         patch.setattr(promises, "Violation", self._violation)
         for name, made in Cluster(folder, count).servers.items():
@@ -192,7 +194,7 @@ def test_durability_holds_wherever_the_power_is_cut(tmp_path: Path, monkeypatch:
         for server in servers:
             await server.replica.stop()
 
-    asyncio.run(run())
+    uvloop.run(run())
 
 
 async def two_lives(patch: pytest.MonkeyPatch, folder: Path, count: int = 1, fails_after: int | None = None) -> None:
@@ -226,7 +228,7 @@ async def two_lives(patch: pytest.MonkeyPatch, folder: Path, count: int = 1, fai
 def test_a_server_whose_disk_fails_stops_without_false_acknowledgements(
     calls: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    asyncio.run(two_lives(monkeypatch, tmp_path, fails_after=calls))
+    uvloop.run(two_lives(monkeypatch, tmp_path, fails_after=calls))
 
 
 # Essential pieces of code and their replacements. Each replacement breaks a guarantee that the checks must detect.
@@ -263,7 +265,7 @@ def test_the_checks_detect_an_omitted_durability_step(
         for life in range(8):
             folder = tmp_path / str(life)
             folder.mkdir()
-            asyncio.run(two_lives(monkeypatch, folder, 3 if BROKEN[name][0] is Driver else 1))
+            uvloop.run(two_lives(monkeypatch, folder, 3 if BROKEN[name][0] is Driver else 1))
 
     with pytest.raises((AssertionError, WalError)):
         lives()
@@ -274,4 +276,4 @@ def test_the_checks_see_a_driver_that_goes_on_after_a_failed_write(
 ) -> None:
     edit(monkeypatch, Driver, "_write", "error = _failure(self._persist, batch)", "_failure(journal.write, batch)")
     with pytest.raises(AssertionError):
-        asyncio.run(two_lives(monkeypatch, tmp_path, fails_after=4))
+        uvloop.run(two_lives(monkeypatch, tmp_path, fails_after=4))

@@ -125,6 +125,7 @@ def opened(seed: int) -> tuple[SimDisk, writer.Wal]:
 
 
 @pytest.mark.parametrize("seeds", [range(4), pytest.param(range(4, 12), marks=pytest.mark.slow)])
+@pytest.mark.slow
 def test_every_cut_point_leaves_a_prefix_with_everything_that_was_synced(seeds: range) -> None:
     tried = 0
     for seed in seeds:
@@ -516,6 +517,7 @@ class LimitedDisk(SimDisk):
         super().create(name, size)
 
 
+@pytest.mark.slow
 def test_granted_capacity_stays_writable_when_the_disk_fills_up(monkeypatch: pytest.MonkeyPatch) -> None:
     """Entries arrive as fast as they are granted, flushes lag, and a snapshot takes and releases all free space."""
     segment = 256 * 1024

@@ -314,10 +314,13 @@ async def test_possible_passwords_are_hashed(node: Any, log: Path, body: Any) ->
     assert entries(log)[-1]["request"]["data"]["token_ttl"] == 77
 
 
+@pytest.mark.parametrize("other_fields", [0, pytest.param(1001, marks=pytest.mark.slow)])
 @pytest.mark.parametrize(
     "value", [73918264, 73918264.5, [73918264], {"a": [1, 73918264]}, "2020-01-02T03:04:05.73918264Z"]
 )
-async def test_a_credential_of_any_type_is_hashed_on_any_path(node: Any, log: Path, value: Any) -> None:
+async def test_a_credential_of_any_type_is_hashed_on_any_path(
+    node: Any, log: Path, value: Any, other_fields: int
+) -> None:
     for kind in ("approle", "userpass"):
         await node.done("POST", f"sys/auth/{kind}", {"type": kind})
     await node.done("POST", "auth/approle/role/web")
@@ -335,10 +338,9 @@ async def test_a_credential_of_any_type_is_hashed_on_any_path(node: Any, log: Pa
         ("auth/approle/role/web/custom-secret-id", "secret_id"),
         ("sys/rotate/root/update", "key"),
     ):
-        for more in ({}, dict.fromkeys(map(str, range(1001)), 0)):
-            await node.call("POST", path, {name: value, **more})
-            assert "73918264" not in log.read_text(), path
-            assert name in entries(log)[-1]["request"]["data"]
+        await node.call("POST", path, {name: value, **dict.fromkeys(map(str, range(other_fields)), 0)})
+        assert "73918264" not in log.read_text(), path
+        assert name in entries(log)[-1]["request"]["data"]
 
 
 @pytest.mark.parametrize("wrap", [0, 60])

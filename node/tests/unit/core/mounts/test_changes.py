@@ -11,10 +11,9 @@ from typing import Any
 import pytest
 
 from holdfast.core.mounts.entry import DATA_PREFIX, UNMOUNTED_PREFIX
-from holdfast.storage.inmem import InmemStorage
 from holdfast.storage.types import EntryTooLarge, NoSpace, OutcomeUnknown
 from tests.polling import eventually
-from tests.stores import Slow, keys_of
+from tests.stores import BACKENDS, keys_of
 
 # The first names are also storage keys of KV version 2.
 SECRETS = {name: {"v": name} for name in ("config", "metadata/a", "versions/a/1", "a", "a/1", "é ü")}
@@ -22,7 +21,7 @@ VERSION_2 = {"options": {"version": "2"}}
 Hook = Callable[[Callable[[], Awaitable[Any]], Any], Awaitable[Any]]
 
 
-@pytest.fixture(params=[InmemStorage, Slow])
+@pytest.fixture(params=BACKENDS)
 def backend(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> Any:
     """Run each test also on a storage backend that suspends at every call, with small batches and quick retries."""
     monkeypatch.setattr("holdfast.core.mounts.upgrades._WRITE_KEYS", 6)

@@ -34,7 +34,7 @@ async def some(node: Any, before: set[str]) -> None:
     async def all_have_written() -> bool:
         return len(set(await keys_of(node.storage, DATA_PREFIX)) - before) >= WRITERS
 
-    await eventually(all_have_written)
+    await eventually(all_have_written, interval=0)
 
 
 @pytest.mark.parametrize(("kind", "path"), [("kv", "m/a"), ("kv-v2", "m/data/a")])

@@ -11,13 +11,12 @@ from typing import Any
 import pytest
 
 from holdfast.core.mounts.entry import DATA_PREFIX, MOUNT_PREFIX, UNMOUNTED_PREFIX
-from holdfast.storage.inmem import InmemStorage
 from holdfast.storage.types import NoSpace, OutcomeUnknown
 from tests.polling import eventually
-from tests.stores import Slow, keys_of, value_of, values_of
+from tests.stores import BACKENDS, keys_of, value_of, values_of
 
 
-@pytest.fixture(params=[InmemStorage, Slow])
+@pytest.fixture(params=BACKENDS)
 def backend(request: pytest.FixtureRequest) -> Any:
     """Run each test also on a storage backend that suspends at every call."""
     return request.param

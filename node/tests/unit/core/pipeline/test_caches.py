@@ -12,12 +12,11 @@ from typing import Any
 import pytest
 
 from holdfast.core.policy import store
-from holdfast.storage.inmem import InmemStorage
 from holdfast.storage.types import OutcomeUnknown, Version
-from tests.stores import Slow
+from tests.stores import BACKENDS
 
 
-@pytest.fixture(params=[InmemStorage, Slow])
+@pytest.fixture(params=BACKENDS)
 def backend(request: pytest.FixtureRequest) -> Any:
     """Run each test also on a storage backend that suspends at every call."""
     return request.param

@@ -25,6 +25,7 @@ def lines(caplog: Any, message: str) -> list[dict[str, Any]]:
     return [record.fields for record in caplog.records if record.message == message]
 
 
+@pytest.mark.slow
 async def test_a_flood_of_wrong_tokens_is_counted_and_hides_nothing_else(cluster: Any, caplog: Any) -> None:
     for number in range(12_000):
         assert (await cluster.call("GET", "sys/mounts", token=f"wrong-token-{number}"))[0] == 403

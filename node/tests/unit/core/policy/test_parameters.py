@@ -15,7 +15,7 @@ from holdfast.core.policy.parameters import permits
 from holdfast.logical.path_spec import Parameter
 from holdfast.logical.response import ApiError
 from holdfast.storage.inmem import InmemStorage
-from tests.stores import Slow
+from tests.stores import BACKENDS
 
 DECLARED = (
     *PARAMETERS,
@@ -122,7 +122,7 @@ def test_only_patterns_limit_the_length_of_a_list() -> None:
         permits({"token_policies": [name + "*" for name in names]}, {}, {"token_policies": names}, DECLARED)
 
 
-@pytest.fixture(params=[InmemStorage, Slow])
+@pytest.fixture(params=BACKENDS)
 def backend(request: pytest.FixtureRequest) -> Any:
     return request.param
 

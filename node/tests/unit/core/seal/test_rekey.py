@@ -10,15 +10,14 @@ import pysequoia
 import pytest
 
 from holdfast.core.seal import rekey as module
-from holdfast.storage.inmem import InmemStorage
 from holdfast.storage.types import Event, OutcomeUnknown, StorageError
 from tests.polling import eventually
-from tests.stores import Slow, values_of
+from tests.stores import BACKENDS, values_of
 
 ROOT, RECOVERY, OLDER = "sys/rotate/root", "sys/rotate/recovery", "sys/rekey"
 
 
-@pytest.fixture(params=[InmemStorage, Slow])
+@pytest.fixture(params=BACKENDS)
 def backend(request: pytest.FixtureRequest) -> Any:
     """Run each test also on a storage backend that suspends at every call."""
     return request.param
@@ -247,7 +246,6 @@ async def test_a_rekey_that_cannot_be_stored_changes_nothing(
 
 
 @pytest.mark.parametrize("arrives", [True, False])
-@pytest.mark.usefixtures("steady_clock")
 async def test_new_keys_are_returned_when_the_commit_outcome_is_unknown(
     leader: Any, monkeypatch: pytest.MonkeyPatch, arrives: bool
 ) -> None:

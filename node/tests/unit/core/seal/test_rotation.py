@@ -16,12 +16,12 @@ from holdfast.core.seal import rotation as module
 from holdfast.storage.inmem import InmemStorage
 from holdfast.storage.types import Event, StorageError
 from tests.polling import eventually
-from tests.stores import Slow, keys_of, value_of, values_of
+from tests.stores import BACKENDS, keys_of, value_of, values_of
 
 RANGE = "max_operations must be in the range [1000000,3865470566]"
 
 
-@pytest.fixture(params=[InmemStorage, Slow])
+@pytest.fixture(params=BACKENDS)
 def backend(request: pytest.FixtureRequest) -> Any:
     """Run each test also on a storage backend that suspends at every call."""
     return request.param
@@ -193,7 +193,6 @@ async def test_an_idle_standby_picks_up_new_keys(leader: Any, standby: Any, monk
     await eventually(lambda: term(standby) == 2)
 
 
-@pytest.mark.usefixtures("steady_clock")
 async def test_a_key_upgrade_record_stays_until_every_server_has_the_key(
     leader: Any, standby: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
