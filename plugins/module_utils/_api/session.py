@@ -38,6 +38,7 @@ RAFT = "sys/storage/raft"
 HEAD_START = 1.0
 # The error that an unsealed OpenBao standby returns for its seal status until the leader has finished a seal migration.
 SEAL_MIGRATION_ERROR = "barrier seal type of"
+NO_ACTIVE = "active cluster node not found"  # A standby of OpenBao or Vault knows no leader to forward to.
 NO_STORE = "a program that is no secret store"
 PROBE_TIMEOUT_S = 5.0  # timeout in seconds for a request that only identifies a server
 ELECTION_TIMEOUT_S = 45.0  # seconds to wait for a leader; OpenBao needs 15 to 30 after all servers were sealed
@@ -300,10 +301,23 @@ class Cluster:
                 if self._still_led(view):
                     return view
             self.forget()
-        view = self.view_at(self.leader())
+        leader = self.leader()
+        try:
+            view = self.view_at(leader)
+        except ApiError as exc:
+            if not self._has_stepped_down(leader, exc):
+                raise
+            self.forget()
+            raise Unreachable(f"the leader has just stepped down; try again after the election: {exc}") from exc
         if not self._still_led(view):
             self.forget()
         return view
+
+    def _has_stepped_down(self, leader: Client, error: ApiError) -> bool:
+        """Return whether a request failed because the leader has changed since it was looked up."""
+        if error.status != 500:
+            return False
+        return error.says(NO_ACTIVE) or self.leader().url != leader.url
 
     def _still_led(self, view: ClusterView) -> bool:
         """Return whether the cached leader is still the leader in the membership `view`."""

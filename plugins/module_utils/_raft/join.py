@@ -21,6 +21,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._api.models import (
     role_of,
 )
 from ansible_collections.holdfast.raft.plugins.module_utils._api.session import (
+    NO_ACTIVE,
     RAFT,
     Cluster,
     check_not_removed,
@@ -49,7 +50,6 @@ from ansible_collections.holdfast.raft.plugins.module_utils._seal.unseal import 
 
 MOVE = "stop it, move its data directory away, start it, and run again"
 NO_LEADER = "unable to fetch leadership entry"
-NO_ACTIVE = "active cluster node not found"
 NO_CHALLENGE = "failed to get raft challenge"  # OpenBao's and Vault's only error for a leader that they cannot talk to
 ALL_LOST = (
     "Start and unseal the servers that formed the cluster. If the Raft directories of all of them are lost, stop every "

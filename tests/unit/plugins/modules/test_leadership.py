@@ -36,6 +36,27 @@ def two_polls_for_the_next_leader(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(raft_seal, "Waiter", functools.partial(raft_seal.Waiter, clock=lambda: next(readings)))
 
 
+@pytest.mark.parametrize("error", ["local node not active but active cluster node not found", "context canceled"])
+@pytest.mark.parametrize(("module", "options"), [(raft_step_down, {}), (raft_peer, {"state": "absent"})])
+def test_the_leader_may_step_down_between_two_requests(lab, cluster, monkeypatch, module, options, error):
+    """OpenBao and Vault step down after their response, so the next request may still find the old leader."""
+    answer = lab.nodes["n1"].answer
+    pending = []
+
+    def step_down_late(method, path, *rest):
+        if path == "sys/step-down":
+            pending.append(cluster.elect)
+            return 204, None
+        if pending and path == "sys/storage/raft/configuration":
+            pending.pop()()
+            return 500, [error]
+        return answer(method, path, *rest)
+
+    monkeypatch.setattr(lab.nodes["n1"], "answer", step_down_late)
+    assert run_module(module.main, lab.params(cluster, node_ids=["n1"], **options))["changed"]
+    assert cluster.leader == "n2"
+
+
 def test_step_down_transfers_leadership(lab: Lab, cluster: FakeCluster) -> None:
     wish = lab.params(cluster, node_ids=["n1"])
     assert run_module(raft_step_down.main, wish, check=True)["changed"]
