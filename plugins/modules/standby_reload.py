@@ -93,10 +93,12 @@ def read_keys(module: AnsibleModule, leader: Client) -> standbys.Keys:
     seal_keys = []
     with contextlib.suppress(RaftError):
         contents = read_start(leader)
-    with contextlib.suppress(KeyStoreError):
+    try:
         shares = _module.shares_of(module)
         if module.params["seal_key_file"]:
             seal_keys.append(seal_key_from_file(module.params["seal_key_file"]))
+    except KeyStoreError as exc:
+        return standbys.Keys(contents, shares, read_error=str(exc))
     return standbys.Keys(contents, shares, seal_keys)
 
 

@@ -55,6 +55,7 @@ class Keys:
     contents: SnapshotContents | None
     shares: t.Sequence[str] = dataclasses.field(repr=False)
     seal_keys: t.Sequence[bytes] = dataclasses.field(default=(), repr=False)
+    read_error: str = ""
 
     def proof_error(self) -> str:
         """Return why the keys are not known to open the restored data, or ""."""
@@ -62,10 +63,10 @@ class Keys:
             return "the keys cannot be verified, because no snapshot can be read"
         name = "unseal keys" if self.contents.seal_type == SHAMIR else "recovery keys"
         if not self.shares:
-            return f"no {name} were given"
+            return self.read_error or f"no {name} were given"
         accepted = self.contents.accepts(self.shares, self.seal_keys)
         if accepted is None:
-            return f"the {name} cannot be verified without the seal key"
+            return self.read_error or f"the {name} cannot be verified without the seal key"
         return "" if accepted else f"the {name} are too few, or not those of the restored data"
 
     def reseal_error(self, node: Node) -> str:

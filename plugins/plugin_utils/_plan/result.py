@@ -243,6 +243,7 @@ class PlanResult(t.TypedDict, total=False):
     reopened: list[str]  # These keep their data, and are restarted and unsealed.
     # steps/reload_standbys.yml
     reloading: list[str]  # the wanted hosts, if standbys may have the state from before a restore
+    has_stale_standbys: bool
     restarts_all: bool  # A takeover needs a restart of all servers, or of none.
     restarting_standbys: list[str]  # those that cannot be resealed, but restarted
     standby_error: str  # the description of the standbys that keep the old state, or empty

@@ -193,8 +193,14 @@ def plan_report(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanR
     """
     warnings = leaders.rival_warnings(plan, run_module, [*plan.wanted, *plan.leavers])
     restore_plan = restore(plan, run_module, earlier)
-    reloads = (plan.result.get("stale_standbys") or restore_plan["restarts_all"]) and not plan.check_mode
-    return {**restore_plan, "warnings": warnings, "reloading": plan.wanted if reloads else []}
+    has_stale_standbys = bool(plan.result.get("stale_standbys"))
+    reloads = (has_stale_standbys or restore_plan["restarts_all"]) and not plan.check_mode
+    return {
+        **restore_plan,
+        "warnings": warnings,
+        "has_stale_standbys": has_stale_standbys,
+        "reloading": plan.wanted if reloads else [],
+    }
 
 
 def plan_repair(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:

@@ -32,7 +32,7 @@ class Restarts(t.NamedTuple):
     hosts: list[str]
     obstacles: Standbys
     remedy: str
-    serve_old_state: bool = True  # Vault, and a single server, serve their clients correctly until the restart.
+    serve_old_state: bool = True  # Without reads at standbys, clients get correct responses until the restart.
 
 
 def keeps_cluster_keys(nodes: t.Sequence[NodeStatus]) -> bool:
@@ -111,7 +111,7 @@ def _choose_restarts(
     if obstacles and earlier["restarts_all"]:
         hosts = []
     is_alone = len(evidence.servers) == 1 and not evidence.unmatched
-    serve_old_state = evidence.product != VAULT.name and not is_alone
+    serve_old_state = evidence.product != VAULT.name and not is_alone and earlier.get("has_stale_standbys", True)
     return Restarts(hosts, obstacles, remedy, serve_old_state)
 
 

@@ -121,6 +121,7 @@ def test_a_playbook_reseals_in_a_later_task(lab, cluster, restore, warnings, tmp
     urls = restore(reseal_standbys=False)["stale_standbys"]
     without_keys = run_module(standby_reload.main, lab.params(cluster, shares_file=str(tmp_path / "missing")))
     assert without_keys["stale"] == dict.fromkeys(urls, without_keys["key_error"])
+    assert str(tmp_path / "missing") in without_keys["key_error"]
     options = lab.params(cluster, shares=cluster.shares)
     assert run_module(standby_reload.main, options, check=True)["resealed"] == stale_urls(lab) == urls != []
     assert run_module(standby_reload.main, options)["resealed"] == urls

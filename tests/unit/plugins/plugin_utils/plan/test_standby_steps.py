@@ -99,10 +99,17 @@ def test_clusters_that_a_takeover_must_restart(product, seal_type, count, expect
     assert keeps_cluster_keys([{"product": product, "seal_type": seal_type}] * count) is expected
 
 
-@pytest.mark.parametrize(("product", "hosts"), [("Vault", ["n1", "n2", "n3"]), ("OpenBao", ["n1"])])
-def test_servers_that_answer_correctly_get_only_a_warning_if_they_cannot_be_restarted(product, hosts):
+@pytest.mark.parametrize(
+    ("product", "hosts", "reported"),
+    [
+        ("Vault", ["n1", "n2", "n3"], {}),
+        ("OpenBao", ["n1"], {}),
+        ("OpenBao", ["n1", "n2", "n3"], {"has_stale_standbys": False}),
+    ],
+)
+def test_servers_that_answer_correctly_get_only_a_warning_if_they_cannot_be_restarted(product, hosts, reported):
     restore = plan("restore", hosts={host: {} for host in hosts})
-    earlier = {**restore.described(), "restarts_all": True}
+    earlier = {**restore.described(), "restarts_all": True, **reported}
     planned = step("restore", "plan_standby_restarts")(restore, servers_with("transit", product), earlier)
     assert (planned["restarting_standbys"], planned["standby_error"]) == ([], "")
     assert "Restart all servers" in planned["warnings"][0]
