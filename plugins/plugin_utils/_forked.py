@@ -11,6 +11,7 @@ umask and output. See decision 35.
 
 from __future__ import annotations
 
+import contextlib
 import functools
 import importlib
 import json
@@ -113,10 +114,13 @@ def _use_local_tmp(action: ActionBase) -> None:
 
 
 def preload(*names: str) -> None:
-    """Import modules of this collection.
+    """Import modules of this collection, and requests.
 
-    Called in Ansible's main process, this saves every later task from compiling them.
+    Called in Ansible's main process, this saves every later task from loading them.
     """
+    if can_fork():
+        with contextlib.suppress(ImportError):  # The first module that needs it reports that.
+            importlib.import_module("requests")
     for name in names:
         importlib.import_module(f"{PACKAGES['holdfast.raft']}.{name}")
 

@@ -33,3 +33,9 @@ def test_a_missing_module_turns_the_fork_off(monkeypatch):
 def test_the_switch(monkeypatch, value, forks):
     monkeypatch.setenv("HOLDFAST_FORK", value)
     assert _forked.can_fork() == forks
+
+
+def test_a_missing_library_is_left_for_the_module_to_report(monkeypatch):
+    monkeypatch.setitem(sys.modules, "requests", None)
+    _forked.preload("raft_info")
+    assert f"{_forked.PACKAGES['holdfast.raft']}.raft_info" in sys.modules
