@@ -163,50 +163,31 @@ check-collection:
 	ansible-lint --offline
 	antsibull-changelog lint
 
-# Two targets run at once. Idle servers need processor time too, so more workers make two cores slower.
-WORKERS ?= 2
-PYTEST := "$(CURDIR)/$(BIN)/python" -m pytest -q -n $(WORKERS) --dist loadfile --no-loadscope-reorder --tb=short --durations=10
+# The number of test processes at once. Idle servers need processor time too, so more make two cores slower.
+WORKERS ?= 3
 test test-slow gates: export PYTHONPATH := $(CURDIR)/tests/framework/startup
-# A test runs in `make test` unless a marker moves it to `make test-slow` or `make gates`; see docs/develop/testing.md.
-SLOW := slow or root or postgres
-FAST_NODE_TESTS := -m "not ($(SLOW))"
-SLOW_NODE_TESTS := -m "$(SLOW)"
-FAST_TESTS := -m "not (gate or live or $(SLOW))"
-SLOW_TESTS := -m "not (gate or live) and ($(SLOW))"
-TESTS := tests/live tests/playbooks tests/servers tests/unit
-PARTS := $(BIN)/python -m tools.ci.run_targets
+# This takes make targets, and the suites of tools/ci/suites.py.
+PARTS := $(BIN)/python -m tools.ci.run_targets --jobs=$(WORKERS)
 
 .PHONY: test
 test: venv ## Run the fast tests and linters (no root); KEEP_GOING=1 continues after a failure
-	@$(PARTS) --jobs=2 test-collection-fast test-node-fast lint
+	@$(PARTS) collection-fast node-fast lint
 
 .PHONY: test-slow
 test-slow: venv ## Run the remaining CI tests; tests are skipped if they need root, PostgreSQL or Vault and it is unavailable
-	@$(PARTS) --jobs=2 test-collection-slow test-node-slow test-live test-hosts test-newest-python \
-	  test-released test-sanity check test-roles check-workflows
+	@$(PARTS) check test-sanity collection-slow test-hosts node-slow test-released live \
+	  test-newest-python test-roles check-workflows
 
 .PHONY: test-all
 test-all: venv ## Run `make test`, then `make test-slow`
-	@$(PARTS) test test-slow
+	@$(MAKE) --no-print-directory --jobs=1 $(if $(KEEP_GOING),--keep-going) test test-slow
 
-.PHONY: test-node-fast
-test-node-fast: venv
-	cd node && $(PYTEST) $(FAST_NODE_TESTS)
-
-.PHONY: test-node-slow
-test-node-slow: venv
-	cd node && $(PYTEST) $(SLOW_NODE_TESTS)
-
-.PHONY: test-collection-fast
-test-collection-fast: venv
-	$(PYTEST) $(FAST_TESTS) tests/playbooks tests/servers tests/unit
-
-.PHONY: test-collection-slow
-test-collection-slow: venv
-	$(PYTEST) $(SLOW_TESTS) tests/playbooks tests/servers tests/unit
+.PHONY: test-node-fast test-node-slow test-collection-fast test-collection-slow
+test-node-fast test-node-slow test-collection-fast test-collection-slow: venv
+	@$(PARTS) $(@:test-%=%)
 
 .PHONY: quick
-quick: venv ## Lint the files that differ from origin/main and run the fast unit tests (about three minutes)
+quick: venv ## Lint the files that differ from origin/main and run the fast tests
 	@changed() { git diff --name-only --diff-filter=d "$$(git merge-base HEAD origin/main 2>/dev/null || echo HEAD)" -- "$$@"; \
 	    git ls-files --others --exclude-standard -- "$$@"; }; set -e -o pipefail; \
 	  changed '*.py' | xargs -r ruff check; \
@@ -215,12 +196,11 @@ quick: venv ## Lint the files that differ from origin/main and run the fast unit
 	  changed 'playbooks/*.yml' 'roles/*.yml' 'examples/*.yml' | xargs -r ansible-lint --offline; \
 	  if [ -n "$$(changed 'plugins/*.py')" ]; then ($(TYPES)); fi; \
 	  cd node; changed 'src/*.py' | sed 's|^node/||' | xargs -r mypy
-	cd node && $(PYTEST) $(FAST_NODE_TESTS) tests/unit
-	$(PYTEST) $(FAST_TESTS) tests/unit
+	@$(PARTS) collection-fast node-fast
 
 .PHONY: test-node
 test-node: venv ## Run the server's tests
-	cd node && $(PYTEST)
+	@$(PARTS) node-fast node-slow
 
 .PHONY: test-pythons
 test-pythons: venv ## Run `make cluster` and `make test` in a copy without .git, on the newest Python or on VERSIONS="3.12 3.13"
@@ -242,13 +222,11 @@ test-released: venv ## Check compatibility with the interfaces, requests, invent
 
 .PHONY: test-units
 test-units: venv ## Run the collection's unit tests, and its tests with single servers
-	$(PYTEST) -m "not gate" tests/servers tests/unit
+	@$(PARTS) units
 
 .PHONY: test-live
 test-live: venv ## Test the modules against the OpenBao or Vault binary in BAO_BIN, or else Vault from conda-forge
-	@program=$$($(BIN)/python tools/live_server.py) || exit 1; \
-	[ -n "$$program" ] || { echo "test-live: skipped, there is no OpenBao or Vault"; exit 0; }; \
-	BAO_BIN="$$program" $(PYTEST) -m "live and not gate" $(TESTS)
+	@$(PARTS) live
 
 .PHONY: sim
 sim: venv ## Run the Raft simulator with 500 seeds of crashes, partitions, disk failures and torn writes
@@ -282,7 +260,7 @@ attack: venv ## Fuzz each parser for SECONDS (default 900), then run the flood t
 
 .PHONY: test-plays
 test-plays: venv ## Run the playbook tests on local servers: the cluster lifecycle, operator mistakes and AWX jobs
-	$(PYTEST) -m "not gate" tests/playbooks
+	@$(PARTS) playbooks
 
 .PHONY: test-molecule
 test-molecule: venv ## Run the Molecule scenarios for a cluster and for each role

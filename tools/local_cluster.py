@@ -102,7 +102,7 @@ class LocalCluster:
             seconds=time.monotonic() - began,
         )
         if (done.returncode != 0) != fails:
-            raise PlayFailed(f"{' '.join(command)}\n{recap.output}")
+            raise PlayFailed(f"exit status {done.returncode} of {' '.join(command)}\n{recap.output}")
         return recap
 
     def url(self, name: str) -> str:

@@ -58,4 +58,4 @@ jobs:
           persist-credentials: false
       - uses: ./.github/actions/set-up
       - name: Run make ${{ matrix.target }}, and fail on an unexpected skip
-        run: python3 -m tools.ci.run_targets ${{ matrix.target }}
+        run: VERBOSE=1 python3 -m tools.ci.run_targets ${{ matrix.target }}

@@ -11,12 +11,13 @@ import typing as t
 
 import requests
 
-from framework.waiting import until
+from framework.waiting import ServerTimeout, until
 from tools.local_cluster import reserve_ports
 
-# The fastest election and autopilot settings that all products allow.
+# A single server cannot lose an election, so it gets the shortest timeout that all products allow.
 FAST_ELECTION = {"performance_multiplier": "1"}
-FAST = {**FAST_ELECTION, "autopilot_reconcile_interval": "1s", "autopilot_update_interval": "500ms"}
+# With that timeout, a cluster's leader would step down after a stall of half a second.
+FAST = {"performance_multiplier": "2", "autopilot_reconcile_interval": "1s", "autopilot_update_interval": "500ms"}
 PORTS = range(31000, 32700, 2)  # Above those of the local clusters, and below the ephemeral ones.
 
 
@@ -66,7 +67,7 @@ class ServerProcess:
         with (self.home / "log").open("ab") as log:
             self.process = subprocess.Popen(command, stdout=log, stderr=log, env=environment)
         try:
-            until(self._responds, self.end_of_log)
+            until(self._responds, self.end_of_log, failure=ServerTimeout)
         except BaseException:
             self.stop()
             raise

@@ -190,6 +190,7 @@ def differences(servers, path, body):
 
 
 @pytest.mark.parametrize("role", ROLES)
+@pytest.mark.filterwarnings("ignore:Attribute's length must be")  # Both servers allow a long common name.
 def test_a_role_gives_the_same_verdicts_and_certificates(servers, role):
     ours, theirs = shared(
         *(server.write(f"pki/roles/{role}", key_type="ec", ttl="1h", **ROLES[role]) for server in servers)

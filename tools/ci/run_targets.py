@@ -1,9 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""`python -m tools.ci.run_targets [--jobs N] TARGET…` runs make targets.
+"""`python -m tools.ci.run_targets [--jobs N] TARGET…` runs make targets and the suites of suites.py.
 
-It then reports their times and all skipped tests.
-
-After a failure no further target starts, unless KEEP_GOING is set.
+It prints one line for each job, and the output of those that fail or warn. With VERBOSE, it prints all output.
+After a failure no further job starts, unless KEEP_GOING is set.
 If ALLOWED_SKIPS names a file, each skip must contain one of its lines. Any other skip fails the run.
 """
 
@@ -13,12 +12,13 @@ import argparse
 import os
 import pathlib
 import re
-import subprocess
 import sys
 import threading
 import time
 import typing as t
 from concurrent.futures import ThreadPoolExecutor
+
+from tools.ci.jobs import Job, jobs_of
 
 # The summary line of pytest, and "NAME: skipped, REASON" of the other programs.
 SKIP = re.compile(r"SKIPPED \[\d+\] .+|[\w.-]+: skipped, .+")
@@ -26,55 +26,57 @@ COLOUR = re.compile(r"\x1b\[[\d;]*m")
 
 
 class Result(t.NamedTuple):
-    """The outcome of one target."""
+    """The outcome of one job."""
 
-    target: str
-    status: t.Literal["passed", "failed", "not run"]
-    seconds: float
+    job: Job
+    status: t.Literal["passed", "failed", "timed out", "not run"]
     skips: list[str]
+    repeated: bool = False
 
 
-def make(target: str, stream: bool) -> Result:
-    """Run a target. Print its output line by line if `stream` is set, otherwise in one piece at the end."""
-    print(f"==> make {target}", flush=True)
-    began, lines = time.monotonic(), []
-    command = ["make", "--no-print-directory", target]
-    with subprocess.Popen(
-        command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace"
-    ) as process:
-        for line in process.stdout or ():
-            lines.append(line)
-            if stream:
-                print(line, end="", flush=True)
-    if not stream:
-        print(f"==> output of make {target}\n{''.join(lines)}", end="", flush=True)
-    return Result(
-        target, "failed" if process.returncode else "passed", time.monotonic() - began, skips_in("".join(lines))
-    )
+def run(job: Job) -> Result:
+    """Run a job, and print how it ended."""
+    began = time.monotonic()
+    outcome = job.run()
+    status = "passed" if outcome.passed else "failed"
+    if outcome.timed_out:
+        status = "timed out"
+    text = f"{time.monotonic() - began:5.0f} s  {status}  {job.name}\n"
+    if not outcome.passed or "warnings summary" in outcome.output or os.environ.get("VERBOSE"):
+        text += outcome.output
+    print(text, end="", flush=True)
+    return Result(job, status, skips_in(outcome.output))
 
 
 def skips_in(output: str) -> list[str]:
     """Return the lines of a program's output that report a skipped test."""
-    return [line for line in COLOUR.sub("", output).splitlines() if SKIP.fullmatch(line)]
+    lines = (line.strip() for line in COLOUR.sub("", output).splitlines())
+    return [line for line in lines if SKIP.fullmatch(line)]
 
 
-def make_all(targets: list[str], jobs: int, keep_going: bool) -> list[Result]:
-    """Start the targets in their order, at most `jobs` at a time."""
+def run_all(targets: list[str], workers: int, keep_going: bool) -> list[Result]:
+    """Start the targets' jobs in their order. Then repeat each job that timed out once, alone."""
     stop = threading.Event()
 
-    def run(target: str) -> Result:
+    def run_unless_stopped(job: Job) -> Result:
         if stop.is_set():
-            return Result(target, "not run", 0, [])
-        result = make(target, stream=jobs == 1)
+            return Result(job, "not run", [])
+        result = run(job)
         if result.status == "failed" and not keep_going:
             stop.set()
         return result
 
-    with ThreadPoolExecutor(jobs) as pool:
+    with ThreadPoolExecutor(workers) as pool:
         try:
-            return list(pool.map(run, targets))
+            results = list(pool.map(run_unless_stopped, (job for target in targets for job in jobs_of(target))))
         finally:
-            stop.set()  # After Ctrl-C, too, no further target starts.
+            stop.set()  # After Ctrl-C, too, no further job starts.
+    return [run(result.job)._replace(repeated=True) if result.status == "timed out" else result for result in results]
+
+
+def print_list(heading: str, lines: t.Iterable[str]) -> None:
+    if unique_lines := dict.fromkeys(lines):
+        print(f"\n{heading}", *unique_lines, sep="\n  ")
 
 
 def allowed_skips(path: str) -> list[str]:
@@ -94,14 +96,20 @@ def main() -> int:
         allowed = allowed_skips(path) if path else None
     except OSError as error:
         sys.exit(f"ALLOWED_SKIPS: cannot read {path}: {error.strerror}")
-    results = make_all(options.targets, options.jobs, bool(os.environ.get("KEEP_GOING")))
+    began = time.monotonic()
+    print(f"Running {', '.join(options.targets)}", flush=True)
+    results = run_all(options.targets, max(1, options.jobs), bool(os.environ.get("KEEP_GOING")))
     skips = [skip for result in results for skip in result.skips]
-    print("\nSkipped:" if skips else "\nNothing was skipped.", *skips, sep="\n  ")
-    print("", *(f"{result.target:<22} {result.seconds / 60:5.1f} min  {result.status}" for result in results), sep="\n")
     unexpected = [skip for skip in skips if allowed is not None and not any(reason in skip for reason in allowed)]
-    if unexpected:
-        print(f"\nThese skips are not listed in {path}. Install what they need:", *unexpected, sep="\n  ")
-    return int(bool(unexpected) or any(result.status != "passed" for result in results))
+    failed = [result.job.name for result in results if result.status in ("failed", "timed out")]
+    print_list("Skipped:", skips)
+    print_list(f"These skips are not listed in {path}. Install what they need:", unexpected)
+    print_list("Repeated after a timeout, which is a bug:", (result.job.name for result in results if result.repeated))
+    print_list("Not finished:", (result.job.target for result in results if result.status == "not run"))
+    print_list("Failed:", failed)
+    passed = not failed and not unexpected
+    print(f"\n{'Passed' if passed else 'Failed'} after {(time.monotonic() - began) / 60:.1f} min")
+    return 0 if passed else 1
 
 
 if __name__ == "__main__":
