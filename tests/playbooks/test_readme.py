@@ -36,7 +36,9 @@ def test_the_play_builds_a_cluster_and_saves_a_snapshot(
     (tmp_path / "play.yml").write_text(play)
     controller = LocalCluster(tmp_path)
 
-    assert "changed=3 " in run_commands(controller, "ansible-playbook play.yml")
+    output = run_commands(controller, "ansible-playbook play.yml play.yml")
+    _warnings, first_run, second_run = output.split("PLAY [")
+    assert "changed=3 " in first_run
 
     leader = Api(servers[0].url, json.loads((tmp_path / "init.json").read_text())["root_token"])
     members = leader.request("GET", "sys/storage/raft/configuration").json()["data"]["config"]["servers"]
@@ -45,5 +47,4 @@ def test_the_play_builds_a_cluster_and_saves_a_snapshot(
         assert "state.bin" in snapshot.getnames()
 
     # A server also writes by itself, so the second snapshot may differ.
-    output = run_commands(controller, "ansible-playbook play.yml")
-    assert "changed:" not in output.partition("raft_snapshot]")[0]
+    assert "changed:" not in second_run.partition("raft_snapshot]")[0]

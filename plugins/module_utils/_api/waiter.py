@@ -19,22 +19,15 @@ PAUSE_SHARE = 0.05  # A pause is this share of the time already waited, so polli
 
 
 class Waiter:
-    """A deadline that all waits of one module run share. `timeout` is in seconds. Tests replace `clock` and `sleep`."""
+    """A deadline that all waits of one module run share. `timeout` is in seconds."""
 
-    def __init__(
-        self,
-        timeout: float,
-        clock: t.Callable[[], float] = time.monotonic,
-        sleep: t.Callable[[float], None] = time.sleep,
-    ) -> None:
+    def __init__(self, timeout: float) -> None:
         self.timeout = timeout
-        self._clock = clock
-        self._sleep = sleep
-        self._deadline = clock() + timeout
+        self._deadline = time.monotonic() + timeout
 
     def left(self) -> float:
         """Return the seconds until the deadline, or 0 if it has passed."""
-        return max(0.0, self._deadline - self._clock())
+        return max(0.0, self._deadline - time.monotonic())
 
     def until(
         self,
@@ -50,7 +43,7 @@ class Waiter:
         TimedOut. Its message contains `what`, and either the last value (formatted by `describe`) or the last tolerated
         exception.
         """
-        began = self._clock()
+        began = time.monotonic()
         while True:
             try:
                 value = read()
@@ -64,5 +57,5 @@ class Waiter:
             if self.left() <= 0:
                 reason = f" (last state: {last})" if last else ""
                 raise TimedOut(f"timed out after {self.timeout:g} s waiting for {what}{reason}")
-            pause = FIRST_PAUSE + (self._clock() - began) * PAUSE_SHARE
-            self._sleep(min(pause, LONGEST_PAUSE, self.left()))
+            pause = FIRST_PAUSE + (time.monotonic() - began) * PAUSE_SHARE
+            time.sleep(min(pause, LONGEST_PAUSE, self.left()))

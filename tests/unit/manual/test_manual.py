@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import ast
+import functools
 import pathlib
 import re
 import textwrap
@@ -34,6 +35,7 @@ def anchors(page: pathlib.Path) -> set[str]:
     }
 
 
+@functools.cache
 def string_literals(path: pathlib.Path) -> list[str]:
     """Return the string literals of a Python file, except for its docstrings."""
     nodes = list(ast.walk(ast.parse(path.read_text(encoding="utf-8"))))
@@ -82,9 +84,15 @@ def test_messages_name_existing_sections() -> None:
 def test_troubleshooting_quotes_real_messages() -> None:
     quoted = re.findall(r"(?m)^\| `([^`]+)` \|", prose(ROOT / "docs/operate/troubleshooting.md"))
     sources = [*(ROOT / "node" / "src").rglob("*.py"), *(ROOT / "plugins").rglob("*.py")]
-    messages = "\n".join(literal for path in sources for literal in string_literals(path))
+    texts = {path: path.read_text(encoding="utf-8") for path in sources}
+
+    def is_message(fragment: str) -> bool:
+        words = re.findall(r"\w+", fragment)
+        candidates = (path for path, text in texts.items() if all(word in text for word in words))
+        return any(fragment in literal for path in candidates for literal in string_literals(path))
+
     assert quoted
-    assert [fragment for fragment in quoted if fragment not in messages] == []
+    assert [fragment for fragment in quoted if not is_message(fragment)] == []
 
 
 def test_the_page_on_openbao_shows_the_example_inventory() -> None:

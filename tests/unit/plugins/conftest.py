@@ -12,6 +12,7 @@ from unittest import mock
 import pytest
 from ansible.module_utils import basic
 
+from ansible_collections.holdfast.raft.tests.unit.plugins.fake_clock import Clock
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import Lab, make_tls
 
 FIXTURES = pathlib.Path(__file__).parent / "fixtures"
@@ -68,9 +69,17 @@ def tls(tmp_path_factory: pytest.TempPathFactory) -> pathlib.Path:
 
 
 @pytest.fixture
-def lab(tls: pathlib.Path) -> t.Iterator[Lab]:
+def clock(monkeypatch: pytest.MonkeyPatch) -> Clock:
+    """Give the plugins a clock on which waiting takes no real time."""
+    fake = Clock()
+    fake.install(monkeypatch)
+    return fake
+
+
+@pytest.fixture
+def lab(tls: pathlib.Path, clock: Clock) -> t.Iterator[Lab]:
     """Provide a lab for fake servers, and stop them all afterwards."""
-    place = Lab(tls)
+    place = Lab(tls, clock)
     yield place
     place.stop()
 

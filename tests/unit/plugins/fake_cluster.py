@@ -13,6 +13,7 @@ import base64
 import contextlib
 import dataclasses
 import datetime
+import functools
 import io
 import json
 import math
@@ -28,6 +29,7 @@ import uuid
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 from ansible_collections.holdfast.raft.plugins.module_utils._pki import certificate as pki_certificate
+from ansible_collections.holdfast.raft.tests.unit.plugins.fake_clock import Clock
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_state import Seal, archive
 
 Reply = t.Tuple[int, t.Any]
@@ -160,11 +162,8 @@ class FakeNode:
         self.after_force_unsealable = 0  # How often it rejects the snapshot's keys before accepting them.
         self.server = QuietServer(("127.0.0.1", 0), _handler(self))
         self.server.daemon_threads = True
-        context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-        context.load_cert_chain(lab.tls / f"{certificate}.pem", lab.tls / f"{certificate}.key")
-        if mutual:
-            context.load_verify_locations(lab.tls / "ca.pem")
-            context.verify_mode = ssl.CERT_REQUIRED
+        self.is_direct = certificate == "server" and not mutual  # See direct_requests.py.
+        context = _server_context(lab.tls, certificate, mutual)
         self.server.socket = context.wrap_socket(self.server.socket, server_side=True, do_handshake_on_connect=False)
         self.port = self.server.server_address[1]
         self.url = f"https://127.0.0.1:{self.port}"
@@ -186,12 +185,28 @@ class FakeNode:
         return bool(cluster and not (self.sealed or self.leads or cluster.holdfast or cluster.standby_reads))
 
     def stop(self) -> None:
+        self.is_direct = False
         with contextlib.suppress(OSError):  # It may be stopped already.
             self.server.socket.shutdown(socket.SHUT_RDWR)  # This wakes the server's thread at once.
         self.server.shutdown()
         self.server.server_close()
 
     # Request handlers
+
+    def respond(self, method: str, path: str, headers: t.Any, raw: bytes) -> tuple[int, bytes, dict[str, str]]:
+        """Return the status, the body and the headers of the response. The status 0 closes the connection."""
+        if self.redirect_to:
+            return 307, b"", {"Location": self.redirect_to + path}
+        lacks_token = path != "/v1/sys/internal/ui/mounts" and "X-Vault-Token" not in headers
+        if (self.forwards or lacks_token) and "X-Vault-No-Request-Forwarding" in headers:
+            return 307, b"", {"Location": self.leader()["leader_address"] + path}
+        status, body = self.answer(method, path[len("/v1/") :], headers.get("X-Vault-Token", ""), raw)
+        if status == 307:
+            return 307, b"", {"Location": body}
+        if isinstance(body, bytes):
+            sent = body[: len(body) // 2] if self.cut_download else body
+            return 200, sent, {"Content-Type": "application/gzip"}
+        return status, _encode(status, body), {"Content-Type": "application/json"}
 
     def answer(self, method: str, path: str, token: str, raw: bytes) -> Reply:
         self.requests.append((method, path))
@@ -519,7 +534,7 @@ class FakeNode:
             return 400, [f"could not verify hash file, {text}"]
         if self.cluster.restore_delay:
             self.cluster.index += 1  # Another client writes in the meantime.
-            threading.Timer(self.cluster.restore_delay, self._restore, (parts["state.bin"], key_id)).start()
+            self.lab.clock.after(self.cluster.restore_delay, lambda: self._restore(parts["state.bin"], key_id))
         else:
             self._restore(parts["state.bin"], key_id)
         return 204, None
@@ -549,8 +564,9 @@ class FakeNode:
 class Lab:
     """The fake servers of one test."""
 
-    def __init__(self, tls: pathlib.Path) -> None:
+    def __init__(self, tls: pathlib.Path, clock: Clock | None = None) -> None:
         self.tls = tls
+        self.clock = clock
         self.nodes: dict[str, FakeNode] = {}
 
     def node(self, node_id: str, certificate: str = "server", mutual: bool = False) -> FakeNode:
@@ -581,6 +597,27 @@ class Lab:
             node.stop()
 
 
+def _encode(status: int, body: t.Any) -> bytes:
+    if body is None:
+        return b""
+    if status >= 400:
+        body = {"errors": body}
+    elif "data" in body:
+        body = {"request_id": "r", "lease_id": "", "renewable": False, "lease_duration": 0, **body, "auth": None}
+    return json.dumps(body).encode()
+
+
+@functools.lru_cache(maxsize=8)
+def _server_context(tls: pathlib.Path, certificate: str, mutual: bool) -> ssl.SSLContext:
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.num_tickets = 0
+    context.load_cert_chain(tls / f"{certificate}.pem", tls / f"{certificate}.key")
+    if mutual:
+        context.load_verify_locations(tls / "ca.pem")
+        context.verify_mode = ssl.CERT_REQUIRED
+    return context
+
+
 def _handler(node: FakeNode) -> type[BaseHTTPRequestHandler]:
     class Handler(BaseHTTPRequestHandler):
         protocol_version = "HTTP/1.1"
@@ -589,43 +626,10 @@ def _handler(node: FakeNode) -> type[BaseHTTPRequestHandler]:
 
         def _serve(self) -> None:
             raw = self.rfile.read(int(self.headers.get("Content-Length") or 0))
-            path = self.path.split("?")[0]
-            if node.redirect_to:
-                self._reply(307, b"", {"Location": node.redirect_to + path})
-                return
-            lacks_token = path != "/v1/sys/internal/ui/mounts" and "X-Vault-Token" not in self.headers
-            if (node.forwards or lacks_token) and "X-Vault-No-Request-Forwarding" in self.headers:
-                self._reply(307, b"", {"Location": node.leader()["leader_address"] + path})
-                return
-            status, body = node.answer(self.command, path[len("/v1/") :], self.headers.get("X-Vault-Token", ""), raw)
-            if status == 0:
+            status, body, headers = node.respond(self.command, self.path.split("?")[0], self.headers, raw)
+            if not status:
                 self.close_connection = True
-            elif status == 307:
-                self._reply(307, b"", {"Location": body})
-            elif isinstance(body, bytes):
-                sent = body[: len(body) // 2] if node.cut_download else body
-                self._reply(200, sent, {"Content-Type": "application/gzip"})
-            else:
-                self._reply(status, self._encoded(status, body), {"Content-Type": "application/json"})
-
-        @staticmethod
-        def _encoded(status: int, body: t.Any) -> bytes:
-            if body is None:
-                return b""
-            if status >= 400:
-                body = {"errors": body}
-            elif "data" in body:
-                body = {
-                    "request_id": "r",
-                    "lease_id": "",
-                    "renewable": False,
-                    "lease_duration": 0,
-                    **body,
-                    "auth": None,
-                }
-            return json.dumps(body).encode()
-
-        def _reply(self, status: int, body: bytes, headers: dict[str, str]) -> None:
+                return
             self.send_response(status)
             for name, value in {**headers, "Content-Length": str(len(body))}.items():
                 self.send_header(name, value)

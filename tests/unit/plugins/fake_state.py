@@ -21,6 +21,7 @@ from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
 from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata import multiply
 
+RANDOM = random.Random(0)
 NAMES = {
     "openbao": (
         "core/root-key",
@@ -117,7 +118,7 @@ def varint(number: int) -> bytes:
 def split(secret: bytes, shares: int, threshold: int) -> list[bytes]:
     """Split a secret into Shamir shares over GF(2^8), with the x coordinate as the last byte."""
     polynomials = [[byte, *os.urandom(threshold - 1)] for byte in secret]
-    return [bytes([_at(p, x) for p in polynomials] + [x]) for x in random.sample(range(1, 256), shares)]
+    return [bytes([_at(p, x) for p in polynomials] + [x]) for x in RANDOM.sample(range(1, 256), shares)]
 
 
 def _at(polynomial: t.Sequence[int], x: int) -> int:

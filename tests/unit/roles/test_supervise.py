@@ -15,9 +15,11 @@ import sys
 import typing as t
 
 import pytest
+from framework.processes import PORTS
 from framework.waiting import until
 
 from ansible_collections.holdfast.raft.plugins.module_utils._host.config import environment_file
+from tools.local_cluster import reserve_ports
 
 SUPERVISE = pathlib.Path(__file__).resolve().parents[3] / "roles" / "holdfast_node" / "files" / "supervise.py"
 NOTIFY = """
@@ -39,9 +41,7 @@ while True:
 
 class Supervised:
     def __init__(self, directory: pathlib.Path) -> None:
-        with socket.socket() as probe:
-            probe.bind(("127.0.0.1", 0))
-            self.port = probe.getsockname()[1]
+        self.port, self._reservation = reserve_ports(PORTS, offsets=[0])
         self.run_dir, self.log, self.environment = directory / "run", directory / "log", directory / "environment"
         self.run_dir.mkdir()
         self.server = directory / "server.py"

@@ -17,6 +17,8 @@ POSSESSIVE_GROUP = re.compile(r"(?<![\\(])\)(?:[*+?]|\{[\d,]+\})\+")
 
 def possessive_groups(source: str) -> list[int]:
     """Return the line numbers of string literals with a possessive quantifier on a group."""
+    if not re.search(r"[*+?}]\+", source):  # Most files need no parsing.
+        return []
     literals = [
         node
         for node in ast.walk(ast.parse(source))

@@ -159,7 +159,7 @@ def client(tls: pathlib.Path) -> t.Iterator[Client]:
     context.load_cert_chain(tls / "server.pem", tls / "server.key")
     with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
         server.socket = context.wrap_socket(server.socket, server_side=True)
-        threading.Thread(target=server.serve_forever, daemon=True).start()
+        threading.Thread(target=server.serve_forever, args=[0.01], daemon=True).start()
         yield Client(f"https://127.0.0.1:{server.server_port}", Settings(token="t", ca_cert=str(tls / "ca.pem")))
         server.shutdown()
 
@@ -174,6 +174,7 @@ def surveyed(client: Client) -> tuple[Inventory, dict[str, str]]:
 @pytest.mark.parametrize(
     "path", ["kv/metadata/", "kv/metadata/a", "kv/data/a", "auth/token/lookup-accessor", "sys/audit"]
 )
+@pytest.mark.usefixtures("clock")
 def test_an_error_is_not_an_empty_answer(
     client: Client, monkeypatch: pytest.MonkeyPatch, path: str, status: int
 ) -> None:

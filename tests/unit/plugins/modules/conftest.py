@@ -4,13 +4,16 @@
 from __future__ import annotations
 
 import pathlib
+import tempfile
 
 import pytest
 
+from ansible_collections.holdfast.raft.plugins.module_utils._api import client
 from ansible_collections.holdfast.raft.plugins.module_utils._host import instance
 from ansible_collections.holdfast.raft.plugins.module_utils._raft import membership
 from ansible_collections.holdfast.raft.plugins.modules import raft_preflight
 from ansible_collections.holdfast.raft.tests.unit.plugins.building import IDS, Build
+from ansible_collections.holdfast.raft.tests.unit.plugins.direct_requests import open_session
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import Lab
 
 
@@ -21,12 +24,25 @@ def prompt_autopilot(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.fixture
+def lab(lab: Lab, monkeypatch: pytest.MonkeyPatch) -> Lab:
+    """Provide the lab, with direct requests to its servers. Clear a server's `is_direct` to test its connections."""
+    monkeypatch.setattr(client, "_session", lambda settings: open_session(lab, settings))
+    return lab
+
+
+@pytest.fixture
 def build(lab: Lab, tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> Build:
     monkeypatch.setattr(raft_preflight, "ELECTION_WAIT_S", 0.3)
     return Build(lab, lab.cluster(*IDS), tmp_path)
 
 
+@pytest.fixture(scope="session")
+def command_directories(tmp_path_factory: pytest.TempPathFactory) -> pathlib.Path:
+    """Provide one parent for them, because pytest lists all its directories whenever it creates one."""
+    return tmp_path_factory.mktemp("commands")
+
+
 @pytest.fixture(autouse=True)
-def no_command_of_this_machine(tmp_path_factory: pytest.TempPathFactory, monkeypatch: pytest.MonkeyPatch) -> None:
+def no_command_of_this_machine(command_directories: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Link the server's command into a temporary directory instead of /usr/local/bin."""
-    monkeypatch.setattr(instance, "COMMANDS", str(tmp_path_factory.mktemp("bin")))
+    monkeypatch.setattr(instance, "COMMANDS", tempfile.mkdtemp(dir=command_directories))

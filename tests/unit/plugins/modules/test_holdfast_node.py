@@ -32,21 +32,21 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import La
 TLS = {"cert": "server.pem", "key": "server.key", "ca": "ca.pem"}
 GIVEN = {"version": "1", "extras": [], "path": "", "tls": False, "ca": False}
 # A fake supervise.py that records its calls and rejects a configuration containing the word "broken".
+# It runs hundreds of times, so it imports nothing that Python has not loaded already.
 SUPERVISE = """
-import json, pathlib, sys
+import os, sys
 verb, arguments = sys.argv[1], sys.argv[2:]
-run = pathlib.Path(arguments[arguments.index("--run") + 1])
-with open(run / "calls", "a") as calls: calls.write(verb + "\\n")
+run = arguments[arguments.index("--run") + 1]
+with open(run + "/calls", "a") as calls: calls.write(verb + "\\n")
 configurations = [word.partition("=")[2] for word in arguments if word.startswith("-config=")]
-if any("broken at " + verb in pathlib.Path(path).read_text() for path in configurations):
+if any("broken at " + verb in open(path).read() for path in configurations):
     sys.exit(verb + " failed: it is broken")
-state = run / "state.json"
-if verb == "start":
-    digest = arguments[arguments.index("--hash") + 1]
-    state.write_text(json.dumps({"supervisor": int(PID), "pid": int(PID), "hash": digest}))
-if verb == "stop": state.unlink(missing_ok=True)
-if verb == "again": state.write_text(json.dumps({"supervisor": int(PID), "pid": int(PID), "hash": "again"}))
-print(json.dumps({"changed": True}))
+state = run + "/state.json"
+if verb in ("start", "again"):
+    digest = arguments[arguments.index("--hash") + 1] if verb == "start" else "again"
+    with open(state, "w") as file: file.write('{"supervisor": PID, "pid": PID, "hash": "%s"}' % digest)
+if verb == "stop" and os.path.exists(state): os.unlink(state)
+print('{"changed": true}')
 """
 
 

@@ -3,9 +3,6 @@
 
 from __future__ import annotations
 
-import functools
-import itertools
-import time
 import typing as t
 
 import pytest
@@ -27,13 +24,6 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import Fa
 @pytest.fixture
 def cluster(lab: Lab) -> FakeCluster:
     return lab.cluster("n1", "n2", "n3")
-
-
-@pytest.fixture
-def two_polls_for_the_next_leader(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Limit raft_seal's wait by its number of polls, which does not depend on the machine's load."""
-    readings = itertools.count(step=raft_seal.NEXT_LEADER_TIMEOUT_S * 0.4)
-    monkeypatch.setattr(raft_seal, "Waiter", functools.partial(raft_seal.Waiter, clock=lambda: next(readings)))
 
 
 @pytest.mark.parametrize("error", ["local node not active but active cluster node not found", "context canceled"])
@@ -69,6 +59,13 @@ def test_step_down_transfers_leadership(lab: Lab, cluster: FakeCluster) -> None:
 
 
 def test_step_down_repeats_until_no_named_server_leads(lab: Lab, cluster: FakeCluster) -> None:
+    elect = cluster.elect
+
+    def elect_slowly():
+        lab.clock.elapsed += 0.4
+        elect()
+
+    cluster.elect = elect_slowly
     wish = lab.params(cluster, node_ids=["n1", "n2"], wait_timeout=1)
     with pytest.raises(ModuleFailed, match="leadership keeps moving between n1, n2") as caught:
         run_module(raft_step_down.main, wish)
@@ -117,10 +114,10 @@ def test_step_down_tolerates_stale_autopilot_health(
     for node in set(cluster.members) - {cluster.leader}:
         cluster.members[node].healthy, lab.nodes[node].sealed = False, True
     monkeypatch.setattr(cluster, "reading", lambda: None)
-    began = time.monotonic()
+    began = lab.clock.monotonic()
     with pytest.raises(ModuleFailed, match="no other healthy voter remains to take over"):
         run_module(raft_step_down.main, lab.params(cluster, node_ids=[cluster.leader]), check)
-    assert time.monotonic() - began < 20, "what does not answer is not waited for"
+    assert lab.clock.monotonic() - began < 20, "what does not answer is not waited for"
 
 
 def test_seal_seals_all_servers(lab: Lab, cluster: FakeCluster) -> None:
@@ -171,7 +168,6 @@ def test_a_hung_server_keeps_no_other_from_being_sealed(
 
 
 @pytest.mark.parametrize("vault", [True, False])
-@pytest.mark.usefixtures("two_polls_for_the_next_leader")
 def test_servers_that_only_seal_as_leader_are_sealed_in_turn(
     lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch, vault: bool
 ) -> None:
@@ -217,7 +213,6 @@ def test_seal_warns_about_servers_that_unseal_only_on_restart(
         assert len(said) == 2, "nor does it open when it was sealed before"
 
 
-@pytest.mark.usefixtures("two_polls_for_the_next_leader")
 def test_seal_advises_stopping_servers_that_a_restart_would_unseal(
     lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -193,7 +193,7 @@ def environment_of_modules() -> dict[str, str]:
     return {**os.environ, "PYTHONPATH": os.pathsep.join(path for path in sys.path if path)}
 
 
-@pytest.mark.parametrize("number", range(6))
+@pytest.mark.parametrize("number", [0, *(pytest.param(number, marks=pytest.mark.slow) for number in range(1, 6))])
 def test_two_runs_at_once_lose_nothing(
     node: FakeNode, params: dict[str, t.Any], tmp_path: pathlib.Path, number: int
 ) -> None:

@@ -344,6 +344,7 @@ def test_given_keys_are_verified_without_a_write(lab: Lab) -> None:
 def test_a_cluster_that_is_slow_throughout_is_waited_for(lab: Lab, monkeypatch: pytest.MonkeyPatch) -> None:
     cluster = lab.cluster("n1")
     node = lab.nodes["n1"]
+    node.is_direct = False
     status = node.seal_status
     monkeypatch.setattr(node, "seal_status", lambda: time.sleep(1.2) or status())
     assert run(lab.params(cluster, status_timeout=1, timeout=60))["problems"] == []

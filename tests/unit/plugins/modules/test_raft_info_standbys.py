@@ -41,18 +41,6 @@ FAULTS = [
 ]
 
 
-class Clock(threading.local):
-    """A clock for each thread, which advances only while that thread sleeps."""
-
-    now = 0
-
-    def monotonic(self):
-        return self.now
-
-    def sleep(self, seconds):
-        self.now += seconds
-
-
 def respond(node, path, responses):
     """Let a server give these responses for a path, and then its usual one."""
     usual = node.answer
@@ -68,7 +56,6 @@ def respond(node, path, responses):
 @pytest.fixture
 def cluster(lab, monkeypatch):
     monkeypatch.setattr(standbys, "POLL_INTERVAL_S", 1)
-    monkeypatch.setattr(standbys, "time", Clock())
     monkeypatch.setattr(mounts, "RATE_LIMIT_WAIT_S", 0)
     cluster = lab.cluster("n1", "n2", "n3")
     for node, (path, response) in itertools.product(lab.nodes.values(), HEALTHY.items()):

@@ -2,7 +2,6 @@
 from __future__ import annotations
 
 import pathlib
-import time
 import typing as t
 
 import pytest
@@ -59,7 +58,7 @@ def test_a_lost_host_does_not_use_up_the_time_of_other_voters(lab: Lab, monkeypa
 
     def delayed(client: t.Any) -> int | None:
         if client.url == lab.nodes["n3"].url:
-            time.sleep(0.3)
+            lab.clock.elapsed += 0.3
             return None
         first = client.url == lab.nodes["n2"].url and client.url not in asked
         asked.add(client.url)

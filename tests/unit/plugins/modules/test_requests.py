@@ -3,7 +3,6 @@
 
 from __future__ import annotations
 
-import threading
 import typing as t
 
 import pytest
@@ -171,7 +170,7 @@ def test_a_leader_that_is_being_elected_is_waited_for(lab: Lab) -> None:
     cluster = lab.cluster("n1", "n2", "n3")
     wish = lab.params(cluster, max_trailing_logs=700)
     cluster.leader = ""
-    threading.Timer(1.0, setattr, (cluster, "leader", "n2")).start()
+    lab.clock.after(1, lambda: setattr(cluster, "leader", "n2"))
     assert run_module(raft_autopilot.main, wish)["changed"]
 
 

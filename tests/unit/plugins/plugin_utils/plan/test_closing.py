@@ -4,7 +4,6 @@
 from __future__ import annotations
 
 import dataclasses
-import types
 
 import pytest
 
@@ -60,13 +59,8 @@ def responding(status):
 
 
 @pytest.fixture(autouse=True)
-def pauses(monkeypatch):
-    """Replace the steps' clock with one that only their pauses advance, and provide those."""
-    seconds = []
-    clock = types.SimpleNamespace(monotonic=lambda: sum(seconds), sleep=seconds.append)
-    monkeypatch.setattr(closing, "time", clock)
-    monkeypatch.setattr(show, "time", clock)
-    return seconds
+def pauses(clock):
+    return clock.pauses
 
 
 def begin(playbook, before, planned=None, registered=None, **variables):

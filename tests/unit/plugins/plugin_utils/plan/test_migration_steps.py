@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import contextlib
+import functools
 import itertools
 import os
 import pathlib
@@ -16,6 +17,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._migration import re
 from ansible_collections.holdfast.raft.plugins.module_utils._migration.findings import is_name
 from ansible_collections.holdfast.raft.plugins.module_utils._migration.record import Inventory, Item, pack
 from ansible_collections.holdfast.raft.plugins.plugin_utils import _converter
+from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory import paths
 from ansible_collections.holdfast.raft.plugins.plugin_utils._migration.clusters import Clusters
 from ansible_collections.holdfast.raft.plugins.plugin_utils._migration.record import Record
 from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import migrate_stages
@@ -43,6 +45,8 @@ def controller(monkeypatch):
     clock = types.SimpleNamespace(monotonic=itertools.count(step=60).__next__, sleep=lambda _seconds: None)
     monkeypatch.setattr(migrate_stages, "time", clock)
     monkeypatch.setattr(_converter, "install", lambda _variables: "holdfast")
+    # Each of the many runs would resolve the same paths again.
+    monkeypatch.setattr(paths, "playbook_dir_variants", functools.cache(paths.playbook_dir_variants))
 
 
 class Killed(BaseException):
