@@ -22,6 +22,8 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiEr
 from ansible_collections.holdfast.raft.plugins.module_utils._migration import copy, inventory
 from tools.local_cluster import free_base
 
+pytestmark = pytest.mark.slow
+
 BEGUN = 1_800_000_000
 COUNTS = {"secrets": 5, "mounts": 6, "auth_methods": 1}
 

@@ -13,6 +13,8 @@ from ansible_collections.holdfast.raft.plugins.module_utils._migration.source im
 from ansible_collections.holdfast.raft.plugins.modules import migration_canaries, migration_proof, migration_target
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 
+pytestmark = pytest.mark.slow
+
 RUN, VALUE = "move-1", "a-secret-value"
 POLICIES = "sys/policies/acl"
 RULES = 'path "one/a" { capabilities = ["read"] }'

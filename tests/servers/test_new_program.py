@@ -14,6 +14,8 @@ from ansible_collections.holdfast.raft.plugins.module_utils._host.settings impor
 from ansible_collections.holdfast.raft.plugins.module_utils._upgrade import types
 from ansible_collections.holdfast.raft.plugins.module_utils._upgrade.mounts import Mount, MountSurvey
 
+pytestmark = pytest.mark.slow
+
 
 def check(program, mounts):
     types.check(Settings.of_files(str(program), [], {}), PluginSetup(), mounts, "/proc/self", "The program")

@@ -7,6 +7,8 @@ import pytest
 from framework.oracle import KEY, LATEST, POLICY, TRANSIT, WRITTEN, Listing, Mismatch, Model, Oracle
 from framework.single_server import Api
 
+pytestmark = pytest.mark.slow
+
 SNAPSHOT = "sys/storage/raft/snapshot"
 ALL_PARTS = {"mounts", "policies", "secrets", "transit keys", "tokens", "writes"}
 WIDE_POLICY = 'path "*" { capabilities = ["read"] }'

@@ -14,6 +14,8 @@ from framework import COLLECTIONS
 
 from ansible_collections.holdfast.raft.plugins.callback.brief import CallbackModule
 
+pytestmark = pytest.mark.slow
+
 PLAYBOOK = """
 - name: One at a time
   hosts: all

@@ -21,6 +21,8 @@ from framework.waiting import until
 from ansible_collections.holdfast.raft.plugins.module_utils._host.config import environment_file
 from tools.local_cluster import reserve_ports
 
+pytestmark = pytest.mark.slow
+
 SUPERVISE = pathlib.Path(__file__).resolve().parents[3] / "roles" / "holdfast_node" / "files" / "supervise.py"
 NOTIFY = """
 def notify(text):

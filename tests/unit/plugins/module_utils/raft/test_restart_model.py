@@ -11,6 +11,7 @@ from __future__ import annotations
 import dataclasses
 import typing as t
 
+import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -19,6 +20,8 @@ from ansible_collections.holdfast.raft.plugins.module_utils._checks import prefl
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import Refused
 from ansible_collections.holdfast.raft.plugins.module_utils._raft.planner import check_restart
 from ansible_collections.holdfast.raft.plugins.module_utils._raft.restart_check import ClusterObservation
+
+pytestmark = pytest.mark.slow
 
 
 @dataclasses.dataclass
