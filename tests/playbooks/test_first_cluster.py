@@ -17,7 +17,6 @@ from framework import ROOT
 
 from tools.local_cluster import LocalCluster
 
-pytestmark = pytest.mark.fast
 PAGE = (ROOT / "docs/start/first-cluster.md").read_text()
 
 
