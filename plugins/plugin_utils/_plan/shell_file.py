@@ -17,6 +17,7 @@ import typing as t
 
 HOME = '"$_holdfast_home"'
 FALLBACK_HOME = re.compile(r"^_holdfast_home=.*$", re.MULTILINE)
+ADDRESS = re.compile(r"""^(?:export )?(?:BAO|VAULT)_ADDR=['"]?(https?://[^\s'"]+)""", re.MULTILINE)
 
 FIND_HOME = """\
 # That is only the fallback. zsh and bash know where this file is now, and dash has it open.
@@ -76,6 +77,14 @@ def is_current(path: str, text: str) -> bool:
     except OSError:
         return False
     return FALLBACK_HOME.sub("", stored) == FALLBACK_HOME.sub("", text)
+
+
+def addresses(path: str) -> list[str]:
+    """Return the API addresses that the file sets, or none if it cannot be read."""
+    try:
+        return ADDRESS.findall(pathlib.Path(path).read_text(encoding="utf-8", errors="replace"))
+    except OSError:
+        return []
 
 
 def _export(name: str, value: str) -> str:

@@ -9,9 +9,7 @@ The first two get a temporary key file in place of the saved keys, so nothing ca
 
 from __future__ import annotations
 
-import contextlib
 import os
-import shlex
 import time
 import typing as t
 
@@ -20,7 +18,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._backup.names import
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError, Refused
 from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST
 from ansible_collections.holdfast.raft.plugins.module_utils._secret_files import same_content
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import jobs, leaders, validation
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import jobs, leaders, shell_file, validation
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule, raft_info
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, Options, PlanResult, kept
@@ -104,7 +102,9 @@ def _check_old_cluster(plan: Plan, run_module: RunModule) -> None:
     is_resumed = _is_resumed(plan)
     own_urls = plan.api()["url"]
     retired_urls = [member.url for member in plan.servers(plan.leavers).values()]
-    urls = {*own_urls, *retired_urls, *plan.paths.keys.owners, *_client_urls(plan)}
+    # The last build wrote the shell file, maybe after all of the first hosts were replaced.
+    client_urls = shell_file.addresses(plan.paths.environment)
+    urls = {*own_urls, *retired_urls, *plan.paths.keys.owners, *client_urls}
     if is_resumed:
         urls.difference_update(own_urls)
     nodes = leaders.statuses(run_module, sorted(urls)) if urls else []
@@ -118,14 +118,6 @@ def _check_old_cluster(plan: Plan, run_module: RunModule) -> None:
             f"{', '.join(_hosts_with_data(plan))}: the data directory is not empty. Nothing was changed. The playbook "
             "build or recover_quorum continues from that data. To rebuild all the same, move it aside first"
         )
-
-
-def _client_urls(plan: Plan) -> list[str]:
-    """Return the address in the cluster's shell file. The last build wrote it, maybe after all hosts were replaced."""
-    with contextlib.suppress(OSError, ValueError), open(plan.paths.environment, encoding="utf-8") as stream:
-        words = shlex.split(stream.read(), comments=True)
-        return [word.partition("=")[2] for word in words if word.startswith("VAULT_ADDR=http")]
-    return []
 
 
 def _newest_on_controller(plan: Plan, wanted: str) -> str:

@@ -1,0 +1,30 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Helpers for the tables of guards."""
+
+from __future__ import annotations
+
+import contextlib
+import typing as t
+
+import pytest
+
+from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_store import FileKeyStore
+
+# The playbooks' overrides. Each lifts only the refusals that name it.
+OVERRIDES = dict.fromkeys(
+    ("holdfast_force", "holdfast_take_over", "holdfast_recover_despite_quorum", "holdfast_allow_ephemeral"), True
+)
+
+
+def expecting(error: str) -> t.ContextManager[object]:
+    """Return a context that must raise a RaftError which matches `error`, or nothing if that is empty."""
+    return pytest.raises(RaftError, match=error) if error else contextlib.nullcontext()
+
+
+def record_owners(key_file: object, *urls: str) -> None:
+    """Record whose keys a file has, as raft_bootstrap does."""
+    store = FileKeyStore(str(key_file), allow_ephemeral=True)
+    store.lock()
+    store.claim(urls)
+    store.release()
