@@ -232,11 +232,6 @@ def test_the_module_moves_data_once_and_not_in_check_mode(
     assert not module(state="moved")["changed"]
 
 
-def test_the_module_refuses_to_recover_without_a_copy(module: t.Callable[..., dict[str, t.Any]]) -> None:
-    with pytest.raises(ModuleFailed, match="has no copy of its current data"):
-        module(state="recovered", node_id="n1", address="127.0.0.1:1")
-
-
 @pytest.mark.parametrize("state", ["copied", "moved", "recovered"])
 def test_the_module_leaves_a_running_servers_data_alone(
     module: t.Callable[..., t.Any], tmp_path: pathlib.Path, state: str
@@ -257,3 +252,49 @@ def test_the_module_reports_damage_without_failing(
         [],
         f"{data}/raft/newest is damaged: it has no valid record",
     )
+
+
+def test_the_record_of_a_recovery_is_read_as_it_was_written(module, data, monkeypatch):
+    commands = []
+    monkeypatch.setattr(raft_data.Server, "recover_command", lambda _server, *flags: commands.append(flags))
+    stored = directory.DataDirectory(str(data))
+    stored.keep_copy()
+    options = {"state": "recovered", "node_id": "n1", "address": "127.0.0.1:1", "absent": ["n2", "n9"]}
+    assert module(check=True, **options)["recovery"] is None
+    assert stored.lost_members() == []
+
+    record = {"position": list(as_the_server_reads(data).position), "absent": ["n2", "n9"], "finished": False}
+    for ignore_quorum in (False, True):
+        assert module(ignore_quorum=ignore_quorum, **options)["recovery"] == record
+    assert commands == [("-force",), ("-force", "-ignore-quorum")]
+    assert module(check=True, state="finished")["recovery"] == record
+    assert module(state="finished")["recovery"] == {**record, "finished": True}
+    assert stored.lost_members() == ["n9"], "the log lists n2"
+    stored.write_peers("n1", "127.0.0.1:1")
+    assert stored.lost_members() == ["n2", "n9"]
+
+
+@pytest.mark.parametrize(("terms", "entries"), [(1, 0), (0, 1), (0, 0)])
+def test_a_log_is_copied_only_if_the_server_finds_the_same_end(module, data, monkeypatch, terms, entries):
+    term, index = as_the_server_reads(data).position
+    report = json.dumps({"last_term": term + terms, "last_index": index + entries})
+    monkeypatch.setattr(raft_data.Server, "recover_command", lambda _server: report)
+    if terms or entries:
+        with pytest.raises(ModuleFailed, match="holdfast finds the end of its log"):
+            module(state="copied")
+    else:
+        assert not module(check=True, state="copied")["copy"]
+        assert contents(pathlib.Path(module(state="copied")["copy"])) == contents(data)
+
+
+@pytest.mark.parametrize("copy", ["missing", "outdated", "damaged"])
+def test_a_recovery_needs_a_current_copy(module, data, copy):
+    stored = directory.DataDirectory(str(data))
+    if copy == "outdated":
+        stored.write_record({"position": [1, 1], "absent": [], "finished": False}, stored.move_aside())
+        write_log(data, size=2)
+    elif copy == "damaged":
+        pathlib.Path(stored.keep_copy(), "raft", "newest").unlink()
+    for ignore_quorum in (False, True):
+        with pytest.raises(ModuleFailed, match="has no copy of its current data"):
+            module(state="recovered", node_id="n1", address="127.0.0.1:1", ignore_quorum=ignore_quorum)

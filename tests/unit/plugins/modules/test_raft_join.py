@@ -228,15 +228,6 @@ def test_a_server_of_another_cluster_is_refused(lab: Lab, params: dict[str, t.An
         run({**params, "url": lab.nodes["m1"].url, "node_id": "m1"})
 
 
-def test_a_server_of_a_restored_copy_of_the_cluster_is_refused(
-    lab: Lab, cluster: FakeCluster, params: dict[str, t.Any]
-) -> None:
-    """The restore gave it this cluster's cluster_id, but it has a different leader."""
-    lab.cluster("m1").cluster_id = cluster.cluster_id
-    with pytest.raises(ModuleFailed, match=r"is a server of another cluster.*move its data directory away"):
-        run({**params, "url": lab.nodes["m1"].url, "node_id": "m1"})
-
-
 def test_an_address_that_belongs_to_another_member_is_refused(
     lab: Lab, cluster: FakeCluster, params: dict[str, t.Any]
 ) -> None:

@@ -9,6 +9,7 @@ import typing as t
 
 import pytest
 
+from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import present
 from ansible_collections.holdfast.raft.plugins.modules import holdfast_pki, raft_info, raft_preflight
 from ansible_collections.holdfast.raft.tests.unit.plugins.building import IDS, LEADER_LAST, Build
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
@@ -128,8 +129,8 @@ def test_certificates_that_are_due_are_detected(build: Build, tmp_path: pathlib.
     assert "days" in build.refused()
 
 
-@pytest.mark.parametrize("records", [0, 2000])
-def test_another_clusters_keys_are_detected_before_the_first_restart(build: Build, records: int) -> None:
+@pytest.mark.parametrize(("records", "force"), [(0, True), (2000, False)])
+def test_another_clusters_keys_are_detected_before_the_first_restart(build: Build, records: int, force: bool) -> None:
     """Otherwise the first server would restart and stay sealed."""
     seal = Seal.make(5, 3)
     rest = b"".join(record(f"logical/{number:05}", b"x" * 4000) for number in range(records))
@@ -138,7 +139,18 @@ def test_another_clusters_keys_are_detected_before_the_first_restart(build: Buil
     build.pending()
     assert build.run()["restarting"] == LEADER_LAST
     build.keep({"keys_base64": Seal.make(5, 3).shares, "root_token": build.cluster.token})
+    build.options["force_seal"] = force
     assert "do not open the cluster's root key" in build.refused()
+
+
+def test_a_restart_needs_force_if_the_leader_fails_to_send_a_snapshot(build: Build, monkeypatch) -> None:
+    monkeypatch.setattr(present, "RETRY_DELAY_S", 0)
+    monkeypatch.setattr(build.lab.nodes["n1"], "_snapshot", lambda *_arguments: (500, ["the disk is full"]))
+    build.pending()
+    with pytest.raises(ModuleFailed, match="cannot be verified before a restart"):
+        build.run()
+    build.options["force_seal"] = True
+    assert build.run()["restarting"] == LEADER_LAST
 
 
 def test_keys_that_cannot_be_verified_are_accepted(build: Build) -> None:

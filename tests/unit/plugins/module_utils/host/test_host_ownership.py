@@ -20,17 +20,25 @@ def test_another_clusters_server_stays() -> None:
     text = configuration("http://127.0.0.1:1", 'a "b"').replace('"a "b""', r'"a \"b\""')
     for only in (owner.CLUSTER, owner.LEFT):
         assert "belongs to the cluster" in owner.reason_to_keep(text, only, "other", running=True)
+        assert "belongs to the cluster" in owner.reason_to_keep(text, only, "other", running=False)
         assert owner.reason_to_keep(text, only, 'a "b"', running=True) == "", "it does not answer"
     assert owner.reason_to_keep(text, owner.ANY, "other", running=True) == ""
     assert owner.reason_to_keep("", owner.LEFT, "other", running=False) == "", "there is no server"
 
 
 def test_a_member_stays_until_it_has_left(lab: Lab, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(owner, "REMOVAL_TIMEOUT_S", 0.6)
-    cluster = lab.cluster("n1")
-    cluster.holdfast = True
-    text = configuration(lab.nodes["n1"].url, "one")
-    assert "is a member" in owner.reason_to_keep(text, owner.LEFT, "one", running=True)
-    assert owner.reason_to_keep(text, owner.CLUSTER, "one", running=True) == ""
-    lab.nodes["n1"].removed = True
-    assert owner.reason_to_keep(text, owner.LEFT, "one", running=True) == ""
+    monkeypatch.setattr(owner, "REMOVAL_TIMEOUT_S", 0)
+    node = lab.node("n1")
+    text = configuration(node.url, "one")
+    member = {"initialized": True, "sealed": False, "removed_from_cluster": False}
+    for status, only, running, stays in (
+        (member, owner.LEFT, True, True),
+        ({**member, "sealed": True}, owner.LEFT, True, True),
+        ({**member, "removed_from_cluster": True}, owner.LEFT, True, False),
+        ({**member, "initialized": False}, owner.LEFT, True, False),
+        ({"initialized": True}, owner.LEFT, True, False),  # OpenBao never learns of its removal.
+        (member, owner.LEFT, False, False),  # Another server has its port.
+        (member, owner.CLUSTER, True, False),
+    ):
+        monkeypatch.setattr(node, "seal_status", status.copy)
+        assert ("is a member" in owner.reason_to_keep(text, only, "one", running)) == stays, (status, only, running)

@@ -13,13 +13,14 @@ from hypothesis import strategies as st
 from ansible_collections.holdfast.raft.plugins.module_utils._api.models import ClusterView, Server
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import Refused
 from ansible_collections.holdfast.raft.plugins.module_utils._raft.planner import Step, after, next_step, plan
+from ansible_collections.holdfast.raft.tests.unit.plugins.guards import expecting
 
 IDS = [f"n{number}" for number in range(1, 8)]
 
 
-def server(node_id: str, role: str = "voter", healthy: bool = True, leader: bool = False) -> Server:
+def server(node_id: str, role: str = "voter", healthy: bool | None = True, leader: bool = False) -> Server:
     return Server(
-        node_id, f"{node_id}:8201", role == "voter", leader, healthy or leader, permanent_non_voter=role == "non_voter"
+        node_id, f"{node_id}:8201", role == "voter", leader, leader or healthy, permanent_non_voter=role == "non_voter"
     )
 
 
@@ -27,7 +28,7 @@ def view(*servers: Server) -> ClusterView:
     return ClusterView(tuple(sorted(servers, key=lambda s: s.node_id)))
 
 
-def three(**healthy: bool) -> ClusterView:
+def three(**healthy: bool | None) -> ClusterView:
     return view(*(server(i, leader=i == "n1", healthy=healthy.get(i, True)) for i in ("n1", "n2", "n3")))
 
 
@@ -164,41 +165,48 @@ def test_role_changes_are_planned() -> None:
     assert plan(seen, {"n1": "non_voter"}) == [Step("transfer", "n1"), Step("demote", "n1")]
 
 
-@pytest.mark.parametrize(
-    ("seen", "wanted", "text"),
-    [
-        (view(server("n1", leader=True)), {"n1": "absent"}, "last voter"),
-        (view(server("n1", leader=True), server("n2", "learner")), {"n1": "absent"}, "last voter"),
-        (three(n2=False, n3=False), {"n2": "absent"}, "not a quorum"),
-        (three(n2=False), {"n3": "absent"}, "after remove of n3 only 1 of 2"),
-        (three(n2=False), {"n3": "non_voter"}, "after demote of n3"),
-        (three(n2=False), {"n1": "absent"}, "after remove of n1 only 1 of 2"),
-        (three(), {"n1": "absent", "n2": "absent", "n3": "absent"}, "last voter"),
-    ],
-)
-def test_unsafe_plans_are_refused(seen: ClusterView, wanted: dict[str, str], text: str) -> None:
-    with pytest.raises(Refused, match=text):
-        plan(seen, wanted)
-
-
-def test_force_overrides_the_quorum_check_but_never_removes_the_last_voter() -> None:
-    assert plan(three(n2=False), {"n3": "absent"}, force=True) == [Step("remove", "n3")]
-    with pytest.raises(Refused, match="last voter"):
-        plan(view(server("n1", leader=True)), {"n1": "absent"}, force=True)
-
-
-def test_unknown_health_does_not_count_as_healthy() -> None:
-    seen = view(server("n1", leader=True), *(dataclasses.replace(server(i), healthy=None) for i in ("n2", "n3")))
-    with pytest.raises(Refused, match="known to be healthy"):
-        plan(seen, {"n3": "absent"})
-
-
-def test_the_leader_is_not_removed_without_a_successor() -> None:
-    seen = view(server("n1", leader=True), server("n2"), dataclasses.replace(server("n3"), healthy=False))
-    with pytest.raises(Refused, match=r"after demote|no other healthy voter|after remove"):
-        plan(seen, {"n1": "absent", "n2": "non_voter"})
-
-
 def test_unknown_servers_are_left_alone() -> None:
     assert plan(three(), {"n9": "absent"}) == []
     assert plan(three(), {"n2": "voter"}) == []
+
+
+ALONE = view(server("n1", leader=True))
+UNKNOWN = "cannot be known to be healthy"
+NO_SUCCESSOR = "no other healthy voter"
+
+
+@pytest.mark.parametrize(
+    ("members", "wanted", "error", "error_with_force"),
+    [
+        (three(n3=False), {"n3": "absent"}, "", ""),
+        (three(n3=None), {"n3": "absent"}, "", ""),
+        (three(n2=False), {"n3": "absent"}, "after remove of n3 only 1 of 2", ""),
+        (three(n2=False), {"n3": "non_voter"}, "after demote of n3", ""),
+        (three(n2=False), {"n1": "absent"}, "after remove of n1 only 1 of 2", ""),
+        (three(n2=False), {"n1": "absent", "n3": "non_voter"}, "after demote of n3", NO_SUCCESSOR),
+        (three(n2=None), {"n3": "absent"}, UNKNOWN, ""),
+        (three(n2=None), {"n3": "non_voter"}, UNKNOWN, ""),
+        (three(n2=None, n3=None), {"n3": "absent"}, UNKNOWN, ""),
+        (three(n2=False, n3=False), {"n2": "absent"}, "only 1 of 3 voters", ""),
+        (three(n2=False, n3=False), {"n1": "absent"}, NO_SUCCESSOR, NO_SUCCESSOR),
+        (three(n2=None, n3=None), {"n1": "non_voter"}, UNKNOWN, UNKNOWN),
+        (three(n2=None, n3=None).having(server("n4", "non_voter")), {"n4": "absent"}, "", ""),
+        (three(n2=False).having(server("n4", "non_voter")), {"n3": "absent"}, "only 1 of 2", ""),
+        (three(n2=False).having(server("n4", "non_voter")), {"n3": "absent", "n4": "voter"}, "", ""),
+        (ALONE.having(server("n2", healthy=False)), {"n2": "absent"}, "only 1 of 2 voters", ""),
+        (ALONE.having(server("n2", healthy=None)), {"n2": "absent"}, UNKNOWN, ""),
+        (ALONE, {"n1": "absent"}, "last voter", "last voter"),
+        (ALONE, {"n1": "non_voter"}, "last voter", "last voter"),
+        (ALONE.having(server("n2", "learner")), {"n1": "absent"}, "last voter", "last voter"),
+        (three(), dict.fromkeys(IDS, "absent"), "last voter", "last voter"),
+        (three(), {"n4": "voter"}, "not a member", "not a member"),
+        (three().having(server("n4", "non_voter", healthy=False)), {"n4": "voter"}, "is not promoted", ""),
+        # Autopilot gives it the vote only once it is healthy.
+        (three().having(server("n4", "non_voter", healthy=None)), {"n4": "voter"}, "", ""),
+    ],
+)
+def test_which_changes_are_safe(members, wanted, error, error_with_force):
+    with expecting(error):
+        assert plan(members, wanted)
+    with expecting(error_with_force):
+        assert plan(members, wanted, force=True)

@@ -128,3 +128,23 @@ def test_an_uncertain_match_is_refused(name: str) -> None:
 def test_removed_servers_that_keep_responding_are_reported(product: str, lingers: bool) -> None:
     found = leaving(VIEW, answers(4, product=product), SAME, [host("sec-4", 4)], True)
     assert found.answering == (("https://10.0.0.4:8200",) if lingers else ())
+
+
+@pytest.mark.parametrize(
+    ("status", "healthy", "known_id", "is_certain"),
+    [
+        ({"error": "refused"}, True, "ours", True),
+        ({"error": "refused"}, None, "ours", False),
+        ({"error": "timed out"}, True, "ours", False),
+        ({"cluster_id": "theirs"}, None, "ours", True),
+        ({"cluster_id": "theirs"}, True, "", False),
+        ({"cluster_id": "ours"}, True, "ours", False),
+        ({"cluster_id": "", "sealed": True}, True, "ours", False),
+    ],
+)
+def test_an_unmatched_host_must_be_known_to_be_no_member(status, healthy, known_id, is_certain):
+    view = VIEW.having(Server("sec-5", "10.0.0.5:8201", True, healthy=healthy))
+    nodes = {**answers(1, cluster_id=known_id), **answers(9, **status)}
+    wanted = [*SAME, host("x", 9)]
+    assert bool(leaving(view, nodes, wanted, [], only=False).problem) != is_certain
+    assert not leaving(view, nodes, wanted, [host("sec-4", 4)], only=True).problem

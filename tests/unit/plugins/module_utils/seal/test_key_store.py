@@ -18,6 +18,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import KeySt
 from ansible_collections.holdfast.raft.plugins.module_utils._seal import key_store
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import shares_in
 from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_store import CommandKeyStore, FileKeyStore
+from ansible_collections.holdfast.raft.tests.unit.plugins.guards import expecting
 
 ANSWER = json.dumps({"keys": ["aa", "bb"], "keys_base64": ["qg==", "uw=="], "root_token": "s.root"}).encode()
 
@@ -244,5 +245,25 @@ def test_one_run_at_a_time_with_a_command(vault: list[str], monkeypatch: pytest.
 
 @pytest.mark.parametrize("argv", [["/bin/false"], ["/bin/true"], ["/no/such/program"]])
 def test_a_command_that_does_not_store_data_is_refused(argv: list[str]) -> None:
+    store = CommandKeyStore(argv)
     with pytest.raises(KeyStoreError):
-        CommandKeyStore(argv).prepare()
+        store.prepare()
+    store.release()  # Other test runs on this machine lock the same program.
+
+
+@pytest.mark.parametrize(("step", "error"), [("prepare", "did not read back"), ("keep", "only part of the response")])
+def test_a_short_write_is_noticed(tmp_path, monkeypatch, step, error):
+    store = FileKeyStore(str(tmp_path / "init.json"))
+    write = os.pwrite
+
+    def write_a_part(descriptor, data, offset):
+        is_cut = step == "prepare" or data == ANSWER
+        return write(descriptor, data[:9] if is_cut else data, offset)
+
+    monkeypatch.setattr(os, "pwrite", write_a_part)
+    with expecting(error):
+        store.prepare()
+        store.keep(ANSWER)
+    store.abandon()
+    store.release()
+    assert store.read() is None

@@ -4,7 +4,6 @@
 from __future__ import annotations
 
 import contextlib
-import json
 
 import pytest
 
@@ -13,6 +12,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftE
 from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.cache import DEFAULT_CACHE, prepare_cache
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import jobs, validation
 from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import runner
+from ansible_collections.holdfast.raft.tests.unit.plugins.guards import record_owners
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import URLS, Servers, plan
 
 LOST = "/runner/lost"
@@ -98,8 +98,9 @@ def test_a_generated_secret_must_persist(job, tmp_path, playbook, allowed, initi
         ("staging", "theirs", OTHERS, "", True),
     ],
 )
-def test_the_home_of_another_cluster_is_refused(job, tmp_path, name, marked_id, addresses, present_id, refused):
-    (tmp_path / "cluster.json").write_text(json.dumps({"name": name, "cluster_id": marked_id, "servers": addresses}))
+def test_the_home_of_another_cluster_is_refused(job, name, marked_id, addresses, present_id, refused):
+    hosts = {"marked": {"holdfast_node_api_addr": addresses[0]}}
+    jobs.mark_home(job("build", hosts=hosts, holdfast_cluster_name=name), servers(True, marked_id))
     jobs.check_home(job("seal"), Servers())
     with outcome(refused, "belongs to another cluster"):
         jobs.check_home(job("snapshot"), servers(bool(present_id), present_id))
@@ -138,9 +139,9 @@ def test_an_empty_second_home_is_refused(job, tmp_path, playbook, given, file, i
 def test_a_running_cluster_of_the_same_name_keeps_its_home(job, tmp_path, marked, ours, theirs, refused):
     (tmp_path / "env").touch()
     if marked:
-        (tmp_path / "cluster.json").write_text(json.dumps({"name": "holdfast", "cluster_id": "a", "servers": OTHERS}))
+        jobs.mark_home(job("build", hosts={"other": {}}), servers(True, "a"))
     else:
-        (tmp_path / "keys.lock").write_text(OTHERS[0])
+        record_owners(tmp_path / "keys", *OTHERS)
         (tmp_path / "keys").touch()
     with outcome(refused, "belongs to another cluster"):
         jobs.check_home(

@@ -9,11 +9,14 @@ import typing as t
 import pytest
 
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import first_error
-from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import plan
+from ansible_collections.holdfast.raft.plugins.plugin_utils._steps.runner import run_step
+from ansible_collections.holdfast.raft.tests.unit.plugins.guards import OVERRIDES, expecting
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import Servers, plan
 
 SAME = {"a": {"holdfast_node_id": "x"}, "b": {"holdfast_node_id": "x"}}
 ROTATE = {"holdfast_rotate_seal_key": "yes", "holdfast_seal": {"static": {}}}
 STORED = {"holdfast_restore_from": "latest", "holdfast_snapshot_schedule": {"to": "/mnt/backups"}}
+KEYS_IN_STATE = {"holdfast_state_dir": "/state", "holdfast_old_keys_dir": "/state/keys"}
 ROWS: list[tuple[str, dict[str, t.Any], str]] = [
     ("build", {}, ""),
     ("build", {"limit": ["n1"]}, ""),
@@ -93,6 +96,19 @@ ROWS: list[tuple[str, dict[str, t.Any], str]] = [
         {"holdfast_confirm": "holdfast", "holdfast_state_dir": "/home/ada", "holdfast_snapshot_file": "/srv/a.snap"},
         "",
     ),
+    ("decommission", {"holdfast_confirm": "other"}, "would be gone for good"),
+    ("decommission", {"holdfast_confirm": True}, "would be gone for good"),
+    ("decommission", {"holdfast_confirm": "holdfast", "holdfast_service": "vault"}, "holdfast_service=vault"),
+    ("decommission", {"holdfast_confirm": "holdfast", **KEYS_IN_STATE}, "/state/keys would go with"),
+    ("clean", {"holdfast_clean": "holdfast", **KEYS_IN_STATE}, "/state/keys would go with"),
+    ("clean", {"holdfast_clean": "holdfast", **KEYS_IN_STATE, "holdfast_old_keys_dir": "/state-keys"}, ""),
+    ("clean", {"holdfast_clean": "holdfast", "holdfast_service": "vault"}, "holdfast_service=vault"),
+    ("clean", {"holdfast_clean": "other"}, "would be lost"),
+    ("clean", {"holdfast_clean": True}, "would be lost"),
+    ("clean", {"holdfast_confirm": "holdfast"}, "would be lost"),
+    ("restore", {"holdfast_snapshot_file": __file__, "holdfast_confirm": "holdfast"}, ""),
+    ("configure", {"holdfast_config_prune": "sys/policies/acl"}, "would delete everything below"),
+    ("configure", {"holdfast_config_prune": "sys/policies/acl", "holdfast_config": []}, ""),
     ("status", {"hosts": {"a": {}}}, ""),
 ]
 
@@ -102,6 +118,13 @@ def test_invalid_input_is_refused(playbook: str, given: dict[str, t.Any], text: 
     found = first_error(plan(playbook, **given))
     assert text in found
     assert bool(found) == bool(text)
+    assert first_error(plan(playbook, **given, **OVERRIDES)) == found
+
+
+def test_earlier_snapshots_are_protected_without_a_last_one(tmp_path: pathlib.Path) -> None:
+    paths = {"holdfast_state_dir": str(tmp_path.parent), "holdfast_snapshot_dir": str(tmp_path)}
+    run = plan("decommission", holdfast_confirm="holdfast", holdfast_backup=False, **paths, **OVERRIDES)
+    assert f"The snapshots in {tmp_path}/ would go" in first_error(run)
 
 
 def test_the_newest_snapshot_is_named(tmp_path: pathlib.Path) -> None:
@@ -125,3 +148,10 @@ def test_a_build_without_the_password_of_its_token_is_refused(tmp_path: pathlib.
     paths = {"holdfast_secrets_dir": str(tmp_path), "holdfast_pki_dir": str(tmp_path)}
     assert "cannot be decrypted" in first_error(plan("build", **paths))
     assert not first_error(plan("build", holdfast_token="s.other", **paths))
+
+
+@pytest.mark.parametrize("playbook", ["clean", "decommission", "rebuild", "recover_quorum"])
+def test_the_first_step_applies_the_rules(playbook: str) -> None:
+    run = plan(playbook, **OVERRIDES)
+    with expecting("o confirm, set"):
+        run_step(run, run.playbook.first_step, {}, Servers())

@@ -78,6 +78,12 @@ DECISIONS = {
         "a",
         "finished a - c",
     ),
+    "the old side's log was moved aside": (
+        [log("a", 3, 110, **record("", True)), empty("b", old_position=Position(9, 500)), lost("c")],
+        "",
+        "recover a b c",
+    ),
+    "the survivor was wiped": ([empty("a", peers_pending=True, **record("b")), log("b")], "", "recover b a c"),
     "a second loss": ([log("a", 3, 110, **record("d", True)), lost("b"), lost("c")], "", "recover a - bc"),
     "a second loss after an interruption": (
         [log("a", 3, 110, FIVE, **record()), log("b", 4, 120, FIVE)],
@@ -201,6 +207,9 @@ def old(name: str, **more: t.Any) -> Host:
         pytest.param([old("a"), old("b"), *RECOVERED], "c", "rejoin", "ab", "", id="the old side is sealed"),
         pytest.param([old("a"), lost("b"), *RECOVERED], "c", "rejoin", "a", "b", id="one is still lost"),
         pytest.param([empty("a"), old("b"), *RECOVERED], "c", "rejoin", "b", "", id="an interrupted return"),
+        pytest.param([empty("a", damage="broken"), old("b"), *RECOVERED], "c", "rejoin", "ab", "", id="damaged data"),
+        pytest.param([empty("a"), empty("b"), *RECOVERED], "c", "rejoin", "", "", id="both are wiped"),
+        pytest.param([log("a", members="abCD"), RECOVERED[0], lost("d")], "", "recover", "a", "bd", id="an older log"),
         pytest.param([old("a", lost=True), *RECOVERED], "ac", "rejoin", "a", "b", id="a retired host leads"),
         pytest.param([lost("a"), lost("b"), *RECOVERED], "c", "finished", "", "ab", id="none is back"),
         pytest.param([old("a", lost=True), RECOVERED[0], lost("d")], "", "recover", "a", "bd", id="a second recovery"),
@@ -222,10 +231,18 @@ def test_the_recovered_side_survives_the_old_members(hosts, leaders, stage, empt
         ([old("a"), log("c", members="c")], "ac", "no record of a recovery shows"),
         ([log("a", members="a", **record("cd", finished=True)), *RECOVERED], "ac", "no record of a recovery shows"),
         ([old("a"), old("b"), RECOVERED[0], lost("d")], "", "An earlier recovery has left out a, b"),
+        ([old("a", initializes_itself=True), *RECOVERED], "c", "of a has an initialize block"),
+        ([old("a", free=-1), *RECOVERED], "c", "a needs 1 MiB more"),
+        ([old("a"), *RECOVERED], "cd", "no record of a recovery shows"),
+        ([old("a"), *RECOVERED], "cx", "no record of a recovery shows"),
+        ([old("a"), *RECOVERED], "x", "x is its leader"),
+        ([log("a", 3, 110, "abCD"), RECOVERED[0], lost("d")], "", "An earlier recovery has left out a"),
+        ([log("a", members="a", **record()), empty("b", initializes_itself=True)], "a", "an initialize block"),
         ([old("a", cluster_id="other"), *RECOVERED], "c", "data of different clusters"),
         ([log("a", members="acd"), RECOVERED[0], log("d", members="acd")], "d", "needs no recovery"),
     ],
 )
 def test_no_data_is_moved_unless_the_old_side_is_certain(hosts, leaders, error):
-    with pytest.raises(Refused, match=error):
-        decide_among(hosts, list(leaders), despite_quorum=False)
+    for despite_quorum in (False, True):
+        with pytest.raises(Refused, match=error):
+            decide_among(hosts, list(leaders), despite_quorum)

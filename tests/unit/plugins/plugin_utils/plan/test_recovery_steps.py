@@ -11,6 +11,7 @@ import contextlib
 import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.tests.unit.plugins.guards import OVERRIDES
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import Servers, plan, step
 
 NAMES = ("n1", "n2", "n3", "n4", "n5")
@@ -221,8 +222,10 @@ def test_only_a_managed_host_gets_a_new_server(variables, starting):
     ],
 )
 def test_an_unsafe_recovery_is_refused(variables, reports, message):
-    with pytest.raises(RaftError, match=f"{message}.*Nothing was changed"):
-        Recovery(variables, **reports).plan()
+    overrides = {**OVERRIDES, "holdfast_recover_despite_quorum": not message.startswith("a quorum")}
+    for run_variables in (variables, {**variables, **overrides}):
+        with pytest.raises(RaftError, match=f"{message}.*Nothing was changed"):
+            Recovery(run_variables, **reports).plan()
 
 
 @pytest.mark.parametrize(
@@ -262,8 +265,9 @@ def test_the_survivor_must_be_able_to_start(seen, message):
     ],
 )
 def test_the_running_servers_can_forbid_a_recovery(statuses, message):
-    with pytest.raises(RaftError, match=message):
-        Recovery(n2=empty() if statuses.get("n2") == {} else data()).plan(**statuses)
+    for overrides in ({}, OVERRIDES):
+        with pytest.raises(RaftError, match=message):
+            Recovery(overrides, n2=empty() if statuses.get("n2") == {} else data()).plan(**statuses)
 
 
 @pytest.mark.parametrize(
@@ -471,3 +475,13 @@ def test_the_end_confirms_the_members_and_their_addresses(members, answering, er
 def test_each_warning_is_shown_once(check_mode):
     found = Recovery({"check_mode": check_mode}).plan()
     assert [warning in found["survivors"] for warning in found["recovery_warnings"]] == [check_mode] * 2
+
+
+def test_only_the_returning_members_get_roles():
+    recovered = voters("n1", "n2")
+    logs = {"n1": data(members=recovered, recovery=FINISHED), "n2": data(members=recovered)}
+    run = Recovery({"holdfast_remove": "n5"}, **logs, n3=data(9, 900), n4=empty())
+    run.hosts["n4"]["holdfast_node_non_voter"] = True
+    assert run.plan(n1={"is_leader": True})["emptied"] == ["n3"]
+    joins = run.verify(voters("n1", "n2", "n3", "added-since"))
+    assert (joins["voters"], joins["non_voters"]) == (["n3"], ["n4"])

@@ -15,6 +15,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation imp
 from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import failover, switchover
 from ansible_collections.holdfast.raft.plugins.plugin_utils._steps.runner import run_step
 from ansible_collections.holdfast.raft.tests.unit.plugins import clusters
+from ansible_collections.holdfast.raft.tests.unit.plugins.guards import OVERRIDES, expecting
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import JUDGED, Servers, members, plan, step
 
 ZONES = {"n1": "east", "n2": "west", "n3": "west"}
@@ -86,6 +87,12 @@ def test_a_switchover_has_all_roles_in_one_plan(variables):
     [
         ({}, "set holdfast_active_zone=east there"),
         ({"holdfast_confirm": "other"}, "holdfast_confirm=holdfast"),
+        ({"holdfast_confirm": "other", "check_mode": True}, "holdfast_confirm=holdfast"),
+        ({**CONFIRMED, "cluster": {"observed": {"view": None}}}, "the membership cannot be read"),
+        ({**CONFIRMED, "cluster": {"hosts": ["n1", "n2"]}}, "the member n3 is not in this run"),
+        ({**CONFIRMED, "cluster": {"n3": clusters.LOST}}, "n3 is sealed or stopped"),
+        ({**CONFIRMED, "cluster": {"n1": {"member": {"healthy": None}}}}, "n1 is behind"),
+        ({**CONFIRMED, "cluster": {"hosts": ["n1"]}}, "no host of the active zone"),
         ({**CONFIRMED, "playbook": "grow"}, "run the playbook build"),
         ({**CONFIRMED, "limit": ["n2", "n3"]}, "without --limit"),
         ({**CONFIRMED, "cluster": {"n3": clusters.SEALED}}, "n3 is sealed"),
@@ -112,7 +119,8 @@ def test_a_sealed_cluster_does_not_switch_over_unconfirmed():
 
 def test_vault_community_has_no_active_zone():
     with pytest.raises(RaftError, match="only in its Enterprise edition"):
-        build({"product": "Vault", "versions": ["2.0.1"]})
+        build({"product": "Vault", "versions": ["2.0.1"]}, **OVERRIDES)
+    assert build({"product": "Vault", "versions": ["2.0.1+ent"]})["non_voters"] == ["n1"]
 
 
 @pytest.mark.parametrize(
@@ -122,7 +130,7 @@ def test_vault_community_has_no_active_zone():
 def test_build_neither_starts_nor_follows_an_old_member(active, preflight, limit):
     hosts = sites(active, n1=inspected(), n2=inspected(lost_members=["n1"]))
     with pytest.raises(RaftError, match="n1: no longer in the cluster"):
-        build(preflight, hosts=hosts, limit=limit)
+        build(preflight, hosts=hosts, limit=limit, **OVERRIDES, **CONFIRMED)
 
 
 @pytest.mark.parametrize(("active", "limit"), [("", ["n2", "n3"]), ("west", ["n3"])])
@@ -192,7 +200,10 @@ def fence(ports=(8201, 8201), firewalled=(), cluster_id="", active="west", **var
     return failover.hosts_to_fence(run, *survivors(cluster_id=cluster_id), addresses, firewalled)
 
 
-@pytest.mark.parametrize("options", [{}, {"ports": (8301, 8201)}, {"firewalled": ["n2"]}])
+@pytest.mark.parametrize(
+    "options",
+    [{}, {"ports": (8301, 8201)}, {"firewalled": ["n2"]}, {**OVERRIDES, "holdfast_force": False}, {"check_mode": True}],
+)
 def test_every_survivor_of_openbao_needs_a_fence(options):
     with pytest.raises(RaftError, match="n3 back, and all writes since the failover are lost"):
         fence(**options)
@@ -229,12 +240,6 @@ def test_a_survivor_of_the_old_zone_gives_up_its_vote():
     assert failover.voters(plan(hosts=sites()), list(ZONES), "n1") == ["n2", "n3"]
 
 
-def test_an_outdated_inventory_does_not_take_the_old_site_back():
-    hosts, _decision = survivors(non_voter=True)
-    with pytest.raises(RaftError, match="Set it to west"):
-        failover.check_return(plan(hosts=sites("east")), hosts, Decision("rejoin", hosts[0], (), ()), ["n3"])
-
-
 def test_the_lag_of_each_standby_is_shown():
     evidence = clusters.evidence(
         controller={"active_zone": "east"},
@@ -248,3 +253,33 @@ def test_the_lag_of_each_standby_is_shown():
 def test_the_lost_site_is_not_unsealed():
     result = run_step(plan("unseal", hosts=sites(), holdfast_remove="n1"), "read", {}, Servers())
     assert result["play_urls"] == [clusters.URL["n2"], clusters.URL["n3"]]
+
+
+@pytest.mark.parametrize(
+    ("active", "stage", "leader", "non_voter", "error"),
+    [
+        ("east", "rejoin", "n2", True, "Set it to west"),
+        ("west", "rejoin", "n2", False, ""),
+        ("east", "rejoin", "n3", True, ""),  # It leads the old side.
+        ("east", "continue", "n2", True, ""),
+        ("", "rejoin", "n2", True, ""),
+    ],
+)
+def test_an_outdated_inventory_does_not_take_the_old_site_back(active, stage, leader, non_voter, error):
+    hosts, decision = survivors(non_voter=non_voter)
+    decision = dataclasses.replace(decision, stage=stage)
+    for overrides in ({}, OVERRIDES):
+        with expecting(error):
+            failover.check_return(plan(hosts=sites(active), **overrides), hosts, decision, [leader])
+
+
+@pytest.mark.parametrize("removed", ["n3", "n1,n2"])
+def test_shrink_needs_exactly_one_leader_that_stays(removed):
+    run = plan("shrink", holdfast_remove=removed, **CONFIRMED, **OVERRIDES)
+    with expecting("two leaders"):
+        step("shrink", "plan")(run, Servers(statuses=leading("n1", "n2")), {})
+
+
+def test_a_wiped_old_member_may_join():
+    hosts = sites(n1=inspected(has_data=False), n2=inspected(lost_members=["n1"]))
+    assert build(RECOVERED, hosts=hosts)["non_voters"] == ["n1"]

@@ -21,6 +21,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import (
     snapshot,
     status,
 )
+from ansible_collections.holdfast.raft.tests.unit.plugins.guards import OVERRIDES, expecting, record_owners
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import (
     HOSTS,
     JUDGED,
@@ -178,18 +179,6 @@ def test_shrink_selects_the_servers_to_remove_and_wipe(
 
 
 @pytest.mark.parametrize(
-    ("there", "text"),
-    [
-        ((), "The membership cannot be read: nobody leads"),
-        (("n1", "n2", "n3"), "only n1 would be left, so that one lost disk"),
-    ],
-)
-def test_unsafe_removals_are_refused(there: tuple[str, ...], text: str) -> None:
-    with pytest.raises(RaftError, match=text):
-        shrink.shrink(plan("shrink", holdfast_remove="n2 n3"), Servers(raft_info=members(*there)), {})
-
-
-@pytest.mark.parametrize(
     ("noted", "known", "keeps"),
     [("https://n1:8200", False, False), ("https://m1:8200", False, True), ("", False, True), ("", True, False)],
     ids=["noted", "of another cluster", "unknown", "tried"],
@@ -200,7 +189,7 @@ def test_clean_keeps_keys_that_belong_to_another_cluster(
     shares = tmp_path / "init.json"
     shares.touch()
     if noted:
-        (tmp_path / "init.json.lock").write_text(noted)
+        record_owners(shares, noted)
     (tmp_path / "ca.pem").touch()
     given = {
         "holdfast_shares_file": str(shares),
@@ -215,14 +204,6 @@ def test_clean_keeps_keys_that_belong_to_another_cluster(
     left = clean.list_controller_files(plan("clean", **given), run_module, found)
     assert (str(shares) in left.get("files", ())) == (not keeps)
     assert ("They were left there" in left.get("kept", "")) == keeps
-
-
-def test_keys_that_a_server_still_needs_are_kept() -> None:
-    needing = Servers(
-        raft_info={"nodes": [{"url": URLS[2], "initialized": True}, {"url": URLS[0], "initialized": False}]}
-    )
-    with pytest.raises(RaftError, match="https://n3:8200: an initialised server still responds there"):
-        clean.list_controller_files(plan("clean"), needing, {"key_user_urls": URLS, "keeps": False, "owners": []})
 
 
 def test_only_the_playbooks_own_snapshots_are_pruned(tmp_path: pathlib.Path) -> None:
@@ -567,3 +548,68 @@ def test_a_snapshot_never_replaces_the_clusters_keys(tmp_path, name):
     variables = {"holdfast_home": str(tmp_path), "holdfast_seal": {"static": {}}, "holdfast_force": True}
     with pytest.raises(RaftError, match="is a key, token or certificate file of this cluster"):
         step("snapshot", "plan")(plan("snapshot", holdfast_snapshot_file=str(path), **variables), None, {})
+
+
+@pytest.mark.parametrize(
+    ("member_ids", "variables", "error"),
+    [
+        ((), {}, "The membership cannot be read: nobody leads"),
+        ((), {"holdfast_confirm": "holdfast"}, "The membership cannot be read"),
+        (HOSTS, {}, "only n1 would be left, so that one lost disk"),
+        (HOSTS, {"holdfast_confirm": "other"}, "only n1 would be left"),
+        (HOSTS, {"holdfast_wipe": False}, "only n1 would be left"),
+        (("n1", "n2", "x"), {"holdfast_confirm": "holdfast"}, "it is not known whether n3"),
+    ],
+)
+def test_unsafe_removals_are_refused(member_ids, variables, error):
+    for overrides in ({}, OVERRIDES):
+        run = plan("shrink", holdfast_remove="n2 n3", **variables, **overrides)
+        with expecting(error):
+            shrink.shrink(run, Servers(raft_info=members(*member_ids)), {})
+
+
+@pytest.mark.parametrize(
+    ("server", "variables", "error"),
+    [
+        ({"initialized": False}, {}, ""),
+        ({}, {}, "n3:8200: an initialised server still responds"),
+        ({"sealed": True}, {}, "still responds"),
+        ({"url": "https://other-group:8200"}, {}, "still responds"),
+        ({}, OVERRIDES, "still responds"),
+        ({}, {"check_mode": True}, ""),
+    ],
+)
+def test_keys_that_a_server_still_needs_are_kept(tmp_path, server, variables, error):
+    record_owners(tmp_path / "secrets/init.json", URLS[0], "https://other-group:8200")
+    node = {"url": URLS[2], "initialized": True, "sealed": False, **server}
+
+    def run_module(_module, url, **_options):
+        return {"nodes": [node] if node["url"] in url else []}
+
+    run = plan("clean", holdfast_home=str(tmp_path), **variables)
+    with expecting(error):
+        clean.list_controller_files(run, run_module, clean.clean(run, run_module, {"all_hosts": list(HOSTS)}))
+
+
+def deleted_files(**variables):
+    earlier = {"key_user_urls": URLS, "keeps": False}
+    return clean.list_controller_files(plan("clean", **variables), Servers(raft_info={"nodes": []}), earlier)["files"]
+
+
+@pytest.mark.parametrize(("file", "stays"), [("log/m1/a", False), ("run/m1/state.json", True), ("lib/m1/raft", True)])
+def test_a_state_directory_stays_while_other_servers_use_it(tmp_path, file, stays):
+    (tmp_path / file).parent.mkdir(parents=True)
+    (tmp_path / file).touch()
+    assert (str(tmp_path) not in deleted_files(holdfast_state_dir=str(tmp_path))) == stays
+
+
+@pytest.mark.parametrize(
+    ("name", "owners", "stays"), [("own.json", [], True), ("own.json", URLS, False), ("secrets/init.json", [], False)]
+)
+def test_a_key_file_from_before_an_adoption_stays(tmp_path, name, owners, stays):
+    path = tmp_path / name
+    record_owners(path, *owners)
+    path.touch()
+    adopted = {"n1": {"holdfast_node_storage_path": "/opt/vault"}}
+    files = deleted_files(hosts=adopted, holdfast_home=str(tmp_path), holdfast_shares_file=str(path))
+    assert (str(path) not in files) == stays
