@@ -102,11 +102,29 @@ async def test_a_renewal_needs_the_same_certificate_and_a_role_that_still_accept
     assert "no longer exists" in await renew(PLAIN)
 
 
-@pytest.mark.parametrize(("revoked", "renews"), [(WEB, True), (PLAIN, False)], ids=["another", "its own"])
-async def test_a_revoked_certificate_renews_no_token(node: Any, revoked: Holder, renews: bool) -> None:
-    token = (await send(node, PLAIN))["client_token"]
-    await node.done("POST", CRL_PATH, {"crl": ROOT.crl(revoked)})
-    assert ("client_token" if renews else "a CRL names it") in await send(node, PLAIN, "token/renew-self", token)
+async def test_a_certificate_that_is_no_longer_trusted_renews_no_token(node: Any) -> None:
+    token = (await send(node, WEB))["client_token"]
+    await node.done("POST", "auth/cert/certs/other", {"certificate": ROOT.pem, "token_policies": "web"})
+    for trusted, crl, expected in (
+        (ROOT, ROOT.crl(PLAIN), "client_token"),
+        (ROOT, MIDDLE.crl(WEB), "a CRL names it"),
+        (ROOT, ROOT.crl(MIDDLE), "a CRL names it"),
+        (OTHER, ROOT.crl(), "invalid certificate"),
+    ):
+        await node.done("POST", ROLE, {"certificate": trusted.pem})
+        await node.done("POST", CRL_PATH, {"crl": crl})
+        await node.done("POST", "auth/cert/config", {"disable_binding": False})
+        assert expected in await send(node, WEB, "token/renew-self", token)
+        await node.done("POST", "auth/cert/config", {"disable_binding": True})
+        assert "client_token" in await send(node, WEB, "token/renew-self", token)
+        assert expected in await send(node, WEB, name="web")
+
+
+async def test_a_token_whose_certificate_is_unknown_is_not_renewed(node: Any) -> None:
+    token = (await send(node, WEB))["client_token"]
+    tokens = node.core.unsealed().tokens
+    await tokens.update(tokens.salted(token), lambda entry: entry.internal_meta.pop("certificate"))
+    assert "did not record its certificate" in await send(node, WEB, "token/renew-self", token)
 
 
 async def test_the_alias_is_the_common_name_and_gets_metadata_on_request(node: Any) -> None:

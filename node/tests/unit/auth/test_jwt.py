@@ -73,6 +73,7 @@ def expect(answer: tuple[int, Any], refusal: str) -> None:
 
 async def test_the_claims_of_a_token_are_checked(node: Any, provider: FakeProvider) -> None:
     now = int(time.time())
+    await node.done("POST", CI, {"claim_mappings": {"ref": "branch"}, "groups_claim": "groups"})
     cases: list[tuple[dict[str, Any], str]] = [
         ({"aud": CLIENT}, ""),
         ({"aud": ["other", CLIENT]}, ""),
@@ -84,6 +85,14 @@ async def test_the_claims_of_a_token_are_checked(node: Any, provider: FakeProvid
         ({"iss": "https://other.test"}, "issuer"),
         ({"iss": None}, "issuer"),
         ({"iat": now + 30}, ""),
+        ({"nbf": now, "iat": now + 3000}, "not yet valid"),
+        ({"iat": None}, "not yet valid"),
+        ({"iat": None, "nbf": now, "exp": None}, ""),
+        ({"exp": True}, "not a time"),
+        ({"sub": ""}, 'claim "sub"'),
+        ({"ref": 7}, 'converting claim "ref"'),
+        ({"groups": ["a", 7]}, "a list of strings"),
+        ({"sub": 7}, 'claim "sub"'),
         ({"nbf": now + 3000}, "not yet valid"),
         ({"iat": now - 900, "exp": now - 90}, "expired"),
         ({"iat": now - 900, "exp": None}, "expired"),
@@ -97,7 +106,7 @@ async def test_the_claims_of_a_token_are_checked(node: Any, provider: FakeProvid
         ({"sub": "Ann\u00a0Lee\u3000\u200c"}, ""),  # Spaces and joiners that are common in names.
     ]
     for changed, refusal in cases:
-        expect(await log_in(node, provider.token(**changed)), refusal)
+        expect(await log_in(node, provider.token(**{"groups": [], **changed})), refusal)
 
 
 async def test_a_role_without_audiences_refuses_a_token_that_has_one(node: Any, provider: FakeProvider) -> None:
@@ -127,6 +136,7 @@ async def test_bound_claims_match_by_value_and_type(node: Any, provider: FakePro
         ("string", {"/c/a~1b/0": "x"}, {"a/b": ["x"]}, True),
         ("glob", {"c": "shop/*"}, "shop/web", True),
         ("glob", {"c": "shop/*"}, "my-shop/web", False),
+        ("glob", {"c": "*"}, 22, False),
         ("glob", {"c": "main"}, "main2", False),
     ]
     for kind, bound, value, admitted in cases:
@@ -171,6 +181,13 @@ async def test_unknown_keys_are_fetched_at_a_limited_rate(
     assert provider.asked.count("/jwks") == 1
     monkeypatch.setattr(provider_module, "_REFRESH_PAUSE_S", 0)
     expect(await log_in(node, provider.token()), "")
+
+
+async def test_a_key_for_encryption_signs_no_token(node: Any, provider: FakeProvider) -> None:
+    for use, refusal in (("sig", ""), ("enc", "no usable signing key")):
+        provider.key.jwk["use"] = use
+        await node.done("POST", CONFIG, settings(provider) | {"skip_jwks_validation": True})
+        expect(await log_in(node, provider.token()), refusal)
 
 
 async def test_a_withdrawn_key_stops_working(
@@ -284,6 +301,7 @@ async def test_an_id_token_must_be_for_this_login(node: Any, provider: FakeProvi
         ({"aud": [CLIENT, "other"], "azp": "other"}, "audience"),
         ({"aud": [CLIENT, "other"], "azp": CLIENT}, ""),
         ({"exp": None}, "sub and exp"),
+        ({"sub": None}, "sub and exp"),
         ({"exp": 1000}, "expired"),
     ]
     for changed, refusal in cases:

@@ -47,3 +47,15 @@ async def test_the_initial_root_token_survives_the_revocation_of_all_tokens(lead
     await leader.done("POST", "sys/leases/revoke-prefix/auth/")
     assert (await leader.call("GET", "sys/mounts", token=token))[0] == 403
     await leader.done("GET", "sys/mounts")
+
+
+async def test_only_a_role_can_give_a_token_another_entity(dev: Any) -> None:
+    await dev.done("POST", "auth/token/roles/jobs", {"allowed_entity_aliases": "job-*"})
+    await dev.done("POST", "auth/token/roles/plain")
+    for path, alias, status in (
+        ("create/jobs", "Job-1", 200),
+        ("create/jobs", "ann", 400),
+        ("create/plain", "job-1", 400),
+        ("create", "job-1", 400),
+    ):
+        assert (await dev.call("POST", f"auth/token/{path}", {"entity_alias": alias}))[0] == status, (path, alias)
