@@ -88,6 +88,7 @@ async def test_the_claims_of_a_token_are_checked(node: Any, provider: FakeProvid
         ({"nbf": now, "iat": now + 3000}, "not yet valid"),
         ({"iat": None}, "not yet valid"),
         ({"iat": None, "nbf": now, "exp": None}, ""),
+        ({"exp": None}, ""),
         ({"exp": True}, "not a time"),
         ({"sub": ""}, 'claim "sub"'),
         ({"ref": 7}, 'converting claim "ref"'),

@@ -164,6 +164,12 @@ async def test_every_part_of_a_review_is_checked(setup: Setup) -> None:
     for setup.api.changed in odd:
         assert await setup.status(setup.api.token()) == 403, setup.api.changed
 
+    nameless = setup.api.key.sign({"aud": [CLIENT]})  # Only the review says whose token it is.
+    setup.api.accounts[nameless] = account, CLIENT
+    for uid, status in (("uid-1", 200), ("", 403), (1, 403)):
+        setup.api.changed = {"user": {"username": account, "uid": uid}}
+        assert await setup.status(nameless) == status, uid
+
 
 @pytest.mark.slow
 async def test_a_burst_of_logins_is_reviewed_at_once(setup: Setup, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -120,6 +120,7 @@ SNAPSHOTS = {
     "another OpenBao's": (ON_OPENBAO, FOREIGN, [OTHER_SHARE], NOT_OURS, [TAKE_OVER]),
     "the cluster's origin is unknown": ({**ON_OPENBAO, "origin": b""}, {"origin": b"ours"}, [], NOT_OURS, [TAKE_OVER]),
     "the snapshot's origin is unknown": (ON_OPENBAO, {"origin": b""}, [], "", []),
+    "both origins are unknown": ({"origin": b""}, REKEYED, [], OTHER_RECOVERY_KEYS, [BY_HAND, TAKE_OVER]),
     "wrong unseal keys": (SHAMIR, REKEYED, [SHARE], "do not open", []),
 }
 
@@ -270,3 +271,10 @@ def test_only_a_snapshot_of_the_same_cluster_is_overwritten(secrets, monkeypatch
     with expecting(error):
         overwriting.protect(str(path), contents(secrets, origin=old), contents(secrets, origin=new))
     assert path.exists() != is_moved
+
+
+def test_only_check_mode_accepts_a_missing_snapshot(secrets):
+    options = {"path": str(secrets / "missing.snap"), "state": "checked", "force": True}
+    assert not run_module(raft_snapshot.main, options, check=True)["changed"]
+    with pytest.raises(ModuleFailed, match=r"missing\.snap"):
+        run_module(raft_snapshot.main, options)

@@ -90,6 +90,7 @@ def test_an_ambiguous_snapshot_must_be_named(rebuild, tmp_path):
     [
         ({"keys.json": "empty"}, True, False, "build"),
         ({"keys.json": "empty", "old-keys/a": ""}, True, False, "restore"),
+        ({"keys.json.pending": ""}, True, False, "build"),
         ({"keys.json": "empty"}, True, True, "finish"),
         ({"keys.json": "saved"}, True, False, "finish"),
         ({"keys.json": "saved"}, False, False, "build"),

@@ -127,6 +127,11 @@ REFUSALS = {
     ),
     "no space for the copy": ([log("a", size=9, free=8)], "", "a needs 1 MiB more"),
     "no space to join": ([log("a", size=9, free=9), empty("b", free=8)], "", "b needs 1 MiB more"),
+    "only the survivor's copy saves space": (
+        [log("a", size=9, free=9), empty("b", free=8, copied=True)],
+        "",
+        "b needs 1 MiB more",
+    ),
     "the old majority leads": (
         [log("a", 3, 110, "a", **record("bc")), log("b"), log("c")],
         "b",
@@ -210,6 +215,7 @@ def old(name: str, **more: t.Any) -> Host:
         pytest.param([empty("a", damage="broken"), old("b"), *RECOVERED], "c", "rejoin", "ab", "", id="damaged data"),
         pytest.param([empty("a"), empty("b"), *RECOVERED], "c", "rejoin", "", "", id="both are wiped"),
         pytest.param([log("a", members="abCD"), RECOVERED[0], lost("d")], "", "recover", "a", "bd", id="an older log"),
+        pytest.param([old("a"), RECOVERED[0], log("d", 3, 111, "cd")], "d", "rejoin", "a", "b", id="a new leader"),
         pytest.param([old("a", lost=True), *RECOVERED], "ac", "rejoin", "a", "b", id="a retired host leads"),
         pytest.param([lost("a"), lost("b"), *RECOVERED], "c", "finished", "", "ab", id="none is back"),
         pytest.param([old("a", lost=True), RECOVERED[0], lost("d")], "", "recover", "a", "bd", id="a second recovery"),
@@ -238,6 +244,10 @@ def test_the_recovered_side_survives_the_old_members(hosts, leaders, stage, empt
         ([old("a"), *RECOVERED], "x", "x is its leader"),
         ([log("a", 3, 110, "abCD"), RECOVERED[0], lost("d")], "", "An earlier recovery has left out a"),
         ([log("a", members="a", **record()), empty("b", initializes_itself=True)], "a", "an initialize block"),
+        ([log("c", members="c", **record("a")), old("a", initializes_itself=True)], "c", "an initialize block"),
+        ([old("a"), RECOVERED[0], log("d", members="d")], "d", "needs no recovery"),
+        ([old("a"), log("c", 3, 110, "cd", lost=True, **record("a", True)), RECOVERED[1]], "d", "needs no recovery"),
+        ([old("a"), empty("c", **record("a", True)), RECOVERED[1]], "d", "needs no recovery"),
         ([old("a", cluster_id="other"), *RECOVERED], "c", "data of different clusters"),
         ([log("a", members="acd"), RECOVERED[0], log("d", members="acd")], "d", "needs no recovery"),
     ],
@@ -246,3 +256,8 @@ def test_no_data_is_moved_unless_the_old_side_is_certain(hosts, leaders, error):
     for despite_quorum in (False, True):
         with pytest.raises(Refused, match=error):
             decide_among(hosts, list(leaders), despite_quorum)
+
+
+def test_the_override_does_not_repeat_a_recovery_that_has_a_leader():
+    hosts, leader, _expected = DECISIONS["killed during the joins"]
+    assert decide(hosts, leader, despite_quorum=True).stage == "continue"

@@ -113,8 +113,13 @@ def test_a_sealed_cluster_does_not_switch_over_unconfirmed():
     earlier = build({})
     assert earlier["checks_switchover"]
     servers = Servers(raft_peer={"members": EAST_VOTES["roles"]})
-    with pytest.raises(RaftError, match="their roles are unchanged"):
-        step("build", "check_switchover")(plan(hosts=sites()), servers, earlier)
+    for limited in ({}, {"voters": []}, {"non_voters": []}):
+        with pytest.raises(RaftError, match="their roles are unchanged"):
+            step("build", "check_switchover")(plan(hosts=sites()), servers, {**earlier, **limited})
+
+
+def test_a_demotion_without_an_active_zone_is_no_switchover():
+    assert build(EAST_VOTES, hosts=sites("", n1={"holdfast_node_non_voter": True}))["switchover"] == ""
 
 
 def test_vault_community_has_no_active_zone():
@@ -280,6 +285,11 @@ def test_shrink_needs_exactly_one_leader_that_stays(removed):
         step("shrink", "plan")(run, Servers(statuses=leading("n1", "n2")), {})
 
 
-def test_a_wiped_old_member_may_join():
-    hosts = sites(n1=inspected(has_data=False), n2=inspected(lost_members=["n1"]))
-    assert build(RECOVERED, hosts=hosts)["non_voters"] == ["n1"]
+@pytest.mark.parametrize(
+    ("active", "preflight", "has_data", "lost"),
+    [("west", RECOVERED, False, ["n1"]), ("west", {}, True, []), ("", RECOVERED, True, [])],
+    ids=["wiped", "the cluster is sealed", "an unfinished join"],
+)
+def test_a_host_that_is_not_known_to_have_old_data_may_start(active, preflight, has_data, lost):
+    hosts = sites(active, n1=inspected(has_data=has_data), n2=inspected(lost_members=lost))
+    assert "n1" in build(preflight, hosts=hosts)["joining"]
