@@ -26,7 +26,6 @@ from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import (
     transfer,
 )
 from ansible_collections.holdfast.raft.plugins.modules import raft_snapshot
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.key_files import generate_seal_key
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_state import NAMES, archive, record, varint
 from ansible_collections.holdfast.raft.tests.unit.plugins.guards import expecting
@@ -41,11 +40,11 @@ NOT_OURS = "is not known to come from the cluster"
 
 @pytest.fixture(scope="module")
 def secrets(tmp_path_factory):
-    """Provide the seal keys as the playbooks write them. A restore does not know foreign.key."""
+    """Provide a directory with seal keys. A restore does not know foreign.key."""
     directory = tmp_path_factory.mktemp("secrets")
     (directory / "old").mkdir()
     for name in ("seal.key", "previous.seal.key", "old/a.seal.key", "foreign.key"):
-        generate_seal_key(False, str(directory / name))
+        (directory / name).write_text(name.encode().hex().zfill(64))
     return directory
 
 

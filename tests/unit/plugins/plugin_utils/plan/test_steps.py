@@ -10,6 +10,8 @@ import typing as t
 import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import seal_key_from_file
+from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.key_files import generate_seal_key
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult
 from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import (
     build,
@@ -250,7 +252,12 @@ def test_the_seal_key_is_generated_once(tmp_path: pathlib.Path) -> None:
     assert build.build(plan(**wish), Servers(raft_preflight={**JUDGED, "automatic": True, "seal_type": "transit"}), {})[
         "seal_key_due"
     ]
-    (tmp_path / "seal.key").write_text("00")
+    path = str(tmp_path / "seal.key")
+    assert generate_seal_key(False, path)
+    key = seal_key_from_file(path)
+    for check_mode, force, is_kept in ((False, False, True), (True, True, True), (False, True, False)):
+        generate_seal_key(check_mode, path, force=force)
+        assert (seal_key_from_file(path) == key) == is_kept
     assert not build.build(plan(**wish), new, {})["seal_key_due"]
     assert not build.build(plan(**wish), there, {})["seal_key_due"]
     for other in ({}, {"static": {"current_key": "k"}}, {"awskms": {}}):
