@@ -18,6 +18,7 @@ async def created(node: Any, role: dict[str, Any], request: dict[str, Any]) -> d
 
 async def test_no_default_policy_applies_to_a_role_that_lists_no_policies(dev: Any) -> None:
     assert (await created(dev, {"token_no_default_policy": True}, {"policies": ["a"]}))["policies"] == ["a"]
+    assert (await created(dev, {}, {"policies": ["a", "default"]}))["policies"] == ["a"]
 
 
 async def test_a_root_token_that_never_expires_is_bound_to_the_roles_networks(dev: Any) -> None:

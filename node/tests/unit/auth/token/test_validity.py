@@ -17,6 +17,7 @@ from holdfast.auth.token.entry import TokenEntry
 from holdfast.auth.token.signed import token_id
 from holdfast.logical.response import ApiError
 
+ORPHANING = {"num_uses": records.RELEASING}
 KEY = b"k" * 32
 CONTENT = protobuf.part(1, b"hvs.inner")
 SIGNATURE = hmac.digest(KEY, CONTENT, "sha256")
@@ -42,7 +43,14 @@ def test_a_token_from_vault_needs_its_signature(prefix: str, signature: bytes, k
 
 @pytest.mark.parametrize(
     "state",
-    [{"expires": 1.0, "num_uses": 1}, {"num_uses": records.SPENT}, {"num_uses": records.REVOKED}, "deleted", "newer"],
+    [
+        {"expires": 1.0, "num_uses": 1},
+        {"num_uses": records.SPENT},
+        {"num_uses": records.REVOKED},
+        ORPHANING,
+        "deleted",
+        "newer",
+    ],
 )
 async def test_every_operation_checks_the_stored_token_again(dev: Any, state: Any) -> None:
     """A token may become invalid after its request was authenticated, and before it is cleaned up."""
@@ -63,7 +71,7 @@ async def test_every_operation_checks_the_stored_token_again(dev: Any, state: An
         await unsealed.barrier.transaction({}, {key: dataclasses.replace(entry, **state).to_bytes()})
 
     assert not await tokens.use("parent-token", count=False)
-    assert not await tokens.use("child-token")
+    assert bool(await tokens.use("child-token")) == (state == ORPHANING)
     assert not await tokens.take(salted, mock.AsyncMock())
     with pytest.raises(ApiError, match="bad token"):
         await tokens.update(salted, lambda _: None)
