@@ -30,7 +30,9 @@ from .images import Failed, image
 PLATFORMS = (("cp311", "glibc2.36"), ("cp312", "glibc2.36"), ("cp313", "glibc2.41"))
 TARGETS = tuple(f"{python}-{platform.machine()}-{libc}" for python, libc in PLATFORMS)
 THIS = "this"
-PREVIOUS, PREVIOUS_COMMIT = "previous", COMMITS["0.4.0"]
+PREVIOUS, PREVIOUS_COMMIT = "previous", COMMITS["0.5.0"]
+# These releases are installed with their own playbooks. The second is the last one with an older data format.
+RELEASE_COMMITS = {PREVIOUS: PREVIOUS_COMMIT, "previous_format": COMMITS["0.4.0"]}
 LIVE, OLDER, VAULT = "live", "older", "vault"  # OpenBao or Vault release files.
 OLDER_VAULT, OPENBAO = "older_vault", "openbao"
 THEIRS = {LIVE, OLDER, VAULT, OLDER_VAULT, OPENBAO}
@@ -51,7 +53,9 @@ class Packages:
 
     def collections_of(self, release: str) -> pathlib.Path:
         """Return the directory with the collection that installs this release."""
-        return self.collections.parent / PREVIOUS / self.collections.name if release == PREVIOUS else self.collections
+        if release in RELEASE_COMMITS:
+            return self.collections.parent / release / self.collections.name
+        return self.collections
 
     def dump(self) -> str:
         return json.dumps(dataclasses.asdict(self), default=str)
@@ -82,12 +86,12 @@ def prepare(
     install(source_tree, work)
     archives = {THIS: archive(source_tree / "node", source_tree)}
     archives.update({release: release_file(programs[release], work) for release in releases & THEIRS})
-    if PREVIOUS in releases:
-        checkout = work / PREVIOUS / "checkout"
+    for release in sorted(releases & RELEASE_COMMITS.keys()):
+        checkout = work / release / "checkout"
         done(["git", "clone", "--quiet", "--shared", "--no-checkout", str(ROOT), str(checkout)])
-        done(["git", "-C", str(checkout), "checkout", "--quiet", PREVIOUS_COMMIT])
-        install(checkout, work / PREVIOUS)
-        archives[PREVIOUS] = archive(checkout / "node", checkout)
+        done(["git", "-C", str(checkout), "checkout", "--quiet", RELEASE_COMMITS[release]])
+        install(checkout, work / release)
+        archives[release] = archive(checkout / "node", checkout)
     for release in sorted(releases - archives.keys()):
         source = work / release
         shutil.copytree(source_tree / "node", source, ignore=shutil.ignore_patterns("tests", "__pycache__", ".*"))

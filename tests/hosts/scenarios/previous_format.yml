@@ -1,0 +1,54 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+---
+about: a cluster with the previous data format can be rolled back, and refuses new features, until its upgrade is
+  finished
+outage: 1
+steps:
+  - release: previous_format
+  - hosts: {vault1: bookworm, vault2: trixie, vault3: bookworm}
+  - variables:
+      holdfast_audit: [{type: file, options: {file_path: /var/log/holdfast-audit/requests.log}}]
+  - schedule: 30
+    keep: 0
+  - play: build
+  - play: snapshot
+    variables: {holdfast_snapshot_file: previous.snap}
+  - release: this
+  - play: status
+    prints: &previous_version '(True True 0\.4\.0 .*){3}'
+  - play: upgrade
+    away: 1
+  - play: status
+    prints: &this_version '(True True (?!0\.4\.0)\d.*){3}'
+  - play: configure
+    variables: &new_auth_method
+      holdfast_config: [{path: sys/auth/cert, data: {type: cert}}]
+    fails: until the upgrade is finished
+  - snapshots: 1
+    kept: 99
+  - release: previous_format
+  - play: upgrade
+    away: 1
+  - play: status
+    prints: *previous_version
+  - snapshots: 1
+    kept: 99
+  - release: this
+  - play: upgrade
+    variables: {holdfast_finish_upgrade: true}
+    away: 1
+  - play: configure
+    variables: *new_auth_method
+  # Now a rollback must fail, and leave every server in service.
+  - release: previous_format
+  - play: upgrade
+    fails: format
+  - release: this
+  - play: build
+  - play: build
+    changed: 0
+  - play: restore
+    variables: {holdfast_snapshot_file: previous.snap}
+    outage: 10
+  - play: status
+    prints: *this_version
