@@ -165,7 +165,7 @@ check-collection:
 
 # The number of test processes at once. Idle servers need processor time too, so more make two cores slower.
 WORKERS ?= 3
-test test-slow gates: export PYTHONPATH := $(CURDIR)/tests/framework/startup
+test test-slow gates nightly: export PYTHONPATH := $(CURDIR)/tests/framework/startup
 # This takes make targets, and the suites of tools/ci/suites.py.
 PARTS := $(BIN)/python -m tools.ci.run_targets --jobs=$(WORKERS)
 
@@ -287,13 +287,15 @@ health: venv ## Change real clusters at random, and check what `status` says (ne
 	cd tests && ../$(BIN)/python -m health $(CASES)
 
 .PHONY: gates
-gates: venv ## Run the checks that CI skips, and continue where the last run ended; GATE=hosts or CHANGED=<commit> selects some, LIST=1 shows them
-	@$(BIN)/python -m tools.gates $(if $(CHANGED),--changed='$(CHANGED)') $(if $(filter-out 0,$(AGAIN)),--again) \
+gates: venv ## Run or continue the release checks; GATE=hosts selects any others, LIST=1 shows them; CHANGED=<commit> is ignored
+	@$(if $(CHANGED),echo "gates: CHANGED is ignored. Select parts with GATE")
+	@$(BIN)/python -m tools.gates $(if $(filter-out 0,$(STRICT)),--strict) $(if $(filter-out 0,$(AGAIN)),--again) \
 	  $(if $(filter-out 0,$(LIST)),--list) $(if $(MINUTES),--minutes='$(MINUTES)') $(GATE)
 
 .PHONY: nightly
-nightly: venv ## Run long fuzzing, the soak, and further simulator seeds and sequences; SEED repeats a run, GATE selects some
-	@$(BIN)/python -m tools.gates.nightly --seconds='$(SECONDS)' $(if $(SEED),--seed='$(SEED)') $(GATE)
+nightly: venv ## Run the random tests with new seeds, the soak, and today's share of the gates; SEED and TURN repeat a run, GATE selects some
+	@$(BIN)/python -m tools.gates.nightly --seconds='$(SECONDS)' $(if $(SEED),--seed='$(SEED)') \
+	  $(if $(TURN),--turn='$(TURN)') $(if $(filter-out 0,$(LIST)),--list) $(GATE)
 
 .PHONY: check-workflows
 check-workflows: venv ## Check the GitHub workflows with actionlint from conda-forge

@@ -8,6 +8,8 @@ on:
     inputs:
       seed:
         description: The seed of a run to repeat
+      turn:
+        description: Its turn, from 1 to 7
 permissions:
   contents: read
 jobs:
@@ -16,19 +18,22 @@ jobs:
     container:
       image: buildpack-deps:bookworm  # Debian 12 with git
       options: --privileged --init --volume /tmp  # The tests create namespaces and overlay mounts.
-    timeout-minutes: 180
+    timeout-minutes: 360
     strategy:
       fail-fast: false
       matrix:
-        gate: [properties, sim, attack, sequences, soak]
+        gate: [properties, server, sim, attack, sequences, soak, turn]
     steps:
       - uses: actions/checkout@v5
         with:
+          fetch-depth: 0  # Some tests install an earlier release from its commit.
           persist-credentials: false
       - uses: ./.github/actions/set-up
+      - uses: ./.github/actions/set-up-gates
       - run: make nightly GATE=${{ matrix.gate }}
         env:
           SEED: ${{ inputs.seed }}
+          TURN: ${{ inputs.turn }}
       - name: Keep the logs and the fuzzer's failing inputs
         if: failure()
         uses: actions/upload-artifact@v5

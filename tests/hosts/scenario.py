@@ -47,7 +47,7 @@ class Scenario:
     service: str = OURS  # For unmanaged OpenBao or Vault servers, the name of their unit, group and program.
     layout: str = ""  # The layout in tests/framework/layouts.py that the step `install` sets up.
     bastion: str = ""  # The Debian suite of a bastion, through which alone the plays reach the hosts.
-    ci: bool = False  # CI runs the scenario. `make gates` runs the others.
+    ci: bool = False  # CI runs the scenario. The others are parts of the gate `hosts`.
 
     @property
     def suites(self) -> set[str]:
@@ -71,7 +71,7 @@ class Scenario:
 
 def load(name: str) -> Scenario:
     """Load a scenario. Raise ValueError if a step is unknown or lacks an argument."""
-    about = yaml.safe_load((FOLDER / f"{name}.yml").read_text())
+    about = yaml.load((FOLDER / f"{name}.yml").read_text(), yaml.CSafeLoader)
     steps = [step(entry) for entry in about.pop("steps")]
     try:
         return Scenario(name=name, steps=steps, **about)

@@ -3,7 +3,7 @@
 
 They run on holdfast and on the server of BAO_BIN. Two steps of each are killed at a random task, and repeated.
 
-CI runs one seed, `make gates` eight for each product, and `make nightly` new ones. A failure prints the steps.
+CI runs one seed, the gate `sequences` eight for each product, and `make nightly` new ones. A failure prints the steps.
 HOLDFAST_SEQUENCES="7 4711" selects other seeds.
 """
 

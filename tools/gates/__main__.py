@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The program behind `make gates`, which runs the checks that CI skips. See docs/develop/testing.md."""
+"""The program behind `make gates`, which runs the release checks. See docs/develop/testing.md."""
 
 from __future__ import annotations
 
@@ -9,38 +9,32 @@ import signal
 import sys
 import typing as t
 
-from tools.gates import changes, checkout, parts
+from tools.gates import parts, schedule
 from tools.gates.runner import INTERRUPTIONS, Outcome, Runner
 
 
 def main(arguments: t.Sequence[str], root: pathlib.Path = parts.ROOT) -> int:
     """Run the selected parts that have not passed yet. Return 1 if one fails."""
     parser = argparse.ArgumentParser(prog="python -m tools.gates")
-    parser.add_argument("names", nargs="*", help="gates or parts; all by default")
-    parser.add_argument(
-        "--changed", metavar="COMMIT", help="select only the parts that cover the files changed since then"
-    )
+    parser.add_argument("names", nargs="*", help="gates or parts; by default, those that a release needs")
+    parser.add_argument("--strict", action="store_true", help="also fail if a part is incomplete")
     parser.add_argument("--again", action="store_true", help="also run the parts that have passed")
     parser.add_argument("--list", action="store_true", help="show the parts, and run nothing")
-    parser.add_argument("--minutes", type=float, default=20, help="the time limit of a part")
+    parser.add_argument("--minutes", type=float, default=30, help="the time limit of a part")
     options = parser.parse_args(arguments)
 
     runner = Runner(root, options.minutes)
-    changed = checkout.changed_since(root, options.changed) if options.changed else None
-    selected = [
-        part
-        for part in parts.select(options.names, parts.GATES)
-        if changed is None or any(changes.covers(part, path) for path in changed)
-    ]
+    selected = parts.select(options.names or schedule.release_names(), parts.GATES)
     if options.list:
         for part in selected:
-            print(f"{part.name:<32} {'passed' if runner.has_passed(part) else 'to run':<7} {part.against}".rstrip())
+            print(f"{part.name:<40} {'passed' if runner.has_passed(part) else 'to run':<7} {part.against}".rstrip())
         return 0
     pending = [part for part in selected if options.again or not runner.has_passed(part)]
-    print(f"gates: {len(pending)} to run, {len(selected) - len(pending)} passed earlier on these files", flush=True)
+    print(f"gates: {len(pending)} to run, {len(selected) - len(pending)} passed earlier on this code", flush=True)
     outcomes = runner.run(pending)
     summarize(len(selected), outcomes)
-    return int(any(outcome.status == "failed" for outcome in outcomes.values()))
+    accepted = ("passed",) if options.strict else ("passed", "incomplete")
+    return int(any(outcome.status not in accepted for outcome in outcomes.values()))
 
 
 def summarize(total: int, outcomes: t.Mapping[str, Outcome]) -> None:
@@ -57,7 +51,7 @@ def exit_with(command: t.Callable[[list[str]], int], when_interrupted: str) -> t
         signal.signal(number, signal.default_int_handler)
     try:
         sys.exit(command(sys.argv[1:]))
-    except (parts.CannotList, checkout.GitFailed) as exc:
+    except parts.CannotList as exc:
         sys.exit(f"gates: {exc}")
     except KeyboardInterrupt:
         print(f"\n{when_interrupted}", file=sys.stderr)

@@ -27,6 +27,11 @@ SEQUENCES = "tests/playbooks/test_sequences.py"
 CASES_PER_PART = {"test_migrate": 3, "test_sequences": 2, "test_drill": 20}
 SIMULATED_SEEDS, SEEDS_PER_PART = range(1, 501), 250
 FUZZ_SECONDS = 180
+CORES = sorted(checks.CORES, key=checks.number)
+NO_PROGRAM = {
+    "openbao": "it needs OpenBao as BAO_BIN",
+    "vault": "it needs Vault as BAO_BIN, or micromamba or conda to install it",
+}
 # The checks that may run beside another part, with the entries of .state/gates that they write without a lock.
 CHECK_LOCKS = {
     **dict.fromkeys(("licences", "site", "terraform", "molecule"), ()),
@@ -51,25 +56,34 @@ class CannotList(Exception):
 
 @dataclasses.dataclass(frozen=True)
 class Part:
-    """A command that takes at most 20 minutes."""
+    """A command that takes at most 30 minutes."""
 
-    name: str  # GATE or GATE/PART
+    name: str  # GATE, GATE/PART or GATE/PART@PRODUCT
     command: tuple[str, ...] = ()
     directory: str = "."
     environment: t.Mapping[str, str] = dataclasses.field(default_factory=dict)
-    source: str = ""  # The test file or scenario, if the part has only one.
     against: str = ""  # The other product that it tests. A pass counts only for that one.
     concurrent: bool = False  # It uses its own files and ports, and a busy machine does not change its result.
     locks: tuple[str, ...] = ()  # Parts with a common lock never run at the same time.
-    on_request: bool = False  # It runs only if it is named itself.
     lacks: str = ""  # The reason why it cannot run on this machine.
 
     @property
     def gate(self) -> str:
-        return self.name.partition("/")[0]
+        return gate_of(self.name)
+
+    @functools.cached_property
+    def names(self) -> set[str]:
+        """Return the names that select it: its gate's and its own, with or without the number and the product."""
+        name, separator, product = self.name.partition("@")
+        stems = {self.gate, name, re.sub(r"-\d+$", "", name)}
+        return stems | {f"{stem}{separator}{product}" for stem in stems}
 
 
 Gates = t.Mapping[str, t.Callable[[], "list[Part]"]]
+
+
+def gate_of(name: str) -> str:
+    return re.split("[/@]", name)[0]
 
 
 @functools.cache
@@ -84,6 +98,24 @@ def version_of(program: str) -> str:
             f"{program} does not print its version ({exc}). Set BAO_BIN to an OpenBao or Vault binary"
         ) from None
     return " ".join(said.split()[:2]).rstrip(",")
+
+
+def program_of(product: str) -> str:
+    """Return the binary of `openbao` or `vault`, or "" if there is none."""
+    program = os.environ.get("BAO_BIN", "")
+    if version_of(program).lower().startswith(product):
+        return program
+    return live_server.vault() if product == "vault" else ""
+
+
+def on_both_products(name: str, parts_for: t.Callable[[str], list[Part]]) -> list[Part]:
+    """Return the parts for the binaries of OpenBao and Vault. Without a binary, one part with this name says so."""
+    parts = []
+    for product, reason in NO_PROGRAM.items():
+        program = program_of(product)
+        for part in parts_for(program) if program else [Part(name, lacks=reason)]:
+            parts.append(dataclasses.replace(part, name=f"{part.name}@{product}", against=version_of(program)))
+    return parts
 
 
 def collect(*arguments: str, directory: str = ".", **environment: str) -> dict[str, list[str]]:
@@ -120,7 +152,6 @@ def concurrent(prefix: str, files: t.Mapping[str, list[str]], program: str = "",
             name,
             (*PYTEST, *cases),
             environment=environment,
-            source=file,
             against=version_of(program),
             concurrent=True,
             locks=TEST_LOCKS.get(file, ()),
@@ -150,9 +181,8 @@ def core() -> list[Part]:
         file = path.relative_to(ROOT)
         if PLAIN_FOLDERS.isdisjoint(file.parts) or re.search(USES_ANSIBLE, path.read_text(encoding="utf-8")):
             using_ansible.append(str(file))
-    versions = sorted(checks.CORES, key=checks.number)
-    tests = dict.fromkeys(versions[1:-1], using_ansible)
-    return [check(f"core/{version}", "core", version, *tests.get(version, ())) for version in versions]
+    tests = dict.fromkeys(CORES[1:-1], using_ansible)
+    return [check(f"core/{version}", "core", version, *tests.get(version, ())) for version in CORES]
 
 
 def plays() -> list[Part]:
@@ -168,90 +198,78 @@ def plays() -> list[Part]:
 
 
 def live() -> list[Part]:
-    """Return the live tests. With the Vault that CI uses, a part that CI runs completely is left to CI."""
-    if not (program := live_server.program()):
-        return [Part("live", lacks=live_server.NONE)]
-    paths = (f"--ignore={SEQUENCES}", *TESTS)
-    files = collect("-m", "live", *paths, BAO_BIN=program)
-    if version_of(program) != f"Vault v{live_server.VERSION}":
+    def parts_for(program: str) -> list[Part]:
+        files = collect("-m", "live", f"--ignore={SEQUENCES}", *TESTS, BAO_BIN=program)
         return concurrent("live/", files, program)
-    gated = collect("-m", "live and gate", *paths, BAO_BIN=program)
-    # In the other files, CI's tests may prepare the cluster.
-    independent = {file: cases for file, cases in gated.items() if pathlib.Path(file).stem in CASES_PER_PART}
-    parts = concurrent("live/", {**files, **independent}, program)
-    return [dataclasses.replace(part, on_request=part.source not in gated) for part in parts]
+
+    return on_both_products("live", parts_for)
 
 
 def sequences(seeds: t.Iterable[int] = ()) -> list[Part]:
-    """Return the sequences for holdfast and for BAO_BIN, or else Vault. Those for the third product run on request."""
     settings = {"HOLDFAST_SEQUENCES": " ".join(map(str, seeds))}
 
-    def of_product(product: str, program: str = "") -> list[Part]:
+    def parts_for(program: str) -> list[Part]:
         cases = collect("-m", "live" if program else "not live", SEQUENCES, BAO_BIN=program, **settings)
-        parts = concurrent(f"sequences/{product}-", cases, program, **settings)
-        return [dataclasses.replace(part, name=part.name.replace("-sequences", "")) for part in parts]
+        parts = concurrent("", cases, program, **settings)
+        prefix = "sequences/live" if program else "sequences/holdfast"
+        return [dataclasses.replace(part, name=part.name.replace("sequences", prefix)) for part in parts]
 
-    available = filter(None, (live_server.vault(), os.environ.get("BAO_BIN")))
-    programs = {version_of(program).split()[0].lower(): program for program in available}
-    default = "openbao" if "openbao" in programs else "vault"
-    parts = of_product("holdfast")
-    for product, source in (("vault", "micromamba or conda"), ("openbao", "BAO_BIN")):
-        if product in programs:
-            product_parts = of_product(product, programs[product])
-        else:
-            product_parts = [Part(f"sequences/{product}", source=SEQUENCES, lacks=f"it needs {source}")]
-        parts += [dataclasses.replace(part, on_request=product != default) for part in product_parts]
-    return parts
+    return [*parts_for(""), *on_both_products("sequences/live", parts_for)]
 
 
 def hosts() -> list[Part]:
-    parts = []
-    for path in sorted((ROOT / "tests" / "hosts" / "scenarios").glob("*.yml")):
-        scenario = yaml.safe_load(path.read_text())
-        if not scenario.get("ci"):
-            releases = {step.get(action) for step in scenario["steps"] for action in ("release", "mirror")}
-            needs_program = (
-                "service" in scenario or "layout" in scenario or bool(releases & {"live", "older", "openbao"})
-            )
-            against = version_of(live_server.program()) if needs_program else ""
-            command = (sys.executable, "-m", "hosts", path.stem)
-            limits = [entry["outage"] for entry in (scenario, *scenario["steps"]) if "outage" in entry]
-            locks = ("awx-image",) if any("job" in step for step in scenario["steps"]) else ()
-            parts.append(
-                Part(
-                    f"hosts/{path.stem}",
-                    command,
-                    "tests",
-                    source=str(path.relative_to(ROOT)),
-                    against=against,
-                    concurrent=min(limits) == math.inf,
-                    locks=locks,
-                )
-            )
-    return parts
+    return [part for path in sorted(ROOT.glob("tests/hosts/scenarios/*.yml")) for part in of_scenario(path)]
+
+
+def of_scenario(path: pathlib.Path) -> list[Part]:
+    """Return a host scenario's part, one for each product if it takes either, or none if CI runs it."""
+    scenario = yaml.load(path.read_text(), yaml.CSafeLoader)
+    if scenario.get("ci"):
+        return []
+    steps = scenario["steps"]
+    limits = [entry["outage"] for entry in (scenario, *steps) if "outage" in entry]
+    part = Part(
+        f"hosts/{path.stem}",
+        (sys.executable, "-m", "hosts", path.stem),
+        "tests",
+        concurrent=min(limits) == math.inf,
+        locks=("awx-image",) if any("job" in step for step in steps) else (),
+    )
+
+    def parts_for(program: str) -> list[Part]:
+        if program == os.environ.get("BAO_BIN"):
+            return [part]
+        # Without these, the scenario takes both versions of Vault from conda-forge.
+        return [dataclasses.replace(part, environment={"BAO_BIN": "", "BAO_BIN_OLDER": ""})]
+
+    releases = {step.get(action) for step in steps for action in ("release", "mirror")}
+    if "service" in scenario or releases & {"live", "older"}:
+        return on_both_products(part.name, parts_for)
+    if "layout" in scenario:  # The layout chooses the product.
+        versions = filter(None, (version_of(program_of("openbao")), "Vault"))
+        return [dataclasses.replace(part, against=" or ".join(versions))]
+    if "openbao" in releases:
+        return [dataclasses.replace(part, against=version_of(program_of("openbao")))]
+    return [part]
 
 
 def health() -> list[Part]:
-    """Return 25 seeds for holdfast and for BAO_BIN, or else Vault. Each part builds one cluster."""
+    """Return 25 seeds for each product. Each part builds one cluster."""
 
-    def of_product(product: str, program: str) -> list[Part]:
-        version = version_of(program)
-        seals = ("shamir", "transit") if version.startswith("Vault") else ("shamir", "static", "transit")
+    def parts_for(program: str) -> list[Part]:
+        seals = ("shamir", "transit") if version_of(program).startswith("Vault") else ("shamir", "static", "transit")
         return [
             Part(
-                f"health/{product}-{seal}",
+                f"health/{'live' if program else 'holdfast'}-{seal}",
                 (sys.executable, "-m", "health", "1-25", f"--seal={seal}"),
                 "tests",
                 environment={"BAO_BIN": program},
-                against=version,
                 concurrent=True,
             )
             for seal in seals
         ]
 
-    program = live_server.program()
-    live_parts = of_product("live", program) if program else [Part("health/live", lacks=live_server.NONE)]
-    return [*of_product("holdfast", ""), *live_parts]
+    return [*parts_for(""), *on_both_products("health/live", parts_for)]
 
 
 def clients() -> list[Part]:
@@ -262,7 +280,7 @@ def clients() -> list[Part]:
     }
     own_gate = (checks.SIGN_IN_TESTS, checks.TERRAFORM_TESTS)
     return [
-        check(f"clients/{name}", "clients", file, source=file, against=against)
+        check(f"clients/{name}", "clients", file, against=against)
         for file, name in files.items()
         if file not in own_gate
     ]
@@ -302,8 +320,8 @@ def single(name: str) -> t.Callable[[], list[Part]]:
 # The short gates come first.
 GATES: Gates = {
     **{name: single(name) for name in ("licences", "ee", "importer", "site", "molecule", "integration", "units")},
-    "ui": lambda: [check("ui", source=checks.SIGN_IN_TESTS)],
-    "terraform": lambda: [check("terraform", source=checks.TERRAFORM_TESTS)],
+    "ui": single("ui"),
+    "terraform": single("terraform"),
     "released": lambda: [Part("released", (*PYTEST, "tests/released/test_checks.py"), concurrent=True)],
     "sanity": lambda: [check("sanity/artefact", "sanity-artefact"), check("sanity/checkout", "sanity-checkout")],
     "core": core,
@@ -330,19 +348,12 @@ GATES: Gates = {
 def select(names: t.Sequence[str], known: Gates) -> list[Part]:
     """Return the parts of the named gates, and the parts that are named themselves. Without names, return all parts."""
     names = ["sanity/checkout" if name == "sanity-checkout" else name for name in names] or list(known)
-    gates = dict.fromkeys(name.partition("/")[0] for name in names)
+    gates = dict.fromkeys(gate_of(name) for name in names)
     if unknown := [gate for gate in gates if gate not in known]:
         raise CannotList(f"there is no gate {unknown[0]}; there are {', '.join(known)}")
     parts = [part for gate in gates for part in known[gate]()]
     for name in names:
-        if not any(is_named(part, name) for part in parts):
-            others = ", ".join(part.name for part in parts if part.gate == name.partition("/")[0])
+        if not any(name in part.names for part in parts):
+            others = ", ".join(part.name for part in parts if part.gate == gate_of(name))
             raise CannotList(f"there is no part {name}; there are {others}")
-    return [part for part in parts if any(is_named(part, name) for name in names)]
-
-
-def is_named(part: Part, name: str) -> bool:
-    """Return whether `name` is that of the part or of its gate. `live/migrate` also names `live/migrate-1`."""
-    if name == part.gate:
-        return not part.on_request
-    return name in (part.name, re.sub(r"-\d+$", "", part.name))
+    return [part for part in parts if part.names.intersection(names)]

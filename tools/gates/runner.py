@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A runner for parts, which remembers those that have passed with the same inputs."""
+"""A runner for parts, which remembers those that have passed on the same code."""
 
 from __future__ import annotations
 
@@ -14,10 +14,11 @@ import typing as t
 import urllib.parse
 
 from tools.ci.run_targets import allowed_skips, skips_in
-from tools.gates import checkout, inputs
+from tools.gates import passes
 from tools.gates.parts import Part
 
 AT_ONCE = 2
+POLL_SECONDS = 0.05
 INTERRUPTIONS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 CLEAN_UP_SECONDS = 180  # An interrupted test gets this long to stop its servers.
 EXPECTED_SKIPS = pathlib.Path(__file__).with_name("expected-skips.txt")
@@ -37,7 +38,7 @@ class Job:
     part: Part
     process: subprocess.Popen[bytes]
     began: float
-    files: dict[str, checkout.File]  # Those that it depends on, when it began.
+    code: str  # The hash of the code when it began.
     interrupted: float = 0.0
 
     def interrupt(self) -> None:
@@ -58,8 +59,7 @@ class Runner:
 
     def __init__(self, root: pathlib.Path, minutes: float) -> None:
         self._root, self._minutes = root, minutes
-        self._files = checkout.files(root)
-        self._keys: dict[str, str] = {}
+        self._code = passes.code_hash(root)
         self._place = root / ".state" / "gates" / "results"
 
     def has_passed(self, part: Part) -> bool:
@@ -90,42 +90,37 @@ class Runner:
                         outcomes[job.part.name] = _announce(job.part, time.monotonic() - job.began, self._finish(job))
                     elif time.monotonic() > job.began + 60 * self._minutes:
                         job.interrupt()
-                time.sleep(0.05)
+                time.sleep(POLL_SECONDS)
         finally:
             for number, handler in handlers.items():
                 signal.signal(number, handler)
             while jobs := [job for job in jobs if job.process.poll() is None]:
                 for job in jobs:
                     job.interrupt()
-                time.sleep(0.05)
+                time.sleep(POLL_SECONDS)
         if received:
             raise KeyboardInterrupt
         return outcomes
 
-    def _key(self, part: Part) -> str:
-        if part.name not in self._keys:
-            self._keys[part.name] = inputs.key(part, self._files)
-        return self._keys[part.name]
-
     def _file(self, part: Part, kind: str) -> pathlib.Path:
-        name = "-".join([part.name.replace("/", "."), *part.against.split(), self._key(part)])
-        return self._place / f"{urllib.parse.quote(name, safe='')}.{kind}"
+        name = "-".join([part.name.replace("/", "."), *part.against.split(), passes.key(part, self._code)])
+        return self._place / f"{urllib.parse.quote(name, safe='@')}.{kind}"
 
     def _start(self, part: Part) -> Job:
         self._file(part, "passed").unlink(missing_ok=True)
         print(f"{part.name}: started", flush=True)
-        files = inputs.files_of(part, checkout.files(self._root))
+        code = passes.code_hash(self._root)
         with self._file(part, "log").open("wb") as log:
             process = subprocess.Popen(
                 part.command,
                 cwd=self._root / part.directory,
-                env=inputs.environment(part),
+                env=passes.environment(part),
                 stdin=subprocess.DEVNULL,
                 stdout=log,
                 stderr=log,
                 start_new_session=True,
             )
-        return Job(part, process, time.monotonic(), files)
+        return Job(part, process, time.monotonic(), code)
 
     def _finish(self, job: Job) -> Outcome:
         log = self._file(job.part, "log")
@@ -140,9 +135,8 @@ class Runner:
         expected = allowed_skips(str(EXPECTED_SKIPS))
         if skips := [skip for skip in skips_in(output) if not any(reason in skip for reason in expected)]:
             return Outcome("incomplete", "; ".join(skips))
-        files = inputs.files_of(job.part, checkout.files(self._root))
-        if files != job.files or inputs.key(job.part, files) != self._key(job.part):
-            return Outcome("incomplete", "its inputs have changed since this run began")
+        if not self._code == job.code == passes.code_hash(self._root):
+            return Outcome("incomplete", "the code has changed since this run began")
         self._file(job.part, "passed").touch()
         return Outcome("passed")
 

@@ -3,51 +3,33 @@
 
 from __future__ import annotations
 
+import functools
 import os
 import pathlib
 import re
 import signal
-import subprocess
-import sys
-import time
 
 import pytest
 from framework import ROOT, sequence_steps
 from hosts import cgroups
 
-from tools.gates import changes, checkout, inputs, nightly, parts
-from tools.gates.__main__ import main
+from tools import checkout
+from tools.gates import nightly, parts, passes, runner, schedule
+from tools.gates.__main__ import exit_with, main
 from tools.gates.parts import Part
 from tools.gates.runner import Runner, can_start
 
 # A part that waits until it is interrupted, and then cleans up.
-WAITS = """python3 -c 'import os, time
-try:
-    os.mkdir(".state/waiting")
-    [time.sleep(0.1) for _ in range(1000)]
-finally:
-    os.mkdir(".state/cleaned")' """
+WAITS = """sh -c 'trap ": > .state/cleaned; exit 0" INT; : > .state/waiting; while :; do sleep 0.01; done'"""
 
 
 class Clone:
-    """A repository whose only gate, `sim`, has the parts in `commands`."""
+    """A checkout whose only gate, `sim`, has the parts in `commands`."""
 
     def __init__(self, root: pathlib.Path) -> None:
         self.root, self.commands, self.against = root, {"one": "true", "two": "true"}, ""
         (root / ".state").mkdir()
-        (root / ".gitignore").write_text(".state/\n")
-        (root / "README.md").write_text("one")
         (root / "pytest.ini").write_text("one")
-        self.git("init")
-        self.commit()
-
-    def git(self, *arguments: str) -> None:
-        identity = ("-c", "user.name=a", "-c", "user.email=a@b", "-c", "commit.gpgsign=false")
-        subprocess.run(["git", *identity, *arguments], cwd=self.root, check=True, capture_output=True)
-
-    def commit(self) -> None:
-        self.git("add", "--all")
-        self.git("commit", "-m", "A commit")
 
     def parts(self) -> list[Part]:
         commands = {
@@ -66,6 +48,9 @@ class Clone:
 def clone(tmp_path, monkeypatch):
     found = Clone(tmp_path)
     monkeypatch.setattr(parts, "GATES", {"sim": found.parts})
+    monkeypatch.setattr(schedule, "release_names", lambda: ["sim"])
+    monkeypatch.setattr(checkout, "files", lambda root: [path.name for path in root.iterdir() if path.is_file()])
+    monkeypatch.setattr(runner, "POLL_SECONDS", 0.001)
     return found
 
 
@@ -90,40 +75,35 @@ def test_a_part_that_fails_when_repeated_no_longer_counts(clone):
     assert clone.run(status=1) == ["two"]
 
 
-@pytest.mark.parametrize("file", ["pytest.ini", "new.toml"])
-def test_a_pass_counts_only_for_the_same_files(clone, file):
-    clone.run()
-    (clone.root / file).write_text("two")
-    assert clone.run() == ["one", "two"]
-    clone.commit()
-    assert clone.run() == []
-
-
 @pytest.mark.parametrize(
     ("change", "voids"),
     [
-        ("echo two > README.md", False),
-        ("touch pytest.ini .state/output a.pyc", False),
-        ("echo two > pytest.ini", True),
-        ("rm pytest.ini", True),
-        ("mv pytest.ini other.ini", True),
-        ("chmod +x pytest.ini", True),
-        ("ln -s nowhere link", True),
+        pytest.param(lambda path: os.utime(path, (0, 0)), False, id="touched"),
+        pytest.param(lambda path: path.write_text("two"), True, id="edited"),
+        pytest.param(lambda path: path.unlink(), True, id="removed"),
+        pytest.param(lambda path: path.rename(path.with_name("other.ini")), True, id="renamed"),
+        pytest.param(lambda path: path.chmod(0o755), True, id="executable"),
+        pytest.param(lambda path: path.with_name("new.toml").touch(), True, id="added"),
     ],
 )
-def test_what_voids_a_pass_in_a_source_archive(tmp_path, change, voids):
-    (tmp_path / ".state").mkdir()
-    (tmp_path / ".gitignore").write_text(".state/")
-    (tmp_path / "pytest.ini").touch()
-    part = Part("sim", ("true",))
-    Runner(tmp_path, 1).run([part])
-    subprocess.run(["sh", "-c", change], cwd=tmp_path, check=True)
-    assert Runner(tmp_path, 1).has_passed(part) != voids
+def test_a_pass_counts_only_for_the_same_code(clone, change, voids):
+    clone.run()
+    change(clone.root / "pytest.ini")
+    assert clone.run() == (["one", "two"] if voids else [])
+
+
+def test_ignored_files_are_not_code_even_in_a_source_archive(tmp_path):
+    (tmp_path / ".gitignore").write_text("*.log")
+    before = passes.code_hash(tmp_path)
+    (tmp_path / "part.log").touch()
+    assert passes.code_hash(tmp_path) == before
+    (tmp_path / "part.py").touch()
+    assert passes.code_hash(tmp_path) != before
 
 
 @pytest.mark.parametrize("change", [{"command": ("a",)}, {"environment": {"A": "b"}}, {"directory": "node"}])
 def test_a_pass_counts_only_for_the_same_command(change):
-    assert inputs.key(Part("sim", **change), {}) != inputs.key(Part("sim"), {})
+    assert passes.key(Part("sim", **change), "") != passes.key(Part("sim"), "")
 
 
 @pytest.mark.parametrize(
@@ -132,28 +112,13 @@ def test_a_pass_counts_only_for_the_same_command(change):
         (Part("sim"), "PYTEST_ADDOPTS", True),
         (Part("sim"), "HOLDFAST_STEP_LIMIT", True),
         (Part("sim"), "BAO_BIN", False),
-        (Part("sim"), "KUBECONFIG", False),
-        (Part("kubernetes"), "KUBECONFIG", True),
         (Part("hosts/life", against="Vault"), "BAO_BIN_OLDER", True),
     ],
 )
 def test_a_setting_voids_a_pass_or_is_withheld(monkeypatch, part, variable, is_used):
-    before = inputs.key(part, {})
+    before = passes.key(part, "")
     monkeypatch.setenv(variable, "changed")
-    assert (inputs.key(part, {}) != before) == (variable in inputs.environment(part)) == is_used
-
-
-def test_adding_a_file_to_git_voids_the_checks_of_the_artefact(clone):
-    (clone.root / "new.py").touch()
-    before = inputs.key(Part("importer"), checkout.files(clone.root))
-    clone.git("add", "new.py")
-    assert inputs.key(Part("importer"), checkout.files(clone.root)) != before
-
-
-def test_a_part_does_not_count_if_an_edit_was_undone_meanwhile(clone):
-    clone.commands["two"] = "sh -c 'printf two > pytest.ini; printf one > pytest.ini'"
-    clone.run()
-    assert clone.run() == ["two"]
+    assert (passes.key(part, "") != before) == (variable in passes.environment(part)) == is_used
 
 
 def test_a_pass_counts_only_for_the_same_product(clone):
@@ -177,59 +142,50 @@ def test_a_part_with_an_avoidable_skip_is_incomplete(clone, capsys, command, rem
     clone.commands["one"] = command
     clone.run()
     assert ("sim/one: incomplete: " in capsys.readouterr().out) != remembered
-    assert clone.run() == ([] if remembered else ["one"])
+    assert clone.run("--strict", status=int(not remembered)) == ([] if remembered else ["one"])
 
 
-def test_a_part_does_not_count_if_the_files_changed_meanwhile(clone):
-    clone.commands["two"] = "touch new.toml"
+def test_a_part_does_not_count_if_it_began_or_ended_on_other_code(clone):
+    clone.commands = {"one": "true", "two": "touch new.toml", "three": "rm new.toml"}
     clone.run()
-    (clone.root / "new.toml").unlink()
-    assert clone.run() == ["two"]
-
-
-def test_a_part_that_takes_too_long_is_stopped(clone, capsys):
-    clone.commands = {"one": "sh -c 'trap \"exit 0\" INT; while :; do sleep 0.05; done'"}
-    clone.run("--minutes=0.005", status=1)
-    assert "sim/one: failed: stopped after 0.005 minutes" in capsys.readouterr().out
-
-
-@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM, signal.SIGHUP])
-def test_an_interrupted_run_cleans_up_and_is_continued(clone, number):
-    clone.commands = {"one": "true", "two": WAITS, "three": "true"}
-    program = (
-        "import pathlib, runpy; from tools.gates import parts; from tools.gates.parts import Part\n"
-        f"parts.ROOT, parts.GATES = pathlib.Path({str(clone.root)!r}), {{'sim': lambda: {clone.parts()!r}}}\n"
-        "runpy.run_module('tools.gates', run_name='__main__')"
-    )
-    with subprocess.Popen(
-        [sys.executable, "-c", program], cwd=ROOT, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True
-    ) as run:
-        while not (clone.root / ".state" / "waiting").exists():
-            assert run.poll() is None, run.stderr.read()
-            time.sleep(0.02)
-        os.kill(run.pid, number)
-        assert run.communicate()[1] == "\ngates: interrupted. Run the same command to continue\n"
-    assert run.returncode == 130
-    assert (clone.root / ".state" / "cleaned").exists()
-    clone.commands["two"] = "true"
     assert clone.run() == ["two", "three"]
 
 
-def test_a_part_is_stopped_if_the_interruption_comes_while_it_starts(clone, monkeypatch):
-    clone.commands, start, jobs = {"one": WAITS}, Runner._start, []
+@pytest.fixture
+def when_waiting(clone, monkeypatch):
+    """Add a part that waits. Return a list of functions to call once it does, before the runner has noted its start."""
+    clone.commands = {"one": "true", "two": WAITS, "three": "true"}
+    os.mkfifo(clone.root / ".state" / "waiting")
+    start, actions = Runner._start, []
 
-    def interrupted_start(runner, part):
-        jobs.append(start(runner, part))
-        while not (clone.root / ".state" / "waiting").exists() and jobs[0].process.poll() is None:
-            time.sleep(0.02)
-        signal.raise_signal(signal.SIGINT)
-        return jobs[0]
+    def start_and_act(self, part):
+        job = start(self, part)
+        if WAITS in part.command[-1]:
+            (clone.root / ".state" / "waiting").read_text()
+            actions.pop()(job)
+        return job
 
-    monkeypatch.setattr(Runner, "_start", interrupted_start)
-    with pytest.raises(KeyboardInterrupt):
-        clone.run()
-    jobs[0].process.kill()
+    monkeypatch.setattr(Runner, "_start", start_and_act)
+    return actions
+
+
+def test_a_part_that_takes_too_long_is_stopped(clone, when_waiting, capsys):
+    when_waiting.append(lambda job: setattr(job, "began", job.began - 301))
+    clone.run("--minutes=5", status=1)
+    assert "sim/two: failed: stopped after 5 minutes" in capsys.readouterr().out
+
+
+@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM, signal.SIGHUP])
+def test_an_interrupted_run_cleans_up_and_is_continued(clone, when_waiting, capsys, request, number):
+    for interruption in runner.INTERRUPTIONS:
+        request.addfinalizer(functools.partial(signal.signal, interruption, signal.getsignal(interruption)))
+    when_waiting.append(lambda _job: signal.raise_signal(number))
+    with pytest.raises(SystemExit, match="130"):
+        exit_with(lambda _arguments: clone.run(), "interrupted")
+    assert capsys.readouterr().err == "\ninterrupted\n"
     assert (clone.root / ".state" / "cleaned").exists()
+    clone.commands["two"] = "true"
+    assert clone.run() == ["two", "three"]
 
 
 def test_parts_are_selected_by_name(clone):
@@ -245,17 +201,20 @@ def test_parts_are_selected_by_name(clone):
         clone.run("sim/three")
 
 
-def test_parts_are_selected_by_the_changed_files(clone):
-    (clone.root / "README.md").write_text("two")
-    assert clone.run("--changed=HEAD") == []
-    (clone.root / "node" / "src").mkdir(parents=True)
-    (clone.root / "node" / "src" / "a.py").write_text("a")
-    assert clone.run("--changed=HEAD") == ["one", "two"]
-    clone.commit()
-    clone.git("mv", "node/src/a.py", "a.toml")
-    assert checkout.changed_since(clone.root, "HEAD") == ["a.toml", "node/src/a.py"]
-    with pytest.raises(checkout.GitFailed, match="CHANGED=nowhere names no commit"):
-        clone.run("--changed=nowhere")
+@pytest.mark.parametrize(
+    ("name", "is_named"),
+    [
+        ("live", True),
+        ("live@vault", True),
+        ("live/drill", True),
+        ("live/drill-2", True),
+        ("live/drill@vault", True),
+        ("live/drill-1", False),
+        ("live/drill@openbao", False),
+    ],
+)
+def test_a_name_may_leave_out_the_number_and_the_product(name, is_named):
+    assert (name in Part("live/drill-2@vault").names) == is_named
 
 
 def test_long_files_are_divided_without_losing_a_case():
@@ -285,92 +244,12 @@ def test_a_part_includes_the_tests_that_prepare_its_cluster(monkeypatch, tmp_pat
         ("of CI", "of the gates"),
         ("of the gates",),
     ]
-    assert [inputs.environment(part).get("BAO_BIN") for part in parts.plays()] == [None, "bao"]
+    assert [passes.environment(part).get("BAO_BIN") for part in parts.plays()] == [None, "bao"]
 
 
-def test_the_benchmarks_are_covered_by_their_test():
-    assert changes.covers(Part("plays/benchmark", source="tests/unit/tooling/test_benchmark.py"), "bench/report.py")
-
-
-def test_each_scenario_runs_in_ci_or_in_the_gates(monkeypatch):
-    monkeypatch.setattr(parts.live_server, "program", lambda: "")
-    files = {str(path.relative_to(ROOT)): path.read_text() for path in ROOT.glob("tests/hosts/scenarios/*.yml")}
-    in_ci = {file for file, text in files.items() if "\nci: true\n" in text}
-    assert in_ci
-    may_pair = {file: "\noutage: .inf" in text for file, text in files.items() if file not in in_ci}
-    assert {part.source: part.concurrent for part in parts.hosts()} == may_pair
-
-
-def test_each_gate_has_a_rule_and_is_in_the_manual():
-    assert {*changes.TEST_CODE, *changes.WHOLE_TREE_GATES} == set(parts.GATES)
+def test_each_gate_is_in_the_manual():
     manual = (ROOT / "docs/develop/testing.md").read_text()
-    assert [gate for gate in parts.GATES if f"`{gate}`" not in manual] == []
-
-
-SAMPLE = [
-    Part("plays/drill", source="tests/playbooks/test_drill.py"),
-    Part("plays/joining", source="tests/playbooks/test_joining.py"),
-    Part("live/migrate", source="tests/playbooks/test_migrate.py"),
-    Part("live/quorum_loss", source="tests/live/test_quorum_loss.py"),
-    Part("hosts/backups", source="tests/hosts/scenarios/backups.yml"),
-    Part("hosts/quorum", source="tests/hosts/scenarios/quorum.yml"),
-    Part("sim/1-250", directory="node"),
-]
-ON_CLUSTERS = "plays/drill plays/joining live/migrate live/quorum_loss hosts/backups hosts/quorum"
-
-
-@pytest.mark.parametrize(
-    ("path", "covering"),
-    [
-        ("plugins/module_utils/_api/client.py", ON_CLUSTERS),
-        ("playbooks/build.yml", ON_CLUSTERS),
-        ("tools/local_cluster.py", ON_CLUSTERS),
-        ("node/src/holdfast/node.py", f"{ON_CLUSTERS} sim/1-250"),
-        ("requirements/dev.txt", f"{ON_CLUSTERS} sim/1-250"),
-        ("something/new.py", f"{ON_CLUSTERS} sim/1-250"),
-        ("plugins/module_utils/_drill/sandbox.py", "plays/drill live/migrate hosts/backups"),
-        ("plugins/plugin_utils/_steps/recover_quorum.py", "live/quorum_loss hosts/quorum"),
-        ("tests/playbooks/test_joining.py", "plays/joining"),
-        ("tests/framework/quorum_loss.py", "live/quorum_loss"),
-        ("tests/framework/archives.py", "plays/drill live/migrate"),
-        ("tests/framework/systemctl.py", "live/quorum_loss"),
-        ("tests/live/conftest.py", "live/quorum_loss"),
-        ("tests/hosts/actions.py", "hosts/backups hosts/quorum"),
-        ("tests/hosts/scenarios/quorum.yml", "hosts/quorum"),
-        ("node/tests/sim/scenario.py", "sim/1-250"),
-        ("docs/operate/migrate.md", "live/migrate"),
-        ("changelogs/fragments/a.yml", ""),
-    ],
-)
-def test_the_parts_that_cover_a_file(path, covering):
-    assert " ".join(part.name for part in SAMPLE if changes.covers(part, path)) == covering
-
-
-@pytest.mark.parametrize(
-    ("source", "path", "depends"),
-    [
-        ("playbooks/test_joining", "tests/framework/processes.py", True),
-        ("playbooks/test_joining", "tests/framework/startup/sitecustomize.py", True),
-        ("playbooks/test_joining", "tests/framework/oidc_provider.py", False),
-        ("playbooks/test_joining", "node/tests/sim/world.py", False),
-        ("playbooks/test_joining", "tests/corrected.txt", False),
-        ("playbooks/test_switching", "tests/released/versions.py", True),
-        ("playbooks/test_joining", "tests/servers/conftest.py", True),
-        ("playbooks/test_joining", "tests/playbooks/data.yml", True),
-        ("playbooks/test_joining", "tools/checkout.py", True),
-        ("playbooks/test_joining", "ansible.cfg", True),
-        ("playbooks/test_joining", "plugins/plugin_utils/_steps/drill.py", True),
-        ("playbooks/test_joining", "tests/playbooks/test_drill.py", False),
-        ("playbooks/test_joining", "docs/operate/seal.md", False),
-        ("playbooks/test_documented_commands", "docs/operate/seal.md", True),
-        ("playbooks/test_documented_commands", "docs/reference/performance.md", False),
-        ("playbooks/test_awx", "tests/hosts/scenarios/new.yml", True),
-        ("servers/test_kv_page", "docs/use/kv.md", True),
-        ("unit/plugins/test_on_controller", "tests/unit/plugins/lookup/test_cluster_hosts.py", True),
-    ],
-)
-def test_the_files_that_a_test_depends_on(source, path, depends):
-    assert changes.depends_on(Part("plays/a", source=f"tests/{source}.py"), path) == depends
+    assert [gate for gate in {*parts.GATES, *nightly.gates(1, 1, 1)} if f"`{gate}`" not in manual] == []
 
 
 @pytest.mark.parametrize(
@@ -408,28 +287,22 @@ def test_middle_cores_run_the_tests_that_use_ansible():
 
 
 @pytest.mark.parametrize(
-    ("program", "name", "selected"),
+    ("program", "versions", "programs"),
     [
-        ("", "live", "live/long"),
-        ("", "live/short", "live/short"),
-        ("Vault v1.0.0", "live", "live/long live/short"),
-        ("OpenBao v2.6.2", "live", "live/long live/short"),
-        ("", "sequences", "sequences/holdfast sequences/vault"),
-        ("OpenBao v2.6.2", "sequences", "sequences/holdfast sequences/openbao"),
-        ("OpenBao v2.6.2", "sequences/vault", "sequences/vault"),
+        ("", ["", "Vault 2"], [None, ""]),
+        ("Vault 1", ["", "Vault 1"], [None, "Vault 1"]),
+        ("OpenBao 2", ["OpenBao 2", "Vault 2"], ["OpenBao 2", ""]),
     ],
 )
-def test_what_ci_or_another_product_covers_runs_on_request(monkeypatch, program, name, selected):
-    def collect(_option, markers, *paths, **environment):
-        if parts.SEQUENCES in paths:
-            return {parts.SEQUENCES: ["a"]}
-        return {"test_long.py": ["a"]} if "gate" in markers else {"test_long.py": ["a"], "test_short.py": ["b"]}
-
+def test_a_part_gets_only_the_product_in_its_name(monkeypatch, program, versions, programs):
     monkeypatch.setenv("BAO_BIN", program)
-    monkeypatch.setattr(parts, "collect", collect)
     monkeypatch.setattr(parts, "version_of", str)
-    monkeypatch.setattr(parts.live_server, "vault", lambda *version: f"Vault v{parts.live_server.VERSION}")
-    assert [part.name for part in parts.select([name], parts.GATES)] == selected.split()
+    monkeypatch.setattr(parts.live_server, "vault", lambda: "Vault 2")
+    both = parts.of_scenario(ROOT / "tests/hosts/scenarios/life.yml")
+    assert [part.name for part in both] == ["hosts/life@openbao", "hosts/life@vault"]
+    assert [part.against for part in both] == versions
+    assert [bool(part.lacks) for part in both] == [not version for version in versions]
+    assert [passes.environment(part).get("BAO_BIN") for part in both] == programs
 
 
 @pytest.mark.parametrize("seals", [["static"], ["transit"], ["static", "transit"]])
@@ -445,17 +318,30 @@ def test_eight_sequences_have_every_step_and_most_pairs(seals):
 
 def test_a_nightly_run_has_a_new_seed_that_repeats_it(clone, monkeypatch, capsys):
     runs = []
-    monkeypatch.setattr(Runner, "run", lambda runner, selected: runs.append(selected) or {})
-    nightly.main(["sim", "attack"], clone.root)
+    monkeypatch.setattr(Runner, "run", lambda _runner, selected: runs.append(selected) or {})
+    names = ["sim", "attack", "server", "properties"]
+    seeds = iter([1000, 2000, 9000])
+    monkeypatch.setattr("random.SystemRandom.choice", lambda _random, _range: next(seeds))
+    nightly.main(names, clone.root)
     seed = re.findall(r"SEED=(\d+)", capsys.readouterr().out)[0]
-    nightly.main(["sim", "attack", f"--seed={seed}"], clone.root)
-    nightly.main(["sim", "attack"], clone.root)
+    nightly.main([*names, f"--seed={seed}"], clone.root)
+    nightly.main(names, clone.root)
     assert runs[0] == runs[1]
     assert not [part for part in runs[0] if part in runs[2]]
 
 
-@pytest.mark.parametrize(("command", "status"), [("true", 0), ("false", 1), ("echo 'soak: skipped, no rclone'", 1)])
-def test_a_nightly_run_fails_unless_everything_passes(clone, monkeypatch, command, status):
+@pytest.mark.parametrize(
+    ("gate", "command", "status"),
+    [
+        ("sim", "true", 0),
+        ("sim", "false", 1),
+        ("sim", "echo 'soak: skipped, no rclone'", 1),
+        ("turn", "false", 1),
+        ("turn", "echo 'kubernetes: skipped, no cluster'", 0),
+    ],
+)
+def test_what_fails_a_nightly_run(clone, monkeypatch, gate, command, status):
     clone.commands = {"one": command}
-    monkeypatch.setattr(nightly, "gates", lambda seed, seconds: parts.GATES)
-    assert nightly.main([], clone.root) == status
+    monkeypatch.setattr(parts, "sim", lambda _seeds: clone.parts())
+    monkeypatch.setattr(schedule, "of_turn", lambda _turn: clone.parts())
+    assert nightly.main([gate], clone.root) == status
