@@ -1,3 +1,4 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
 ---
 breaking_changes:
   - rebuild - refuse to run while an initialised server responds at the address in the cluster's file ``env``. That
