@@ -305,7 +305,7 @@ def test_a_leader_with_a_full_disk_hands_over(
     full = cluster.servers["n1"]
     assert cluster.leader() is full
     filler = ballast(small_disk)
-    wait_for_server(lambda: cluster.leader() is not full, "another server leads")
+    wait_for(lambda: cluster.leader() is not full, "another server leads")
     wait_for(lambda: put(full, "after", "after") == 200, "writes go on, through the full server too")
     filler.unlink()
 

@@ -18,7 +18,7 @@ import pytest
 from tests.integration.harness import Server
 from tests.integration.sharing import Group, judge_pauses
 from tests.integration.test_keys import rekey
-from tests.polling import wait_for, wait_for_server
+from tests.polling import wait_for
 from tests.postgres import PASSWORD, Postgres
 
 pytestmark = pytest.mark.slow
@@ -170,7 +170,7 @@ def test_the_next_leader_picks_up_rotated_keys(three: Group) -> None:
     for _ in range(2):
         old = three.leader()
         assert old.post("sys/step-down").status == 204
-        wait_for_server(lambda old=old: three.leader() is not old, "another one leads")
+        wait_for(lambda old=old: three.leader() is not old, "another one leads")
         assert three.leader().get("secret/data/a").data["data"] == {"v": 1}
     assert not any(server.get("sys/seal-status").json["sealed"] for server in three.servers.values())
     last = standby_of(three)

@@ -54,7 +54,7 @@ def test_end_to_end(three: Group) -> None:
         again = server.post("sys/storage/raft/bootstrap")
         assert (again.status, "cluster already has state" in again.json["errors"][0]) == (500, True)
     leader.kill()
-    wait_for_server(lambda: standby.get("secret/data/a", timeout=2).status == 200, "another server leads")
+    wait_for(lambda: standby.get("secret/data/a", timeout=2).status == 200, "another server leads")
     other = three.leader()
     assert other is not leader
     assert other.get("secret/data/a").data["data"] == {"v": 2}

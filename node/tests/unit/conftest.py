@@ -303,8 +303,7 @@ def frozen_clocks(clocks: Clocks, monkeypatch: pytest.MonkeyPatch) -> Clocks:
 
 
 def _controls_time(item: pytest.Item) -> bool:
-    needs_real_time = item.get_closest_marker("real_clock") or item.get_closest_marker("postgres")
-    return is_async_test(item) and not needs_real_time
+    return is_async_test(item) and not item.get_closest_marker("real_clock")
 
 
 def pytest_asyncio_loop_factories() -> dict[str, Any]:

@@ -16,6 +16,7 @@ from dataclasses import replace
 import pytest
 
 from holdfast.consensus.wal import replay, writer
+from tests.modes import NIGHTLY
 from tests.sim import world as sim
 from tests.sim.node import Node
 from tests.sim.world import World
@@ -101,7 +102,7 @@ def test_snapshot_installation_and_recovery_after_a_restart() -> None:
         write(world, 10)
         late = next(n for n in world.nodes.values() if n is not world.leader())
         late.crash()
-        write(world, 50)
+        write(world, 50 if NIGHTLY else 36)  # More keys only add more chunks to the snapshot.
         late.start()
         calls = late.disk.calls
         late.disk.crash_after = point
