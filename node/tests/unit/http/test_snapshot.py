@@ -535,6 +535,7 @@ class Endless(Source):
             yield f"logical/{self.read:09}", b"x"
 
 
+@pytest.mark.real_clock  # The endless downloads never leave the loop idle.
 async def test_a_disconnect_before_the_first_byte_stops_the_download(setup: Any) -> None:
     """Otherwise abandoned downloads would occupy the threads that policy parsing and Raft snapshots need."""
     async with setup() as s:
