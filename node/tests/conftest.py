@@ -6,9 +6,7 @@ from __future__ import annotations
 import gc
 import os
 import random
-import re
 from collections.abc import Iterator
-from pathlib import Path
 from typing import Any
 
 import pytest
@@ -38,19 +36,10 @@ if not NIGHTLY:
 Server.forks = True
 
 _SLOW_MARKERS = ("slow", "root", "postgres")
-_SLOW_FILE = re.compile(rf"^pytestmark = \[?\s*pytest\.mark\.({'|'.join(_SLOW_MARKERS)})\b", re.MULTILINE)
 
 
 def pytest_configure() -> None:
     gc.set_threshold(20_000, 20, 20)  # As in the server.
-
-
-def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
-    """Do not import a file for the fast selection if all its tests are slow."""
-    fast_selection = config.option.markexpr == f"not ({' or '.join(_SLOW_MARKERS)})"
-    if fast_selection and collection_path.match("test_*.py") and _SLOW_FILE.search(collection_path.read_text("utf-8")):
-        return True
-    return None
 
 
 def pytest_collection_finish() -> None:

@@ -16,6 +16,7 @@ from tools.checkout import ROOT
 SLOW = "slow or root or postgres"
 SLOW_FILE = re.compile(r"^pytestmark = \[?\s*pytest\.mark\.(slow|root|postgres)\b", re.MULTILINE)
 COLLECTION = ("tests/playbooks", "tests/servers", "tests/unit")
+SHARED_FOLDERS = ("tests/unit/", "tests/sim/")  # Their slow tests may share a process.
 GROUP_COUNT = 3
 
 
@@ -47,10 +48,10 @@ class Suite(t.NamedTuple):
         )
 
     def groups(self, **variables: str) -> list[list[str]]:
-        """Return the files of each process. In a slow suite, only unit tests share one."""
+        """Return the files of each process."""
         if self.is_slow:
             files = self._collect(**variables)
-            shared = [file for file in files if file.startswith("tests/unit/")]
+            shared = [file for file in files if file.startswith(SHARED_FOLDERS)]
         else:
             paths = [path for folder in self.folders for path in sorted((self.directory / folder).rglob("test_*.py"))]
             files = shared = [str(path.relative_to(self.directory)) for path in paths if _may_have_fast_tests(path)]
