@@ -131,7 +131,7 @@ class World:
 
     async def write(self, count: int, size: int = 600) -> None:
         """Write new keys, four at a time, until `count` more are acknowledged."""
-        wanted, rng = len(self.acknowledged) + count, random.Random(count)
+        wanted, rng = len(self.acknowledged) + count, random.Random(len(self.acknowledged))
 
         async def client() -> None:
             while (
@@ -154,6 +154,16 @@ class World:
         finally:
             for task in clients:
                 task.cancel()
+
+    async def snapshot(self, server: Server) -> None:
+        """Let an idle server save a snapshot. Under load, the log's own syncs could make up for the snapshot's."""
+        await self.agreed()
+        applied = server.raft.applied
+        server.raft.request_snapshot()
+        async with asyncio.timeout(60):
+            while not server.stopped and (server.raft.snapshot is None or server.raft.snapshot.index < applied):
+                await asyncio.sleep(0.02)
+        await self.write(1)
 
     async def agreed(self) -> None:
         """Wait until every server has applied everything, and check that all acknowledged writes are present."""
@@ -208,6 +218,7 @@ async def two_lives(patch: pytest.MonkeyPatch, folder: Path, count: int = 1, fai
         await server.start()
     try:
         await world.write(5)
+        await world.snapshot(servers[0])
         servers[0].disk.error_after = fails_after
         await world.write(150 if fails_after is None else 1000)
         assert [s.stopped != "" for s in servers] == [fails_after is not None] * count
@@ -269,6 +280,11 @@ def test_the_checks_detect_an_omitted_durability_step(
 
     with pytest.raises((AssertionError, WalError)):
         lives()
+
+
+@pytest.mark.parametrize("count", [1, 3])
+def test_the_checks_pass_with_every_step(count: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    uvloop.run(two_lives(monkeypatch, tmp_path, count))
 
 
 def test_the_checks_see_a_driver_that_goes_on_after_a_failed_write(

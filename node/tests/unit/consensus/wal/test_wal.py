@@ -124,8 +124,7 @@ def opened(seed: int) -> tuple[SimDisk, writer.Wal]:
     return disk, replay.recover(disk, SEGMENT)[0]
 
 
-@pytest.mark.parametrize("seeds", [range(4), pytest.param(range(4, 12), marks=pytest.mark.slow)])
-@pytest.mark.slow
+@pytest.mark.parametrize("seeds", [range(1), pytest.param(range(1, 12), marks=pytest.mark.slow)])
 def test_every_cut_point_leaves_a_prefix_with_everything_that_was_synced(seeds: range) -> None:
     tried = 0
     for seed in seeds:
