@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import importlib.util
 import io
 import pathlib
 import re
@@ -13,7 +14,8 @@ import zipfile
 
 PACKAGE = "ansible_collections.holdfast.raft.plugins.module_utils"
 SOURCES = pathlib.Path(__file__).resolve().parents[1] / "module_utils"
-IMPORT = re.compile(rf"(?m)^from {re.escape(PACKAGE)}([\w.]*) import (\([^)]*\)|.*)")
+# This is much faster than parsing each file. Imports inside functions are left out: the hosts' programs have none.
+IMPORT = re.compile(r"(?m)^from ([\w.]+) import (\([^)]*\)|.*)")
 
 
 def pack(module: str, *others: str) -> bytes:
@@ -24,15 +26,26 @@ def pack(module: str, *others: str) -> bytes:
     files = {"__main__.py": f"import sys\n\nfrom {PACKAGE}.{module} import main\n\nsys.exit(main())\n"}
     pending = [module, *others]
     while pending:
-        path = pending.pop().strip(".").replace(".", "/") + ".py"
+        current = pending.pop()
+        path = current.replace(".", "/") + ".py"
         name = f"{PACKAGE.replace('.', '/')}/{path}"
         if name not in files and (SOURCES / path).is_file():
             files[name] = (SOURCES / path).read_text(encoding="utf-8")
             files.update({f"{parent}/__init__.py": "" for parent in pathlib.PurePosixPath(name).parents if parent.name})
-            for package, names in IMPORT.findall(files[name]):
-                pending += [package, *(f"{package}.{word}" for word in re.findall(r"\w+", names))]
+            pending += _imported_names(current, files[name])
     packed = io.BytesIO()
     with zipfile.ZipFile(packed, "w") as archive:
         for name, text in sorted(files.items()):
             archive.writestr(zipfile.ZipInfo(name), text)
     return packed.getvalue()
+
+
+def _imported_names(module: str, source: str) -> list[str]:
+    """Return the dotted names below module_utils that a module imports. Only some of them are modules."""
+    own_package = f"{PACKAGE}.{module}".rpartition(".")[0]
+    names = []
+    for origin, members in IMPORT.findall(source):
+        package = importlib.util.resolve_name(origin, own_package)
+        names.append(package)
+        names += [f"{package}.{member}" for member in re.findall(r"\w+", members)]
+    return [name[len(PACKAGE) + 1 :] for name in names if name.startswith(f"{PACKAGE}.")]

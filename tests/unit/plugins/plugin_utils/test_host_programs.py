@@ -3,22 +3,37 @@
 
 from __future__ import annotations
 
-import io
 import re
+import subprocess
+import sys
 import zipfile
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.plugin_utils._host_programs import SOURCES, pack
+from ansible_collections.holdfast.raft.plugins.plugin_utils._host_programs import PACKAGE, SOURCES, pack
 from ansible_collections.holdfast.raft.plugins.plugin_utils._host_python import ADVICE, explain_old_python
 
 
-@pytest.mark.parametrize("modules", [("_drill.host", "_drill.inside"), ("_backup.job",)])
-def test_a_packed_program_does_not_import_ansible(modules: tuple[str, ...]) -> None:
-    with zipfile.ZipFile(io.BytesIO(pack(*modules))) as program:
-        assert not [
-            name for name in program.namelist() if re.search(rb"(?m)^(from|import) ansible\b", program.read(name))
+@pytest.mark.parametrize(
+    "modules",
+    [
+        ("_drill.host", "_drill.inside"),
+        ("_drill.host", "_items.extract"),
+        ("_drill.host", "_migration.copy"),
+        ("_backup.job",),
+    ],
+)
+def test_a_packed_program_needs_only_the_standard_library(modules: tuple[str, ...], tmp_path) -> None:
+    program = tmp_path / "program.pyz"
+    program.write_bytes(pack(*modules))
+    lines = ["import sys", "sys.path.insert(0, sys.argv[1])"]
+    lines += [f"from {PACKAGE}.{module} import main" for module in modules]
+    subprocess.run([sys.executable, "-I", "-S", "-c", "\n".join(lines), program], check=True)
+    with zipfile.ZipFile(program) as archive:
+        late_imports = [
+            name for name in archive.namelist() if re.search(rb"(?m)^ +from (\.|ansible)", archive.read(name))
         ]
+    assert late_imports == []
 
 
 def test_code_for_hosts_avoids_the_newer_features_that_vermin_overlooks() -> None:
