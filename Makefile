@@ -157,8 +157,8 @@ TYPES = cd build && ../$(BIN)/mypy --strict --explicit-package-bases --namespace
 .PHONY: check-collection
 check-collection:
 	$(TYPES)
-	@# _export runs only on the controller.
-	vermin -t=3.8- --no-tips --violations -q --exclude-regex /_export/ plugins/module_utils plugins/modules roles/holdfast_node/files/supervise.py
+	@# export_config runs only on the controller.
+	vermin -t=3.8- --no-tips --violations -q --exclude-regex /export_config/ plugins/module_utils plugins/modules roles/holdfast_node/files/supervise.py
 	yamllint -s .
 	ansible-lint --offline
 	antsibull-changelog lint

@@ -21,9 +21,9 @@ from bench.runs import collections_of, watch
 
 sys.path.append(str(ROOT / "tests"))
 
-from ansible_collections.holdfast.raft.plugins.module_utils._backup.api import Api
-from ansible_collections.holdfast.raft.plugins.module_utils._drill.browser import Browser
-from ansible_collections.holdfast.raft.plugins.module_utils._drill.contents import Reader
+from ansible_collections.holdfast.raft.plugins.module_utils._features.drill.contents import Reader
+from ansible_collections.holdfast.raft.plugins.module_utils._host.sandbox.browser import Browser
+from ansible_collections.holdfast.raft.plugins.module_utils._http.host_client import Api
 from framework.drills import Drill, RecoverSecrets, save
 from framework.single_server import HOLDFAST, SingleServer
 from framework.waiting import until

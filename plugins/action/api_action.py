@@ -15,23 +15,30 @@ from __future__ import annotations
 
 from ansible.plugins.action.normal import ActionModule as NormalAction
 
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
-from ansible_collections.holdfast.raft.plugins.plugin_utils import _converter, _forecast
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.api import add_needed_policies, moves_to_controller
-from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import (
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ansible_collections.holdfast.raft.plugins.plugin_utils._actions import forecast
+from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.controller import (
     Templated,
     Values,
     use_controller,
     with_api_defaults,
 )
-from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import RunVariables
-from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.vault_files import (
+from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.progress import showing_meters
+from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.proxy.action import (
+    routes_despite_become,
+    uses_proxy,
+)
+from ansible_collections.holdfast.raft.plugins.plugin_utils._ansible.vault_files import (
     can_serve_cipher,
     serve_cipher,
     with_decrypted_files,
 )
-from ansible_collections.holdfast.raft.plugins.plugin_utils._progress import showing_meters
-from ansible_collections.holdfast.raft.plugins.plugin_utils._proxy.action import routes_despite_become, uses_proxy
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.migrate import converter
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.values import RunVariables
+from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.api import (
+    add_needed_policies,
+    moves_to_controller,
+)
 
 
 class ActionModule(NormalAction):  # type: ignore[misc]
@@ -50,19 +57,19 @@ class ActionModule(NormalAction):  # type: ignore[misc]
         is_local = self._connection.transport.rpartition(".")[2] == "local"
         if is_local and not can_serve_cipher(self):
             self._task.args = with_decrypted_files(self._loader, self._task.args)
-        if self._task.check_mode and _forecast.is_users_play(values):
-            self._task.args["forecast"] = _forecast.read()
+        if self._task.check_mode and forecast.is_users_play(values):
+            self._task.args["forecast"] = forecast.read()
         with serve_cipher(self), routes_despite_become(self), showing_meters():
             result: Values = super().run(tmp, values)
         if result.get("needs_converter") and is_local:
             try:
                 variables = RunVariables(Templated(values, self._templar.template))
-                self._task.args["converter"] = _converter.install(variables)
+                self._task.args["converter"] = converter.install(variables)
                 with serve_cipher(self), routes_despite_become(self):
                     result = super().run(tmp, values)
             except RaftError as exc:
                 result["msg"] = f"{result['msg']}; {exc}"
         add_needed_policies(result, self._task.action, values.get("holdfast_plan"))
         if "forecast" in result:
-            _forecast.record(result.pop("forecast"))
+            forecast.record(result.pop("forecast"))
         return result

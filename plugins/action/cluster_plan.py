@@ -12,31 +12,34 @@ import typing as t
 from ansible.errors import AnsibleError
 from ansible.plugins.action import ActionBase
 
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
 from ansible_collections.holdfast.raft.plugins.modules.cluster_plan import SPEC
-from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import (
+from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.controller import (
     Templated,
     Values,
     run_module,
     use_controller,
     with_api_defaults,
 )
-from ansible_collections.holdfast.raft.plugins.plugin_utils._forked import preload
-from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.generated import GeneratedFiles
-from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.local import (
+from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.proxy.action import uses_proxy
+from ansible_collections.holdfast.raft.plugins.plugin_utils._ansible.forked import preload
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import installed
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.generated import GeneratedFiles
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.local import (
     HostsWithLocalDefaults,
     WithLocalDefaults,
     without_role_defaults,
 )
-from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import RunVariables
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import installed
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.values import RunVariables
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.policies import with_needed_policies
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import PlanResult, with_released_keys
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.task_variables import TaskVariables
-from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks import find_playbook, variables_of_run
-from ansible_collections.holdfast.raft.plugins.plugin_utils._proxy.action import uses_proxy
-from ansible_collections.holdfast.raft.plugins.plugin_utils._steps.runner import (
+from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.declarations import (
+    find_playbook,
+    variables_of_run,
+)
+from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.runner import (
     is_first_step,
     returns_plan,
     run_step,

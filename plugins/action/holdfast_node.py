@@ -11,23 +11,23 @@ import os
 
 from ansible.plugins.action import ActionBase
 
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
 from ansible_collections.holdfast.raft.plugins.modules.holdfast_node import SPEC
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.node import NodeTask
-from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import (
+from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.controller import (
     Values,
     is_controller,
     run_module,
     use_controller,
 )
-from ansible_collections.holdfast.raft.plugins.plugin_utils._forked import fork_modules
-from ansible_collections.holdfast.raft.plugins.plugin_utils._packages import (
+from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.packages import (
     check_offered,
     install_package,
     package_offered,
 )
-from ansible_collections.holdfast.raft.plugins.plugin_utils._proxy.action import serving_routes
-from ansible_collections.holdfast.raft.plugins.plugin_utils._role import installations
+from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.proxy.action import serving_routes
+from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.release import installations
+from ansible_collections.holdfast.raft.plugins.plugin_utils._ansible.forked import fork_modules
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers.role.node import NodeTask
 
 MODULE = "holdfast.raft.holdfast_node"
 

@@ -16,18 +16,29 @@ import typing as t
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
 from ansible.plugins.action import ActionBase
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _module
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import Forbidden, RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._items.live import LiveCluster
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import Forbidden, RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster import module_base
+from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_secrets.live import LiveCluster
 from ansible_collections.holdfast.raft.plugins.modules.secret_recovery import SPEC
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.secret_recovery import RecoveryTask, search_inputs
-from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import Templated, Values, with_api_defaults
-from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory import vault_files
-from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import RunVariables
-from ansible_collections.holdfast.raft.plugins.plugin_utils._progress import showing_meters
-from ansible_collections.holdfast.raft.plugins.plugin_utils._proxy.action import uses_proxy
-from ansible_collections.holdfast.raft.plugins.plugin_utils._sandbox_host import SandboxHost
-from ansible_collections.holdfast.raft.plugins.plugin_utils._snapshot_search import Opener, Snapshot, search
+from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.controller import (
+    Templated,
+    Values,
+    with_api_defaults,
+)
+from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.progress import showing_meters
+from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.proxy.action import uses_proxy
+from ansible_collections.holdfast.raft.plugins.plugin_utils._ansible import vault_files
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.drill.sandbox_host import SandboxHost
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.recover_secrets.action import (
+    RecoveryTask,
+    search_inputs,
+)
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.recover_secrets.snapshot_search import (
+    Opener,
+    Snapshot,
+    search,
+)
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.values import RunVariables
 
 MAX_SNAPSHOTS = 24
 
@@ -49,10 +60,10 @@ class ActionModule(ActionBase):  # type: ignore[misc]
                 raise RaftError("there is no plan of this cluster: run the playbook from its beginning")
             client = self._client_options()
             with showing_meters():
-                outcome = task.recover(LiveCluster(_module.cluster_of(client)))
+                outcome = task.recover(LiveCluster(module_base.cluster_of(client)))
             return {**result, **outcome, "changed": self._has_installed or outcome["changed"]}
         except (RaftError, OSError) as exc:
-            token_source = _module.token_source(client) if isinstance(exc, Forbidden) else ""
+            token_source = module_base.token_source(client) if isinstance(exc, Forbidden) else ""
             return {**result, **task.failure(exc, token_source)}
 
     def _search(self, items: list[str], before: int) -> dict[str, Snapshot]:
@@ -76,7 +87,9 @@ class ActionModule(ActionBase):  # type: ignore[misc]
     def _client_options(self) -> t.Any:
         """Return the options for the API as a module has them, with their defaults from the environment."""
         arguments = with_api_defaults("secret_recovery", {}, self._variables.value("holdfast_api"))
-        checked = ArgumentSpecValidator({**_module.connection(), **_module.authentication()}).validate(arguments)
+        checked = ArgumentSpecValidator({**module_base.connection(), **module_base.authentication()}).validate(
+            arguments
+        )
         if checked.error_messages:
             raise RaftError(checked.error_messages[0])
         vault_files.use_passwords(self._loader)

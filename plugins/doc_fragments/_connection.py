@@ -8,7 +8,7 @@ from __future__ import annotations
 
 
 class ModuleDocFragment:
-    """Documentation of the options that `connection()` and `authentication()` in module_utils/_module.py define."""
+    """Documentation of the options that `connection()` and `authentication()` in _cluster/module_base.py define."""
 
     DOCUMENTATION = r"""
 requirements:

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 
 class ModuleDocFragment:
-    """Documentation of the options that `waiting()` in module_utils/_module.py defines."""
+    """Documentation of the options that `waiting()` in module_utils/_cluster/module_base.py defines."""
 
     DOCUMENTATION = r"""
 options:

@@ -9,12 +9,12 @@ from __future__ import annotations
 import dataclasses
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _ephemeral
-from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory import hosts as inventory_hosts
-from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.hosts import Member
-from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.local import HostsWithLocalDefaults
-from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import absolute, argv, flag, names
+from ansible_collections.holdfast.raft.plugins.module_utils._base import ephemeral as ephemeral_paths
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.command_line import options
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory import hosts as inventory_hosts
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.hosts import Member
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.local import HostsWithLocalDefaults
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.values import absolute, argv, flag, names
 
 
 def members(hostvars: t.Mapping[str, t.Any], hosts: t.Sequence[str], playbook: bool = False) -> list[dict[str, t.Any]]:
@@ -50,7 +50,7 @@ def survey(hostvars: t.Mapping[str, t.Any], hosts: t.Sequence[str], present: t.S
 
 def ephemeral(path: str) -> str:
     """Return the reason why `path` would be lost with an AWX job's container, or "" if it is persistent or empty."""
-    return _ephemeral.loss_error(path) if path else ""
+    return ephemeral_paths.loss_error(path) if path else ""
 
 
 class FilterModule:

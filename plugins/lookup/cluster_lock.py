@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""A lookup that lets only one playbook change a cluster at a time. See plugin_utils/_lock.py."""
+"""A lookup that lets only one playbook change a cluster at a time. See plugin_utils/_plan/lock.py."""
 
 from __future__ import annotations
 
@@ -52,12 +52,12 @@ import typing as t
 from ansible.errors import AnsibleError
 from ansible.plugins.lookup import LookupBase
 
-from ansible_collections.holdfast.raft.plugins.module_utils._ephemeral import in_execution_environment
-from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import Templated
-from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.local import WithLocalDefaults
-from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.paths import home_of
-from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import RunVariables
-from ansible_collections.holdfast.raft.plugins.plugin_utils._lock import hold, holder
+from ansible_collections.holdfast.raft.plugins.module_utils._base.ephemeral import in_execution_environment
+from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.controller import Templated
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.local import WithLocalDefaults
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.paths import home_of
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.values import RunVariables
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.lock import hold, holder
 
 
 class LookupModule(LookupBase):  # type: ignore[misc]

@@ -95,11 +95,11 @@ from urllib.parse import quote, unquote
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _module, _progress
-from ansible_collections.holdfast.raft.plugins.module_utils._api import capabilities
-from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import NotFound, RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._policy import tokens
+from ansible_collections.holdfast.raft.plugins.module_utils._base import progress
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import NotFound, RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._base.policy_tokens import tokens
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster import capabilities, module_base
+from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client
 
 
 def desired_policies(params: dict[str, t.Any]) -> dict[str, str | None]:
@@ -159,10 +159,10 @@ def write(leader: Client, todo: list[Plan]) -> None:
         try:
             if plan.after is None:
                 leader.delete(plan.path)
-                _progress.record(f"removed {plan.name}")
+                progress.record(f"removed {plan.name}")
             else:
                 leader.put(plan.path, {"policy": plan.after})
-                _progress.record(f"wrote {plan.name}")
+                progress.record(f"wrote {plan.name}")
         except RaftError as exc:
             exc.details.update(written=done)
             raise
@@ -173,7 +173,7 @@ def run(module: AnsibleModule) -> dict[str, object]:
     wanted = desired_policies(module.params)
     for text in wanted.values():
         tokens(text or "")  # reject a policy that cannot be parsed before anything is written
-    leader = _module.cluster_of(module).leader()
+    leader = module_base.cluster_of(module).leader()
     plans = [plan_policy(leader, name, text) for name, text in wanted.items()]
     todo = [plan for plan in plans if plan.before != plan.after]
     if module.check_mode or len(todo) > 1:  # a single denied request cannot leave a partial change
@@ -195,8 +195,8 @@ def run(module: AnsibleModule) -> dict[str, object]:
 def main() -> None:
     module = AnsibleModule(
         argument_spec={
-            **_module.connection(),
-            **_module.authentication(namespaced=True),
+            **module_base.connection(),
+            **module_base.authentication(namespaced=True),
             "name": {"type": "str"},
             "policy": {"type": "raw"},
             "policies": {"type": "dict"},
@@ -206,7 +206,7 @@ def main() -> None:
         mutually_exclusive=[("name", "policies"), ("policy", "policies")],
         supports_check_mode=True,
     )
-    _module.run(module, run, assumed={"written": []})
+    module_base.run(module, run, assumed={"written": []})
 
 
 if __name__ == "__main__":

@@ -141,11 +141,11 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _module
-from ansible_collections.holdfast.raft.plugins.module_utils._config import entries, pruning
-from ansible_collections.holdfast.raft.plugins.module_utils._config.change import Change
-from ansible_collections.holdfast.raft.plugins.module_utils._config.namespaces import Namespace
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster import module_base
+from ansible_collections.holdfast.raft.plugins.module_utils._features.configure import entries, pruning
+from ansible_collections.holdfast.raft.plugins.module_utils._features.configure.change import Change
+from ansible_collections.holdfast.raft.plugins.module_utils._features.configure.namespaces import Namespace
 
 
 class QuietModule(AnsibleModule):  # type: ignore[misc]
@@ -181,7 +181,7 @@ def run(module: AnsibleModule) -> dict[str, t.Any]:
         configuration = entries.Configuration(
             wanted, prune, resend, params["resend_write_only"], params["allow_unmount"]
         )
-        job = Namespace(_module.cluster_of(module).leader(), _module.waiter_of(module), configuration)
+        job = Namespace(module_base.cluster_of(module).leader(), module_base.waiter_of(module), configuration)
         changes = job.plan()
     except RaftError as exc:
         exc.args = (f"Nothing was configured: {exc}",)
@@ -195,10 +195,10 @@ def run(module: AnsibleModule) -> dict[str, t.Any]:
         raise
     finally:
         for warning in job.warnings:
-            _module.warn(module, warning)
+            module_base.warn(module, warning)
     for change in changes:
         if module.check_mode and change.reset:
-            _module.warn(module, change.reset_warning("would reset"))
+            module_base.warn(module, change.reset_warning("would reset"))
     result = outcome(changes if module.check_mode else job.done)
     verb = "would be " if module.check_mode else ""
     counts = [f"{len(result[action])} {verb}{action}" for action in ("written", "deleted") if result[action]]
@@ -210,8 +210,8 @@ def run(module: AnsibleModule) -> dict[str, t.Any]:
 def main() -> None:
     module = QuietModule(
         argument_spec={
-            **_module.connection(),
-            **_module.authentication(namespaced=True),
+            **module_base.connection(),
+            **module_base.authentication(namespaced=True),
             "objects": {
                 "type": "list",
                 "elements": "dict",
@@ -231,7 +231,7 @@ def main() -> None:
         },
         supports_check_mode=True,
     )
-    _module.run(module, run, assumed={"written": [], "deleted": []})
+    module_base.run(module, run, assumed={"written": [], "deleted": []})
 
 
 if __name__ == "__main__":

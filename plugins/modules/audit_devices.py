@@ -84,15 +84,20 @@ from urllib.parse import quote
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _module, _progress
-from ansible_collections.holdfast.raft.plugins.module_utils._api import capabilities
-from ansible_collections.holdfast.raft.plugins.module_utils._audit import SPEC, check_unchanged, devices_in, masked
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._base import progress
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster import capabilities, module_base
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.audit import (
+    SPEC,
+    check_unchanged,
+    devices_in,
+    masked,
+)
 
 
 def run(module: AnsibleModule) -> dict[str, object]:
     wanted = devices_in(module.params["devices"])
-    leader = _module.cluster_of(module).leader()
+    leader = module_base.cluster_of(module).leader()
     present = leader.get("sys/audit").data
     check_unchanged(wanted, present)
     todo = [device for device in wanted if f"{device.path}/" not in present]
@@ -103,7 +108,7 @@ def run(module: AnsibleModule) -> dict[str, object]:
         if not module.check_mode:
             try:
                 leader.put(f"sys/audit/{quote(device.path)}", device.request())
-                _progress.record(f"enabled {device.path}/")
+                progress.record(f"enabled {device.path}/")
             except RaftError as exc:
                 exc.details.update(enabled=enabled)
                 raise
@@ -114,13 +119,13 @@ def run(module: AnsibleModule) -> dict[str, object]:
 def main() -> None:
     module = AnsibleModule(
         argument_spec={
-            **_module.connection(),
-            **_module.authentication(),
+            **module_base.connection(),
+            **module_base.authentication(),
             "devices": {"type": "list", "elements": "dict", "required": True, "options": SPEC},
         },
         supports_check_mode=True,
     )
-    _module.run(module, run, assumed={"enabled": []})
+    module_base.run(module, run, assumed={"enabled": []})
 
 
 if __name__ == "__main__":

@@ -72,12 +72,13 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _files, _module
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError, Refused
-from ansible_collections.holdfast.raft.plugins.module_utils._export import document
-from ansible_collections.holdfast.raft.plugins.module_utils._export.reading import Reading
-from ansible_collections.holdfast.raft.plugins.module_utils._migration.reader import Reader
-from ansible_collections.holdfast.raft.plugins.module_utils._text import shortened
+from ansible_collections.holdfast.raft.plugins.module_utils._base import durable
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError, Refused
+from ansible_collections.holdfast.raft.plugins.module_utils._base.text import shortened
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster import module_base
+from ansible_collections.holdfast.raft.plugins.module_utils._features.export_config import document
+from ansible_collections.holdfast.raft.plugins.module_utils._features.export_config.reading import Reading
+from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.reader import Reader
 
 MAX_LISTED_PATHS = 5
 
@@ -104,12 +105,12 @@ def _earlier_export(path: str) -> str:
 def run(module: AnsibleModule) -> dict[str, t.Any]:
     path = os.path.realpath(module.params["path"])
     before = _earlier_export(path)
-    with Reader(_module.cluster_of(module).leader()) as reader:
+    with Reader(module_base.cluster_of(module).leader()) as reader:
         export = Reading(reader).take()
     text = document.render(export)
     if text != before and not module.check_mode:
         try:
-            _files.write(path, text.encode())
+            durable.write(path, text.encode())
         except OSError as exc:
             raise RaftError(f"{path} cannot be written: {exc.strerror}") from None
     by_reason = collections.defaultdict(list)
@@ -132,9 +133,9 @@ def run(module: AnsibleModule) -> dict[str, t.Any]:
 def main() -> None:
     options = {"path": {"type": "path", "required": True}}
     module = AnsibleModule(
-        argument_spec={**_module.connection(), **_module.authentication(), **options}, supports_check_mode=True
+        argument_spec={**module_base.connection(), **module_base.authentication(), **options}, supports_check_mode=True
     )
-    _module.run(module, run)
+    module_base.run(module, run)
 
 
 if __name__ == "__main__":

@@ -84,9 +84,9 @@ stale:
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _progress
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._network import rules
+from ansible_collections.holdfast.raft.plugins.module_utils._base import progress
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._host.network import rules
 
 
 def main() -> None:
@@ -104,14 +104,14 @@ def main() -> None:
     )
     if module.params["ports"] is not None and len(module.params["ports"]) != 2:
         module.fail_json(msg="ports must list the API port and the cluster port")
-    _progress.reset()
+    progress.reset()
     try:
         outcome = rules.reconcile(module)
     except RaftError as exc:
-        module.fail_json(**_progress.failure(str(exc)))
+        module.fail_json(**progress.failure(str(exc)))
     except OSError as exc:
         module.fail_json(
-            **_progress.failure(
+            **progress.failure(
                 f"The firewall rules cannot be recorded: {exc}. Correct that, or set holdfast_firewall=false"
             )
         )

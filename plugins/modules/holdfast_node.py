@@ -585,19 +585,19 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _progress
-from ansible_collections.holdfast.raft.plugins.module_utils._adoption.node import AdoptingNode, ReturningNode
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._base import progress
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._base.hcl import redact
+from ansible_collections.holdfast.raft.plugins.module_utils._base.lists import tidy
+from ansible_collections.holdfast.raft.plugins.module_utils._base.results import Inspection, NetworkFacts
+from ansible_collections.holdfast.raft.plugins.module_utils._features.adopt.node import AdoptingNode, ReturningNode
+from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_quorum.directory import DataDirectory
+from ansible_collections.holdfast.raft.plugins.module_utils._features.upgrade.managed import check_types
 from ansible_collections.holdfast.raft.plugins.module_utils._host import rejection
 from ansible_collections.holdfast.raft.plugins.module_utils._host.config import NAMED
-from ansible_collections.holdfast.raft.plugins.module_utils._host.hcl import redact
 from ansible_collections.holdfast.raft.plugins.module_utils._host.install_holdfast import NoPython
 from ansible_collections.holdfast.raft.plugins.module_utils._host.instance import ArchiveNeeded, Node
-from ansible_collections.holdfast.raft.plugins.module_utils._lists import tidy
-from ansible_collections.holdfast.raft.plugins.module_utils._network import rules
-from ansible_collections.holdfast.raft.plugins.module_utils._recovery.directory import DataDirectory
-from ansible_collections.holdfast.raft.plugins.module_utils._results import Inspection, NetworkFacts
-from ansible_collections.holdfast.raft.plugins.module_utils._upgrade.managed import check_types
+from ansible_collections.holdfast.raft.plugins.module_utils._host.network import rules
 
 TEXT = {"type": "str"}
 SWITCH = {"type": "bool", "default": False}
@@ -728,17 +728,17 @@ def run(module: AnsibleModule) -> Inspection:
 def main() -> None:
     needed = [("state", state, ("node_id", "api_addr")) for state in ("present", "planned", "restarted")]
     module = AnsibleModule(argument_spec=SPEC, required_if=needed, supports_check_mode=True)
-    _progress.reset()
+    progress.reset()
     try:
         tidy(module.params)
         module.exit_json(**run(module))
     except ArchiveNeeded as exc:
         module.exit_json(changed=False, archive_for=exc.target)
     except NoPython as exc:
-        module.fail_json(**_progress.failure(str(exc), lacks_python=True))
+        module.fail_json(**progress.failure(str(exc), lacks_python=True))
     except (RaftError, OSError) as exc:
         message = rejection.explain(redact(str(exc), module.params["hcl"]), module.params)
-        module.fail_json(**_progress.failure(message))
+        module.fail_json(**progress.failure(message))
 
 
 if __name__ == "__main__":

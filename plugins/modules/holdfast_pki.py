@@ -136,9 +136,10 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _module, _progress
-from ansible_collections.holdfast.raft.plugins.module_utils._pki import certificate as pki_certificate
-from ansible_collections.holdfast.raft.plugins.module_utils._pki import store, x509
+from ansible_collections.holdfast.raft.plugins.module_utils._base import progress
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster import module_base
+from ansible_collections.holdfast.raft.plugins.module_utils._host.pki import certificate as pki_certificate
+from ansible_collections.holdfast.raft.plugins.module_utils._host.pki import store, x509
 
 
 def files_to_remove(directory: str, servers: t.Sequence[str]) -> list[str]:
@@ -172,7 +173,7 @@ def remove(module: AnsibleModule) -> dict[str, object]:
     if not module.check_mode:
         for name in files:
             os.unlink(os.path.join(directory, name))
-            _progress.record(f"removed {name}")
+            progress.record(f"removed {name}")
         with contextlib.suppress(OSError):  # the directory is missing or not empty
             os.rmdir(directory)
     return {
@@ -190,7 +191,7 @@ def run(module: AnsibleModule) -> dict[str, object]:
 
 def main() -> None:
     module = AnsibleModule(argument_spec=store.SPEC, supports_check_mode=True)
-    _module.run(module, run)
+    module_base.run(module, run)
 
 
 if __name__ == "__main__":

@@ -62,12 +62,12 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _module
-from ansible_collections.holdfast.raft.plugins.module_utils._migration.canaries import Canaries
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster import module_base
+from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.canaries import Canaries
 
 
 def run(module: AnsibleModule) -> dict[str, t.Any]:
-    leader = _module.cluster_of(module).leader()
+    leader = module_base.cluster_of(module).leader()
     canaries = Canaries(leader, module.params["run_id"])
     before = []
     after = []
@@ -75,20 +75,20 @@ def run(module: AnsibleModule) -> dict[str, t.Any]:
         after = canaries.create(module.check_mode)
     else:
         before = canaries.remove(module.check_mode)
-    return {"name": canaries.name, **_module.changes({"canaries": before}, {"canaries": after})}
+    return {"name": canaries.name, **module_base.changes({"canaries": before}, {"canaries": after})}
 
 
 def main() -> None:
     module = AnsibleModule(
         argument_spec={
-            **_module.connection(),
-            **_module.authentication(),
+            **module_base.connection(),
+            **module_base.authentication(),
             "state": {"type": "str", "choices": ["present", "absent"], "default": "present"},
             "run_id": {"type": "str", "required": True},
         },
         supports_check_mode=True,
     )
-    _module.run(module, run)
+    module_base.run(module, run)
 
 
 if __name__ == "__main__":

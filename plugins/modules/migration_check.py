@@ -179,14 +179,14 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _module
-from ansible_collections.holdfast.raft.plugins.module_utils._migration.check import Check
-from ansible_collections.holdfast.raft.plugins.module_utils._migration.reader import Reader
-from ansible_collections.holdfast.raft.plugins.module_utils._migration.tables import PRODUCTS
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster import module_base
+from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.check import Check
+from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.reader import Reader
+from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.tables import PRODUCTS
 
 
 def run(module: AnsibleModule) -> dict[str, t.Any]:
-    with Reader(_module.cluster_of(module).leader()) as reader:
+    with Reader(module_base.cluster_of(module).leader()) as reader:
         params = module.params
         check = Check(
             reader,
@@ -202,8 +202,8 @@ def run(module: AnsibleModule) -> dict[str, t.Any]:
 def main() -> None:
     module = AnsibleModule(
         argument_spec={
-            **_module.connection(),
-            **_module.authentication(),
+            **module_base.connection(),
+            **module_base.authentication(),
             "to": {"type": "str", "required": True, "choices": list(PRODUCTS)},
             "to_version": {"type": "str"},
             "leave_behind": {"type": "list", "elements": "str", "default": []},
@@ -220,7 +220,7 @@ def main() -> None:
         },
         supports_check_mode=True,
     )
-    _module.run(module, run, assumed={"changed": False})
+    module_base.run(module, run, assumed={"changed": False})
 
 
 if __name__ == "__main__":

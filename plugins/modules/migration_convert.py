@@ -98,18 +98,19 @@ import os
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _module, _progress
-from ansible_collections.holdfast.raft.plugins.module_utils._migration.canaries import canary_token
-from ansible_collections.holdfast.raft.plugins.module_utils._products import KINDS
-from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import archive, conversion
-from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata import SnapshotContents
+from ansible_collections.holdfast.raft.plugins.module_utils._base import progress
+from ansible_collections.holdfast.raft.plugins.module_utils._base.products import KINDS
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster import module_base
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot import archive, conversion
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot.metadata import SnapshotContents
+from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.canaries import canary_token
 
 TARGETS = {kind.word: kind for kind in KINDS.values()}
 
 
 def run(module: AnsibleModule) -> dict[str, object]:
     params = module.params
-    token = _module.settings_of(module).token
+    token = module_base.settings_of(module).token
     contents = SnapshotContents(params["path"])
     archive.check(params["path"], contents.feed)
     contents.finish()
@@ -121,7 +122,7 @@ def run(module: AnsibleModule) -> dict[str, object]:
     dest = "" if module.check_mode else params["dest"] or ""
     with contextlib.suppress(FileNotFoundError):
         os.unlink(dest)
-        _progress.record(f"removed the old {dest}")
+        progress.record(f"removed the old {dest}")
     report = converter.run(params["path"], dest, params["to_version"] or "")
     return {"changed": bool(params["dest"]) and not report["refusals"], "report": report}
 
@@ -129,9 +130,9 @@ def run(module: AnsibleModule) -> dict[str, object]:
 def main() -> None:
     module = AnsibleModule(
         argument_spec={
-            **_module.connection(),
-            **_module.authentication(),
-            **_module.shares(),
+            **module_base.connection(),
+            **module_base.authentication(),
+            **module_base.shares(),
             **conversion.SPEC,
             "path": {"type": "path", "required": True},
             "dest": {"type": "path"},
@@ -141,7 +142,7 @@ def main() -> None:
         },
         supports_check_mode=True,
     )
-    _module.run(module, run)
+    module_base.run(module, run)
 
 
 if __name__ == "__main__":

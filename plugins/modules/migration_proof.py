@@ -149,20 +149,20 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _module
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, RaftError, Refused
-from ansible_collections.holdfast.raft.plugins.module_utils._migration import record
-from ansible_collections.holdfast.raft.plugins.module_utils._migration.canaries import Canaries, derive
-from ansible_collections.holdfast.raft.plugins.module_utils._migration.check import token_refusal
-from ansible_collections.holdfast.raft.plugins.module_utils._migration.comparison import (
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import ApiError, RaftError, Refused
+from ansible_collections.holdfast.raft.plugins.module_utils._base.text import shortened
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster import module_base
+from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate import record
+from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.canaries import Canaries, derive
+from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.check import token_refusal
+from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.comparison import (
     Comparison,
     Expected,
     difference,
 )
-from ansible_collections.holdfast.raft.plugins.module_utils._migration.findings import UNUSABLE
-from ansible_collections.holdfast.raft.plugins.module_utils._migration.inventory import GONE, Survey
-from ansible_collections.holdfast.raft.plugins.module_utils._migration.reader import Reader
-from ansible_collections.holdfast.raft.plugins.module_utils._text import shortened
+from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.findings import UNUSABLE
+from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.inventory import GONE, Survey
+from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.reader import Reader
 
 MAX_RETURNED = 1000
 MAX_IN_MESSAGE = 10
@@ -251,7 +251,7 @@ def compared(module: AnsibleModule, reader: Reader, hasher: record.Hasher, expec
 
 def run(module: AnsibleModule) -> dict[str, t.Any]:
     expected = Expected.of(module.params["report"])
-    cluster = _module.cluster_of(module)
+    cluster = module_base.cluster_of(module)
     hash_key = module.params["hash_key"] or derive(cluster.settings.token, module.params["run_id"], "inventory")
     hasher = record.Hasher(hash_key)
     with Reader(cluster.leader()) as reader:
@@ -265,8 +265,8 @@ def run(module: AnsibleModule) -> dict[str, t.Any]:
 def main() -> None:
     module = AnsibleModule(
         argument_spec={
-            **_module.connection(),
-            **_module.authentication(),
+            **module_base.connection(),
+            **module_base.authentication(),
             "state": {"type": "str", "required": True, "choices": ["recorded", "compared"]},
             "path": {"type": "path", "required": True},
             "run_id": {"type": "str", "required": True},
@@ -275,7 +275,7 @@ def main() -> None:
         },
         supports_check_mode=True,
     )
-    _module.run(module, run)
+    module_base.run(module, run)
 
 
 if __name__ == "__main__":

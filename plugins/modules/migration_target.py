@@ -97,28 +97,29 @@ rotations:
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _kv, _module, _progress
-from ansible_collections.holdfast.raft.plugins.module_utils._migration import target
-from ansible_collections.holdfast.raft.plugins.module_utils._migration.inventory import mounts_of
-from ansible_collections.holdfast.raft.plugins.module_utils._migration.reader import Reader
+from ansible_collections.holdfast.raft.plugins.module_utils._base import kv, progress
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster import module_base
+from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate import target
+from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.inventory import mounts_of
+from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.reader import Reader
 
 
 def run(module: AnsibleModule) -> dict[str, object]:
     params = module.params
-    with Reader(_module.cluster_of(module).leader()) as reader:
+    with Reader(module_base.cluster_of(module).leader()) as reader:
         removed = [path for path in mounts_of(reader) if path in params["remove"]]
         revoked = target.snapshot_tokens(reader, params["revoke_jobs_of"]) if params["revoke_jobs_of"] else []
         settings = target.missing_settings(reader, params["settings"])
         if not module.check_mode:
             for setting in settings:
-                reader.leader.patch(_kv.quoted(setting["name"]), {setting["field"]: setting["value"]})
-                _progress.record(f"set {setting['field']} in {setting['name']}")
+                reader.leader.patch(kv.quoted(setting["name"]), {setting["field"]: setting["value"]})
+                progress.record(f"set {setting['field']} in {setting['name']}")
             for path in removed:
                 reader.leader.delete(target.table_entry(path))
-                _progress.record(f"removed {path}")
+                progress.record(f"removed {path}")
             for accessor in revoked:
                 reader.leader.put("auth/token/revoke-accessor", {"accessor": accessor})
-                _progress.record("revoked a snapshot job's token")
+                progress.record("revoked a snapshot job's token")
         return {
             "changed": bool(removed or revoked or settings),
             "contents": target.contents(reader, removed),
@@ -131,8 +132,8 @@ def run(module: AnsibleModule) -> dict[str, object]:
 def main() -> None:
     module = AnsibleModule(
         argument_spec={
-            **_module.connection(),
-            **_module.authentication(),
+            **module_base.connection(),
+            **module_base.authentication(),
             "remove": {"type": "list", "elements": "str", "default": []},
             "settings": {"type": "list", "elements": "dict", "default": []},
             "revoke_jobs_of": {"type": "list", "elements": "str", "default": []},
@@ -140,7 +141,7 @@ def main() -> None:
         },
         supports_check_mode=True,
     )
-    _module.run(module, run)
+    module_base.run(module, run)
 
 
 if __name__ == "__main__":

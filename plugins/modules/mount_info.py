@@ -57,10 +57,10 @@ notes:
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _module
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._text import shortened
-from ansible_collections.holdfast.raft.plugins.module_utils._upgrade.mounts import MountSurvey
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._base.text import shortened
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster import module_base
+from ansible_collections.holdfast.raft.plugins.module_utils._features.upgrade.mounts import MountSurvey
 
 MAX_NAMES = 10
 UNCHECKED = "The new version may lack the type of a mount, because"
@@ -69,7 +69,7 @@ UNCHECKED = "The new version may lack the type of a mount, because"
 def read(module: AnsibleModule) -> tuple[list[dict[str, str]], list[str]]:
     """Return the mounts and the warnings."""
     try:
-        leader = _module.cluster_of(module).leader()
+        leader = module_base.cluster_of(module).leader()
     except RaftError as exc:
         if not module.params["optional"]:
             raise
@@ -92,20 +92,20 @@ def read(module: AnsibleModule) -> tuple[list[dict[str, str]], list[str]]:
 def run(module: AnsibleModule) -> dict[str, object]:
     mounts, notes = read(module)
     for note in notes:
-        _module.warn(module, note)
+        module_base.warn(module, note)
     return {"changed": False, "mounts": mounts, "notes": notes}
 
 
 def main() -> None:
     module = AnsibleModule(
         argument_spec={
-            **_module.connection(),
-            **_module.authentication(),
+            **module_base.connection(),
+            **module_base.authentication(),
             "optional": {"type": "bool", "default": False},
         },
         supports_check_mode=True,
     )
-    _module.run(module, run, assumed={"changed": False, "mounts": [], "notes": []})
+    module_base.run(module, run, assumed={"changed": False, "mounts": [], "notes": []})
 
 
 if __name__ == "__main__":

@@ -46,9 +46,9 @@ replaced:
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._features.upgrade import unmanaged
 from ansible_collections.holdfast.raft.plugins.module_utils._host import location
-from ansible_collections.holdfast.raft.plugins.module_utils._upgrade import unmanaged
 
 
 def main() -> None:

@@ -82,11 +82,11 @@ configuration:
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _module, _progress
-from ansible_collections.holdfast.raft.plugins.module_utils._api import capabilities
-from ansible_collections.holdfast.raft.plugins.module_utils._api.session import RAFT, is_holdfast
-from ansible_collections.holdfast.raft.plugins.module_utils._duration import seconds
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._base import progress
+from ansible_collections.holdfast.raft.plugins.module_utils._base.duration import seconds
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster import capabilities, module_base
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.session import RAFT, is_holdfast
 
 DURATIONS = ("last_contact_threshold", "dead_server_last_contact_threshold", "server_stabilization_time")
 NUMBERS = ("min_quorum", "max_trailing_logs")
@@ -137,7 +137,7 @@ def check(configuration: dict[str, object]) -> None:
 
 
 def run(module: AnsibleModule) -> dict[str, object]:
-    leader = _module.cluster_of(module).leader()
+    leader = module_base.cluster_of(module).leader()
     wanted = checked(module.params, holdfast=not module.params["min_quorum"] and is_holdfast(leader))
     before = dict(leader.get(f"{RAFT}/autopilot/configuration").data)
     updates = differing(wanted, before)
@@ -148,22 +148,22 @@ def run(module: AnsibleModule) -> dict[str, object]:
         capabilities.check(leader, {f"{RAFT}/autopilot/configuration": capabilities.UPDATE})
     if updates and not module.check_mode:
         leader.put(f"{RAFT}/autopilot/configuration", updates)
-        _progress.record("wrote the autopilot configuration")
+        progress.record("wrote the autopilot configuration")
         after = dict(leader.get(f"{RAFT}/autopilot/configuration").data)
         missed = differing(updates, after)
         if missed:
             raise RaftError(
                 f"{leader.url} accepted the autopilot configuration but did not change {', '.join(sorted(missed))}"
             )
-    return {**_module.changes(before, after), "configuration": after}
+    return {**module_base.changes(before, after), "configuration": after}
 
 
 def main() -> None:
     durations = {name: {"type": "str"} for name in DURATIONS}
     module = AnsibleModule(
         argument_spec={
-            **_module.connection(),
-            **_module.authentication(),
+            **module_base.connection(),
+            **module_base.authentication(),
             **durations,
             "cleanup_dead_servers": {"type": "bool"},
             "min_quorum": {"type": "int"},
@@ -171,7 +171,7 @@ def main() -> None:
         },
         supports_check_mode=True,
     )
-    _module.run(module, run, assumed={"configuration": {}})
+    module_base.run(module, run, assumed={"configuration": {}})
 
 
 if __name__ == "__main__":

@@ -200,17 +200,17 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _forecast, _module
-from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._seal import init as seal_init
-from ansible_collections.holdfast.raft.plugins.module_utils._seal import pgp
-from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_store import (
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster import forecasting, module_base
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal import init as seal_init
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal import pgp
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.key_store import (
     CommandKeyStore,
     FileKeyStore,
     KeyStore,
     NoKeyStore,
 )
+from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client
 
 
 def key_store_of(params: dict[str, t.Any]) -> KeyStore:
@@ -237,14 +237,14 @@ def bootstrap(module: AnsibleModule, key_store: KeyStore) -> dict[str, object]:
         keys = [pgp.public_key(path) for path in params["pgp_key_files"]]
         params = {**params, "pgp_keys": keys, "secret_shares": len(keys)}
     job = seal_init.Bootstrap(
-        client=Client(params["url"], _module.settings_of(module, needs_token=False)),
+        client=Client(params["url"], module_base.settings_of(module, needs_token=False)),
         peers=params["peers"],
         key_store=key_store,
         request=seal_init.request_of(params),
-        waiter=_module.waiter_of(module),
+        waiter=module_base.waiter_of(module),
         patient=module.params["wait"] and not module.check_mode,
     )
-    forecast = _forecast.Forecast.of(module)
+    forecast = forecasting.Forecast.of(module)
     waiting = forecast.waiting([params["url"], *params["peers"]], job.client.settings)
     stopped_urls = [node.url for node in waiting if not node.reachable]
     if stopped_urls:
@@ -265,9 +265,9 @@ def bootstrap(module: AnsibleModule, key_store: KeyStore) -> dict[str, object]:
     if module.check_mode:
         after = job.predict(unseal=params["unseal"], ha_storage=params["ha_storage"])
         if before != after:
-            result.update(_forecast.predict(module, opened=[params["url"]]))
-            result.update(_forecast.unchecked(module, "the servers' certificates and seals", stopped_urls))
-        return {**_module.changes(before, after), **result}
+            result.update(forecasting.predict(module, opened=[params["url"]]))
+            result.update(forecasting.unchecked(module, "the servers' certificates and seals", stopped_urls))
+        return {**module_base.changes(before, after), **result}
     _claim(key_store, params, proven=not job.initialized_url)
     init_response = job.initialize()
     try:
@@ -304,7 +304,7 @@ def _after_init(
     after = job.observe()
     keys_unsealed_it = before["sealed"] and not after["sealed"]
     _claim(job.key_store, params, proven=keys_unsealed_it)
-    return {**_module.changes(before, after), **result, "initialized_url": job.initialized_url}
+    return {**module_base.changes(before, after), **result, "initialized_url": job.initialized_url}
 
 
 def _claim(key_store: KeyStore, params: dict[str, t.Any], proven: bool) -> None:
@@ -336,9 +336,9 @@ def _write_share_files(module: AnsibleModule, shares: list[str]) -> list[str]:
 def main() -> None:
     module = AnsibleModule(
         argument_spec={
-            **_module.connection(many=False),
-            **_module.authentication(),
-            **_module.waiting(),
+            **module_base.connection(many=False),
+            **module_base.authentication(),
+            **module_base.waiting(),
             "peers": {"type": "list", "elements": "str", "default": []},
             "secret_shares": {"type": "int", "default": 5, "no_log": False},
             "secret_threshold": {"type": "int", "default": 3, "no_log": False},
@@ -370,7 +370,7 @@ def main() -> None:
         )
     if module.params["unseal"] and (module.params["pgp_keys"] or module.params["pgp_key_files"]):
         module.fail_json(msg="unseal is not possible with PGP keys: only their owners can decrypt the shares")
-    _module.run(module, run)
+    module_base.run(module, run)
 
 
 if __name__ == "__main__":

@@ -118,9 +118,10 @@ import os
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _ephemeral, _module
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._pki import certificate, x509
+from ansible_collections.holdfast.raft.plugins.module_utils._base import ephemeral
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster import module_base
+from ansible_collections.holdfast.raft.plugins.module_utils._host.pki import certificate, x509
 
 
 def run(module: AnsibleModule) -> dict[str, object]:
@@ -129,7 +130,7 @@ def run(module: AnsibleModule) -> dict[str, object]:
     if params["usage"] != "ca" and not (params["ca_cert"] and params["ca_key"]):  # required_if accepts null
         raise RaftError(f"usage={params['usage']} needs both ca_cert and ca_key; nothing was changed")
     if params["usage"] == "ca" and not os.path.exists(params["privatekey_path"]):
-        _ephemeral.check(params["privatekey_path"], allow_ephemeral=True)
+        ephemeral.check(params["privatekey_path"], allow_ephemeral=True)
     place = certificate.CertificatePaths(
         params["path"], params["privatekey_path"], params["ca_cert"] or "", params["ca_key"] or ""
     )
@@ -166,7 +167,7 @@ def main() -> None:
         required_if=[("usage", "server", ("ca_cert", "ca_key")), ("usage", "client", ("ca_cert", "ca_key"))],
         supports_check_mode=True,
     )
-    _module.run(module, run)
+    module_base.run(module, run)
 
 
 if __name__ == "__main__":

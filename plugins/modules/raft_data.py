@@ -229,17 +229,20 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _progress
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError, Refused
-from ansible_collections.holdfast.raft.plugins.module_utils._host import audit, location
-from ansible_collections.holdfast.raft.plugins.module_utils._recovery.directory import DataDirectory, Record
-from ansible_collections.holdfast.raft.plugins.module_utils._recovery.log import (
+from ansible_collections.holdfast.raft.plugins.module_utils._base import progress
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError, Refused
+from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_quorum.directory import (
+    DataDirectory,
+    Record,
+)
+from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_quorum.log import (
     Position,
     RaftLog,
     Unreadable,
     Unsupported,
 )
-from ansible_collections.holdfast.raft.plugins.module_utils._recovery.server import Server, listening
+from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_quorum.server import Server, listening
+from ansible_collections.holdfast.raft.plugins.module_utils._host import audit, location
 
 Result = t.Dict[str, t.Any]
 NO_LOG = RaftLog(Position(0, 0), ())
@@ -345,7 +348,7 @@ class Host:
         changed = not self._data.current_copy()
         if changed and not self._check_mode:
             self._data.keep_copy()
-            _progress.record("copied the data")
+            progress.record("copied the data")
         return {"changed": changed}
 
     def moved(self) -> Result:
@@ -370,16 +373,16 @@ class Host:
         if not self._check_mode:
             record = Record(position=list(log.position), absent=params["absent"], finished=False)
             self._data.write_record(record, copy_dir)
-            _progress.record("recorded the start of the recovery")
+            progress.record("recorded the start of the recovery")
             if log.cluster_id:
                 flags = ["-force"]
                 if params["ignore_quorum"]:
                     flags.append("-ignore-quorum")
                 self._server.recover_command(*flags)
-                _progress.record("recovered the data")
+                progress.record("recovered the data")
             else:
                 self._data.write_peers(params["node_id"], params["address"])
-                _progress.record("wrote peers.json")
+                progress.record("wrote peers.json")
         return {"changed": True}
 
     def started(self) -> Result:
@@ -452,7 +455,7 @@ def main() -> None:
         required_if=[("state", "recovered", ("node_id", "address"))],
         supports_check_mode=True,
     )
-    _progress.reset()
+    progress.reset()
     try:
         host = Host(module)
         state = module.params["state"]
@@ -461,7 +464,7 @@ def main() -> None:
         if outcome["changed"]:
             result["diff"] = {"before": {}, "after": {"state": state}}
     except (RaftError, OSError) as exc:
-        module.fail_json(**_progress.failure(str(exc)))
+        module.fail_json(**progress.failure(str(exc)))
     module.exit_json(**result)
 
 

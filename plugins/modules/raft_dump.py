@@ -160,21 +160,22 @@ import os
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _ephemeral, _module
-from ansible_collections.holdfast.raft.plugins.module_utils._api import token as api_token
-from ansible_collections.holdfast.raft.plugins.module_utils._api.session import Cluster
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
+from ansible_collections.holdfast.raft.plugins.module_utils._base import ephemeral
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import (
     ArchiveError,
     KeyStoreError,
     RaftError,
     Refused,
     Unreachable,
 )
-from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import overwriting, transfer
-from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata import SnapshotContents
-from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.pg_restore import Restore
-from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.postgres import Database, Dump
-from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.saving import publish, temporary_file_for
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster import module_base
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster import token as api_token
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.session import Cluster
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot import overwriting, transfer
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot.metadata import SnapshotContents
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot.pg_restore import Restore
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot.postgres import Database, Dump
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot.saving import publish, temporary_file_for
 
 
 def as_dict(dump: Dump | None) -> dict[str, object]:
@@ -185,7 +186,7 @@ def saved(module: AnsibleModule, database: Database) -> dict[str, object]:
     path = module.params["path"]
     overwriting.check_target(path)
     overwriting.check_credentials(path, module.params)
-    _ephemeral.check(path, module.params["allow_ephemeral"])
+    ephemeral.check(path, module.params["allow_ephemeral"])
     before = SnapshotContents(path)
     after = SnapshotContents(path)
     try:
@@ -215,12 +216,12 @@ def restored(module: AnsibleModule, database: Database) -> dict[str, object]:
         database=database,
         path=params["path"],
         urls=params["url"],
-        settings=_module.settings_of(module, needs_token=False),
-        shares=_module.shares_of(module),
-        waiter=_module.waiter_of(module),
+        settings=module_base.settings_of(module, needs_token=False),
+        shares=module_base.shares_of(module),
+        waiter=module_base.waiter_of(module),
     )
     dump = job.examine()
-    _module.mask(module, job.shares)
+    module_base.mask(module, job.shares)
     if job.unsealed and not params["force"]:
         with contextlib.suppress(Unreachable):  # a dump has no timestamp, but it is at least as old as its file
             leader = Cluster([node.url for node in job.unsealed], job.settings).leader()
@@ -231,7 +232,7 @@ def restored(module: AnsibleModule, database: Database) -> dict[str, object]:
             "it is elected leader again"
         )
     directory = params["backup_dir"] or os.path.dirname(os.path.abspath(params["path"]))
-    _ephemeral.check(directory, params["allow_ephemeral"])
+    ephemeral.check(directory, params["allow_ephemeral"])
     transfer.writable(directory)
     job.keep_present(directory, keep=False)
     if job.claimed and len(job.silent) == len(job.nodes):
@@ -281,7 +282,7 @@ def prove_ownership(module: AnsibleModule, database: Database) -> None:
     if not present.provable:
         return
     try:
-        present.prove(_module.shares_of(module))
+        present.prove(module_base.shares_of(module))
     except (KeyStoreError, Refused):
         raise Refused(
             f"the unseal keys given do not open the data in the table {database.table}, which may belong to another "
@@ -297,12 +298,12 @@ def absent(module: AnsibleModule, database: Database) -> dict[str, object]:
         prove_ownership(module, database)
         if not module.check_mode:
             database.drop()
-    return _module.changes({"tables": has_tables}, {"tables": False})
+    return module_base.changes({"tables": has_tables}, {"tables": False})
 
 
 def run(module: AnsibleModule) -> dict[str, object]:
     database = Database(module.params["connection_url"] or "", module.params["table"])
-    _module.mask(module, database.secrets)
+    module_base.mask(module, database.secrets)
     actions = {"saved": saved, "restored": restored, "absent": absent}
     action = actions[module.params["state"]]
     return action(module, database)
@@ -311,10 +312,10 @@ def run(module: AnsibleModule) -> dict[str, object]:
 def main() -> None:
     module = AnsibleModule(
         argument_spec={
-            **_module.connection(),
-            "url": {**_module.connection()["url"], "required": False},
-            **_module.authentication(),
-            **_module.shares(),
+            **module_base.connection(),
+            "url": {**module_base.connection()["url"], "required": False},
+            **module_base.authentication(),
+            **module_base.shares(),
             "path": {"type": "path"},
             "state": {"type": "str", "choices": ["saved", "restored", "absent"], "default": "saved"},
             "connection_url": {"type": "str", "no_log": True},
@@ -327,7 +328,7 @@ def main() -> None:
         required_if=[("state", "saved", ["path"]), ("state", "restored", ["path", "url"])],
         supports_check_mode=True,
     )
-    _module.run(module, run)
+    module_base.run(module, run)
 
 
 if __name__ == "__main__":

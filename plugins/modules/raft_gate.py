@@ -108,20 +108,20 @@ way_back:
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _forecast, _module
-from ansible_collections.holdfast.raft.plugins.module_utils._api.session import Cluster
-from ansible_collections.holdfast.raft.plugins.module_utils._api.waiter import Waiter
-from ansible_collections.holdfast.raft.plugins.module_utils._raft.restart_check import (
+from ansible_collections.holdfast.raft.plugins.module_utils._base.waiter import Waiter
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster import forecasting, module_base
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft.restart_check import (
     name_of,
     observe,
     wait_until_back,
     wait_until_dispensable,
 )
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.session import Cluster
 
 
 def _waiting_servers(module: AnsibleModule, cluster: Cluster) -> list[str]:
     """Return the servers that the verdict depends on, and that check mode has not really started or joined."""
-    forecast = _forecast.Forecast.of(module)
+    forecast = forecasting.Forecast.of(module)
     urls = [*cluster.urls, *map(str, module.params["members"].values())]
     return [node.url for node in forecast.waiting(urls, cluster.settings)] or forecast.joined
 
@@ -129,8 +129,8 @@ def _waiting_servers(module: AnsibleModule, cluster: Cluster) -> list[str]:
 def gate(module: AnsibleModule) -> dict[str, object]:
     params = module.params
     member_urls = [str(url) for url in params["members"].values()]
-    cluster = Cluster(params["url"], _module.settings_of(module, needs_token=False, extra_urls=member_urls))
-    waiter = _module.waiter_of(module) if params["wait"] else Waiter(0.0)
+    cluster = Cluster(params["url"], module_base.settings_of(module, needs_token=False, extra_urls=member_urls))
+    waiter = module_base.waiter_of(module) if params["wait"] else Waiter(0.0)
     write = not module.check_mode
     waiting = _waiting_servers(module, cluster)
     if waiting:
@@ -143,7 +143,7 @@ def gate(module: AnsibleModule) -> dict[str, object]:
             cluster, params["members"], params["node_id"], address, params["leave_sealed"], waiter, write
         )
     member_id = name_of(observed.view, params["node_id"], params["members"].get(params["node_id"]))
-    note = _forecast.unchecked(module, f"that {params['node_id']} is {params['state']}", waiting)
+    note = forecasting.unchecked(module, f"that {params['node_id']} is {params['state']}", waiting)
     return {
         "changed": False,
         **note,
@@ -156,9 +156,9 @@ def gate(module: AnsibleModule) -> dict[str, object]:
 def main() -> None:
     module = AnsibleModule(
         argument_spec={
-            **_module.connection(),
-            **_module.authentication(),
-            **_module.waiting(),
+            **module_base.connection(),
+            **module_base.authentication(),
+            **module_base.waiting(),
             "node_id": {"type": "str", "required": True},
             "members": {"type": "dict", "required": True},
             "state": {"type": "str", "choices": ["dispensable", "serving"], "required": True},
@@ -167,7 +167,7 @@ def main() -> None:
         },
         supports_check_mode=True,
     )
-    _module.run(module, gate)
+    module_base.run(module, gate)
 
 
 if __name__ == "__main__":

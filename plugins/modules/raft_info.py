@@ -258,16 +258,16 @@ import contextlib
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _forecast, _module
-from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
-from ansible_collections.holdfast.raft.plugins.module_utils._checks import stored_keys
-from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis import info as raft_info
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import Untrusted
-from ansible_collections.holdfast.raft.plugins.module_utils._results import ClusterInfo
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import Untrusted
+from ansible_collections.holdfast.raft.plugins.module_utils._base.results import ClusterInfo
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster import forecasting, module_base
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.key_checks import stored_keys
+from ansible_collections.holdfast.raft.plugins.module_utils._features.status import info as raft_info
+from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client
 
 
 def info(module: AnsibleModule) -> ClusterInfo:
-    settings = _module.settings_of(module, needs_token=False)
+    settings = module_base.settings_of(module, needs_token=False)
 
     def verify_keys(leader: Client) -> dict[str, object]:
         return stored_keys.verify(module, lambda: leader, may_begin_rekey=False, routine=True)
@@ -285,15 +285,15 @@ def info(module: AnsibleModule) -> ClusterInfo:
     result["changed"] = False
     waiting = []
     with contextlib.suppress(Untrusted):  # The result reports it.
-        waiting = _forecast.Forecast.of(module).waiting(module.params["url"], settings)
-    note = _forecast.unchecked(module, "the state after this run", [node.url for node in waiting])
+        waiting = forecasting.Forecast.of(module).waiting(module.params["url"], settings)
+    note = forecasting.unchecked(module, "the state after this run", [node.url for node in waiting])
     if note:
         result["unchecked"] = note["unchecked"]
     return result
 
 
 def nodes_only(module: AnsibleModule) -> dict[str, object]:
-    settings = _module.settings_of(module, needs_token=False)
+    settings = module_base.settings_of(module, needs_token=False)
     return {"changed": False, "nodes": raft_info.read_statuses(module.params["url"], settings)}
 
 
@@ -304,14 +304,14 @@ def _token_hint(module: AnsibleModule, token: str | None) -> str:
         source = module.params["token_command"][0]
     if source and not token:
         return f"; there is no token in {source}"
-    return _module.token_source(module)
+    return module_base.token_source(module)
 
 
 def main() -> None:
     module = AnsibleModule(
         argument_spec={
-            **_module.connection(),
-            **_module.authentication(),
+            **module_base.connection(),
+            **module_base.authentication(),
             **stored_keys.options(),
             "probe": {"type": "bool", "default": True},
             "nodes_only": {"type": "bool", "default": False},
@@ -321,7 +321,7 @@ def main() -> None:
         },
         supports_check_mode=True,
     )
-    _module.run(module, nodes_only if module.params["nodes_only"] else info)
+    module_base.run(module, nodes_only if module.params["nodes_only"] else info)
 
 
 if __name__ == "__main__":

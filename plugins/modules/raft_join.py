@@ -250,12 +250,12 @@ join_status:
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _forecast, _module
-from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client, Settings
-from ansible_collections.holdfast.raft.plugins.module_utils._api.session import Cluster, read_nodes
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import KeyStoreError, RaftError, TimedOut
-from ansible_collections.holdfast.raft.plugins.module_utils._raft import join
-from ansible_collections.holdfast.raft.plugins.module_utils._raft.auto_join import secrets_in
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import KeyStoreError, RaftError, TimedOut
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster import forecasting, module_base
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft import join
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft.auto_join import secrets_in
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.session import Cluster, read_nodes
+from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client, Settings
 
 
 class JoinModule(AnsibleModule):  # type: ignore[misc]  # ansible-core has no types
@@ -266,17 +266,17 @@ class JoinModule(AnsibleModule):  # type: ignore[misc]  # ansible-core has no ty
 
     def _load_params(self) -> None:
         super()._load_params()
-        _module.mask(self, secrets_in(self.params.get("auto_join")))
+        module_base.mask(self, secrets_in(self.params.get("auto_join")))
 
 
 def run(module: AnsibleModule) -> dict[str, object]:
     params = module.params
     request = join.request_of(params)
-    awaited_file = _module.awaited(module)
+    awaited_file = module_base.awaited(module)
     member_urls = _member_urls(module)
-    settings = _module.settings_of(module, needs_token=not awaited_file, extra_urls=member_urls)
+    settings = module_base.settings_of(module, needs_token=not awaited_file, extra_urls=member_urls)
 
-    forecast = _forecast.Forecast.of(module)
+    forecast = forecasting.Forecast.of(module)
     waiting_nodes = forecast.waiting([params["url"], *member_urls], settings)
     waiting_urls = [node.url for node in waiting_nodes]
     cluster_urls = member_urls or [params["url"]]
@@ -299,7 +299,7 @@ def run(module: AnsibleModule) -> dict[str, object]:
     if is_stopped and job.membership_error and not cluster_waits:
         raise RaftError(job.membership_error)
     prediction = _predict(module, job, before)
-    prediction.update(_forecast.unchecked(module, "that the server can join", waiting_urls))
+    prediction.update(forecasting.unchecked(module, "that the server can join", waiting_urls))
     return prediction
 
 
@@ -320,7 +320,7 @@ def _prepare(
     module: AnsibleModule,
     request: dict[str, object],
     settings: Settings,
-    forecast: _forecast.Forecast,
+    forecast: forecasting.Forecast,
     is_predicted: bool,
 ) -> join.Join:
     """Build the join from the module's options."""
@@ -330,7 +330,7 @@ def _prepare(
     cluster = None
     if member_urls and settings.token:
         cluster = Cluster(member_urls, settings)
-    shares = [] if is_predicted else _module.shares_of(module)
+    shares = [] if is_predicted else module_base.shares_of(module)
     role = "non_voter" if params["non_voter"] else "voter"
     return join.Join(
         joiner=joiner,
@@ -341,7 +341,7 @@ def _prepare(
         role=role,
         wait_for=params["wait_for"],
         replace=params["replace"] or params["node_id"] in forecast.removed,
-        waiter=_module.waiter_of(module),
+        waiter=module_base.waiter_of(module),
         log_command=params["log_command"] or "",
         background=params["retry"] and not params["wait"],
         predicted=is_predicted,
@@ -354,11 +354,11 @@ def _predict(module: AnsibleModule, job: join.Join, before: dict[str, object]) -
     params = module.params
     job.check_removal()
     after = job.predict()
-    prediction = {**_module.changes(before, after), "state": after}
+    prediction = {**module_base.changes(before, after), "state": after}
     if before != after:
         group = "non_voters" if params["non_voter"] else "voters"
         new_member = {group: [params["node_id"]]}
-        prediction.update(_forecast.predict(module, opened=[params["url"]], **new_member))
+        prediction.update(forecasting.predict(module, opened=[params["url"]], **new_member))
     return prediction
 
 
@@ -373,12 +373,12 @@ def _perform(module: AnsibleModule, job: join.Join, before: dict[str, object]) -
             raise job.explained(exc) from None
         raise
 
-    result = {**_module.changes(before, after), "state": after}
+    result = {**module_base.changes(before, after), "state": after}
     status = job.status() if job.background else None
     if status is not None:
         result["join_status"] = status.as_result()
         if status.attempts:
-            _module.warn(module, f"{params['url']}: {job.describe_attempts(status)}")
+            module_base.warn(module, f"{params['url']}: {job.describe_attempts(status)}")
     return result
 
 
@@ -387,10 +387,10 @@ def main() -> None:
     text_or_file = [(name, f"{name}_file") for name in join.PEM]
     module = JoinModule(
         argument_spec={
-            **_module.connection(many=False),
-            **_module.authentication(),
-            **_module.shares(),
-            **_module.waiting(),
+            **module_base.connection(many=False),
+            **module_base.authentication(),
+            **module_base.shares(),
+            **module_base.waiting(),
             **file_options,
             "node_id": {"type": "str", "required": True},
             "cluster_url": {"type": "list", "elements": "str"},
@@ -412,7 +412,7 @@ def main() -> None:
         mutually_exclusive=text_or_file,
         supports_check_mode=True,
     )
-    _module.run(module, run)
+    module_base.run(module, run)
 
 
 if __name__ == "__main__":

@@ -98,27 +98,30 @@ seal_key_id:
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _module
-from ansible_collections.holdfast.raft.plugins.module_utils._checks import stored_keys
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster import module_base
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.key_checks import stored_keys
 
 
 def run(module: AnsibleModule) -> dict[str, object]:
     may_begin_rekey = not module.check_mode
     # A rekey attempt then proves all that a snapshot would.
     routine = may_begin_rekey and not module.params["seal_key_file"]
-    return {"changed": False, **stored_keys.verify(module, _module.cluster_of(module).leader, may_begin_rekey, routine)}
+    return {
+        "changed": False,
+        **stored_keys.verify(module, module_base.cluster_of(module).leader, may_begin_rekey, routine),
+    }
 
 
 def main() -> None:
     module = AnsibleModule(
         argument_spec={
-            **_module.connection(),
-            **_module.authentication(),
+            **module_base.connection(),
+            **module_base.authentication(),
             **stored_keys.options(),
         },
         supports_check_mode=True,
     )
-    _module.run(module, run, assumed={"changed": False})
+    module_base.run(module, run, assumed={"changed": False})
 
 
 if __name__ == "__main__":

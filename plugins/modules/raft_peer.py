@@ -146,12 +146,16 @@ leader:
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _forecast, _module
-from ansible_collections.holdfast.raft.plugins.module_utils._api.models import NON_VOTER
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._raft.membership import as_lines, informed_view, reconcile
-from ansible_collections.holdfast.raft.plugins.module_utils._raft.near_misses import describe_near_misses
-from ansible_collections.holdfast.raft.plugins.module_utils._raft.planner import ABSENT
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster import forecasting, module_base
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import NON_VOTER
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft.membership import (
+    as_lines,
+    informed_view,
+    reconcile,
+)
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft.near_misses import describe_near_misses
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft.planner import ABSENT
 
 
 def run(module: AnsibleModule) -> dict[str, object]:
@@ -165,9 +169,9 @@ def run(module: AnsibleModule) -> dict[str, object]:
     removal = {}
     if params["dr_operation_token"]:
         removal["dr_operation_token"] = params["dr_operation_token"]
-    cluster = _module.cluster_of(module)
-    waiter = _module.waiter_of(module)
-    forecast = _forecast.Forecast.of(module)
+    cluster = module_base.cluster_of(module)
+    waiter = module_base.waiter_of(module)
+    forecast = forecasting.Forecast.of(module)
     predicted_view = None
     if forecast.joined:
         predicted_view = forecast.applied_to(informed_view(cluster, waiter))
@@ -184,19 +188,19 @@ def run(module: AnsibleModule) -> dict[str, object]:
         check_mode=module.check_mode,
     )
     for warning in (*describe_near_misses(outcome.before, params["node_ids"]), *outcome.warnings):
-        _module.warn(module, warning)
+        module_base.warn(module, warning)
     voter_count = len(outcome.after.voters)
     if outcome.steps and voter_count % 2 == 0:
         module.warn(f"{voter_count} voters tolerate no more failures than {voter_count - 1}")
 
     removed_ids = [step.node_id for step in outcome.steps if step.action == "remove"]
-    changes = _module.changes(outcome.before.summary(), outcome.after.summary())
+    changes = module_base.changes(outcome.before.summary(), outcome.after.summary())
     if any(step.action == "promote" for step in outcome.steps):  # It may only have cancelled a pending demotion.
         changes["changed"] = True
     return {
         **changes,
-        **_forecast.unchecked(module, "the health of new members", forecast.joined),
-        **_forecast.predict(module, removed=removed_ids),
+        **forecasting.unchecked(module, "the health of new members", forecast.joined),
+        **forecasting.predict(module, removed=removed_ids),
         "steps": as_lines(outcome.steps),
         "members": outcome.after.summary(),
         "leader": outcome.after.leader_id,
@@ -206,9 +210,9 @@ def run(module: AnsibleModule) -> dict[str, object]:
 def main() -> None:
     module = AnsibleModule(
         argument_spec={
-            **_module.connection(),
-            **_module.authentication(),
-            **_module.waiting(),
+            **module_base.connection(),
+            **module_base.authentication(),
+            **module_base.waiting(),
             "node_ids": {"type": "list", "elements": "str", "required": True, "aliases": ["node_id"]},
             "state": {"type": "str", "choices": ["present", "absent"], "default": "present"},
             "role": {"type": "str", "choices": ["voter", "non_voter"], "default": "voter"},
@@ -218,7 +222,7 @@ def main() -> None:
         },
         supports_check_mode=True,
     )
-    _module.run(module, run, assumed={"steps": [], "members": {}, "leader": ""})
+    module_base.run(module, run, assumed={"steps": [], "members": {}, "leader": ""})
 
 
 if __name__ == "__main__":

@@ -384,21 +384,7 @@ import typing as t
 from ansible.module_utils.basic import AnsibleModule
 from ansible.module_utils.parsing.convert_bool import boolean
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _audit, _module
-from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client, Settings
-from ansible_collections.holdfast.raft.plugins.module_utils._api.models import Node
-from ansible_collections.holdfast.raft.plugins.module_utils._api.session import (
-    Cluster,
-    cut_off,
-    find_other_programs,
-    read_nodes,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._api.waiter import Waiter
-from ansible_collections.holdfast.raft.plugins.module_utils._checks import audit as audit_checks
-from ansible_collections.holdfast.raft.plugins.module_utils._checks import preflight as preflight_checks
-from ansible_collections.holdfast.raft.plugins.module_utils._checks import shares as share_checks
-from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis import info
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import (
     Forbidden,
     KeyStoreError,
     MissingLibrary,
@@ -407,17 +393,34 @@ from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
     Refused,
     TimedOut,
 )
-from ansible_collections.holdfast.raft.plugins.module_utils._pki import ca_checks, store
-from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, KINDS, OPENBAO
-from ansible_collections.holdfast.raft.plugins.module_utils._raft.restart_check import ClusterObservation, observe
-from ansible_collections.holdfast.raft.plugins.module_utils._results import Preflight
-from ansible_collections.holdfast.raft.plugins.module_utils._seal import blocks, pgp
-from ansible_collections.holdfast.raft.plugins.module_utils._seal import init as seal_init
-from ansible_collections.holdfast.raft.plugins.module_utils._seal.health import seal_errors
-from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import shares_in, token_in
-from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_store import CommandKeyStore, FileKeyStore
-from ansible_collections.holdfast.raft.plugins.module_utils._seal.unseal import opens_by_restart
-from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.present import present_state
+from ansible_collections.holdfast.raft.plugins.module_utils._base.products import HOLDFAST, KINDS, OPENBAO
+from ansible_collections.holdfast.raft.plugins.module_utils._base.results import Preflight
+from ansible_collections.holdfast.raft.plugins.module_utils._base.waiter import Waiter
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster import audit, module_base
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.key_checks import shares as share_checks
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import Node
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft.restart_check import (
+    ClusterObservation,
+    observe,
+)
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal import blocks, pgp
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal import init as seal_init
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.health import seal_errors
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.key_sources import shares_in, token_in
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.key_store import CommandKeyStore, FileKeyStore
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.unseal import opens_by_restart
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.session import (
+    Cluster,
+    cut_off,
+    find_other_programs,
+    read_nodes,
+)
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot.present import present_state
+from ansible_collections.holdfast.raft.plugins.module_utils._features.servers import audit as audit_checks
+from ansible_collections.holdfast.raft.plugins.module_utils._features.servers import preflight as preflight_checks
+from ansible_collections.holdfast.raft.plugins.module_utils._features.status import info
+from ansible_collections.holdfast.raft.plugins.module_utils._host.pki import ca_checks, store
+from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client, Settings
 
 HOST_FIELDS = ("host", "node_id", "url", "non_voter", "present", "running", "state", "restart")
 ELECTION_WAIT_S = 15.0
@@ -570,7 +573,7 @@ class PlannedRun:
         try:
             self.observed = _observe_cluster(self._cluster(), self.hosts, patient)
         except Forbidden as exc:
-            self.token_problem = f"{exc}{_module.token_source(self.module)}"
+            self.token_problem = f"{exc}{module_base.token_source(self.module)}"
 
     def check_token(self) -> None:
         needs_token = self.work.restarting or self.work.joining or self.params["recovery"]
@@ -733,7 +736,7 @@ def _check_seal(module: AnsibleModule, nodes: list[Node], settings: Settings) ->
 def _check_audit_devices(module: AnsibleModule, cluster: Cluster, observed: ClusterObservation, changing: bool) -> None:
     """Refuse an audit device that conflicts with an enabled one, before a server starts with it."""
     params = module.params
-    wanted = _audit.devices_in(json.loads(params["audit_devices"]))
+    wanted = audit.devices_in(json.loads(params["audit_devices"]))
     product = KINDS[preflight_checks.kind_to_install(params["servers"], ())]
     if all(device.declare for device in wanted) and (product == HOLDFAST or not changing):
         return
@@ -862,11 +865,11 @@ def _settings(module: AnsibleModule) -> tuple[Settings, str]:
     """
     urls = [entry["url"] for entry in module.params["hosts"]]
     try:
-        return _module.settings_of(module, needs_token=False, extra_urls=urls), ""
+        return module_base.settings_of(module, needs_token=False, extra_urls=urls), ""
     except KeyStoreError as exc:
         problem = str(exc)
     module.params.update(token=None, token_file=None, token_command=None)
-    return _module.settings_of(module, needs_token=False, extra_urls=urls), problem
+    return module_base.settings_of(module, needs_token=False, extra_urls=urls), problem
 
 
 def _keys(module: AnsibleModule) -> Keys:
@@ -878,7 +881,7 @@ def _keys(module: AnsibleModule) -> Keys:
     try:
         if path and not os.path.lexists(path):
             return _pending_keys(module, path)
-        shares = _module.shares_of(module)
+        shares = module_base.shares_of(module)
     except KeyStoreError as exc:
         return Keys([], str(exc))
     if not shares:
@@ -892,9 +895,9 @@ def _pending_keys(module: AnsibleModule, path: str) -> Keys:
     content = key_store.read()
     shares = shares_in(content)
     token = token_in(content) if content else None
-    _module.mask(module, shares)
+    module_base.mask(module, shares)
     if token:
-        _module.mask(module, [token])
+        module_base.mask(module, [token])
     interrupted = key_store.interrupted() and not shares
     problem = "" if shares else f"{path} does not exist"
     return Keys(shares, problem, token, interrupted)
@@ -929,9 +932,9 @@ def main() -> None:
     }
     module = AnsibleModule(
         argument_spec={
-            **_module.connection(),
-            **_module.authentication(),
-            **_module.shares(),
+            **module_base.connection(),
+            **module_base.authentication(),
+            **module_base.shares(),
             "hosts": {"type": "list", "elements": "dict", "required": True, "options": server},
             "ca_key": {"type": "path", "no_log": False},
             "ca_common_name": {"type": "str", "default": "holdfast API CA"},
@@ -959,7 +962,7 @@ def main() -> None:
         },
         supports_check_mode=True,
     )
-    _module.run(module, preflight)
+    module_base.run(module, preflight)
 
 
 if __name__ == "__main__":

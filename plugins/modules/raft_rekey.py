@@ -108,12 +108,17 @@ share_files:
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _ephemeral, _module, _progress
-from ansible_collections.holdfast.raft.plugins.module_utils._api import capabilities
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError, Refused
-from ansible_collections.holdfast.raft.plugins.module_utils._products import VAULT, has_auto_unseal, kind_of, rekey_path
-from ansible_collections.holdfast.raft.plugins.module_utils._seal import pgp
-from ansible_collections.holdfast.raft.plugins.module_utils._seal.rekey import KeyLocation, Rekey, rekey
+from ansible_collections.holdfast.raft.plugins.module_utils._base import ephemeral, progress
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError, Refused
+from ansible_collections.holdfast.raft.plugins.module_utils._base.products import (
+    VAULT,
+    has_auto_unseal,
+    kind_of,
+    rekey_path,
+)
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster import capabilities, module_base
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal import pgp
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.rekey import KeyLocation, Rekey, rekey
 
 ROTATE = "sys/rotate"  # rotates the data encryption key
 ROTATE_ROOT = "sys/rotate/root"
@@ -122,15 +127,15 @@ ROTATE_ROOT = "sys/rotate/root"
 def run(module: AnsibleModule) -> dict[str, object]:
     params = module.params
     public_keys = [pgp.public_key(path) for path in params["pgp_key_files"] or []]
-    _ephemeral.check(
+    ephemeral.check(
         params["shares_file"] or params["backup_dir"], params["allow_ephemeral"] or bool(params["shares_command"])
     )
-    _ephemeral.check(params["backup_dir"], params["allow_ephemeral"])
+    ephemeral.check(params["backup_dir"], params["allow_ephemeral"])
     if params["share_dir"] and public_keys:
         pgp.check_place(params["share_dir"], params["pgp_key_files"], params["allow_ephemeral"])
     location = KeyLocation(params["shares_file"] or "", params["shares_command"] or [])
     location.check_writable()
-    leader = _module.cluster_of(module).leader()
+    leader = module_base.cluster_of(module).leader()
     status = leader.get("sys/seal-status").body
     if kind_of(status) is None:
         raise Refused(f"{leader.url} is not a holdfast, OpenBao or Vault server; nothing was changed")
@@ -161,8 +166,8 @@ def run(module: AnsibleModule) -> dict[str, object]:
         params["force"],
         params["key_dirs"],
     )
-    _module.mask(module, [*response["keys"], *response["keys_base64"]])
-    _progress.record("replaced the key shares")
+    module_base.mask(module, [*response["keys"], *response["keys_base64"]])
+    progress.record("replaced the key shares")
     files: list[str] = []
     if public_keys and params["share_dir"]:
         try:
@@ -175,7 +180,7 @@ def run(module: AnsibleModule) -> dict[str, object]:
     try:
         if rotates_root_key:
             leader.put(ROTATE_ROOT, {})
-            _progress.record("rotated the root key")
+            progress.record("rotated the root key")
         leader.put(ROTATE, {})
     except RaftError as exc:
         if rotates_root_key:
@@ -191,8 +196,8 @@ def run(module: AnsibleModule) -> dict[str, object]:
 def main() -> None:
     module = AnsibleModule(
         argument_spec={
-            **_module.connection(),
-            **_module.authentication(),
+            **module_base.connection(),
+            **module_base.authentication(),
             "shares_file": {"type": "path", "no_log": False},
             "shares_command": {"type": "list", "elements": "str", "no_log": False},
             "backup_dir": {"type": "path", "required": True},
@@ -212,7 +217,7 @@ def main() -> None:
         module.fail_json(
             msg="set either shares_file or shares_command: the new shares take the place of the old ones there"
         )
-    _module.run(module, run)
+    module_base.run(module, run)
 
 
 if __name__ == "__main__":

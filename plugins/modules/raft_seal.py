@@ -58,22 +58,25 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _module, _progress
-from ansible_collections.holdfast.raft.plugins.module_utils._api import capabilities
-from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client, Settings
-from ansible_collections.holdfast.raft.plugins.module_utils._api.models import Node
-from ansible_collections.holdfast.raft.plugins.module_utils._api.session import POLL_INTERVAL_S, Cluster, read_nodes
-from ansible_collections.holdfast.raft.plugins.module_utils._api.waiter import Waiter
-from ansible_collections.holdfast.raft.plugins.module_utils._api.workers import for_each
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
+from ansible_collections.holdfast.raft.plugins.module_utils._base import progress
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import (
     ApiError,
     Forbidden,
     OutcomeUnknown,
     RaftError,
     Unreachable,
 )
-from ansible_collections.holdfast.raft.plugins.module_utils._products import KINDS
-from ansible_collections.holdfast.raft.plugins.module_utils._seal.unseal import OPENS_BY_RESTART, opens_by_restart
+from ansible_collections.holdfast.raft.plugins.module_utils._base.products import KINDS
+from ansible_collections.holdfast.raft.plugins.module_utils._base.waiter import Waiter
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster import capabilities, module_base
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import Node
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.unseal import (
+    OPENS_BY_RESTART,
+    opens_by_restart,
+)
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.session import POLL_INTERVAL_S, Cluster, read_nodes
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.workers import for_each
+from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client, Settings
 
 NEXT_LEADER_TIMEOUT_S = 20.0  # seconds to wait for the remaining servers to elect a leader
 
@@ -86,7 +89,7 @@ class Attempt(t.NamedTuple):
 
 
 def seal(module: AnsibleModule) -> dict[str, object]:
-    settings = _module.settings_of(module)
+    settings = module_base.settings_of(module)
     urls = list(dict.fromkeys(url.rstrip("/") for url in module.params["url"]))
     # Seal in parallel: after a break-in, a slow or unreachable server must not delay sealing the others.
     attempts = for_each(urls, lambda url: _attempt(url, settings, module.check_mode))
@@ -119,7 +122,7 @@ def seal(module: AnsibleModule) -> dict[str, object]:
         raise RaftError(f"not every server could be sealed: {reasons}. {advice}", **partial_result)
     _check_trusted(nodes, partial_result)
     if remaining_urls:
-        _module.warn(
+        module_base.warn(
             module,
             f"{', '.join(remaining_urls)}: cannot be sealed over the API, since no server leads after the others were "
             f"sealed. They serve no requests, but keep their keys in memory. {advice}",
@@ -145,7 +148,7 @@ def _check_reached(module: AnsibleModule, nodes: list[Node]) -> None:
     stopped = [node for node in unreachable if not node.untrusted]
     if stopped:
         urls = ", ".join(node.url for node in stopped)
-        _module.warn(module, f"{urls}: no response, so nothing was sealed there ({stopped[0].error})")
+        module_base.warn(module, f"{urls}: no response, so nothing was sealed there ({stopped[0].error})")
 
 
 def _check_permitted(errors: list[RaftError], serving_count: int) -> None:
@@ -177,8 +180,8 @@ def _report(module: AnsibleModule, nodes: list[Node], sealed_urls: list[str]) ->
     after = {**before, **dict.fromkeys(sealed_urls, True)}
     auto_unseal_urls = [node.url for node in nodes if after.get(node.url) and opens_by_restart(node)]
     if auto_unseal_urls:
-        _module.warn(module, f"{', '.join(auto_unseal_urls)}: {OPENS_BY_RESTART}")
-    return {**_module.changes({"sealed": before}, {"sealed": after}), "sealed": sealed_urls}
+        module_base.warn(module, f"{', '.join(auto_unseal_urls)}: {OPENS_BY_RESTART}")
+    return {**module_base.changes({"sealed": before}, {"sealed": after}), "sealed": sealed_urls}
 
 
 def _manual_seal_advice(nodes: list[Node]) -> str:
@@ -268,13 +271,15 @@ def _seal(client: Client) -> RaftError | None:
     (node,) = read_nodes([client.url], client.settings)
     if node.reachable and not node.sealed:
         return RaftError(f"{client.url} is still unsealed")
-    _progress.record(f"sealed {client.url}")
+    progress.record(f"sealed {client.url}")
     return None
 
 
 def main() -> None:
-    module = AnsibleModule(argument_spec={**_module.connection(), **_module.authentication()}, supports_check_mode=True)
-    _module.run(module, seal, assumed={"sealed": []})
+    module = AnsibleModule(
+        argument_spec={**module_base.connection(), **module_base.authentication()}, supports_check_mode=True
+    )
+    module_base.run(module, seal, assumed={"sealed": []})
 
 
 if __name__ == "__main__":

@@ -365,23 +365,32 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _audit, _ephemeral, _forecast, _module, _progress
-from ansible_collections.holdfast.raft.plugins.module_utils._api import token as api_token
-from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
-from ansible_collections.holdfast.raft.plugins.module_utils._api.session import Cluster, authorised, try_node
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import ArchiveError, RaftError, Refused, TimedOut
-from ansible_collections.holdfast.raft.plugins.module_utils._products import OPENBAO, Product
-from ansible_collections.holdfast.raft.plugins.module_utils._raft import standbys
-from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import seal_key_from_file, share_bytes
-from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import archive as snapshot_archive
-from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import (
+from ansible_collections.holdfast.raft.plugins.module_utils._base import ephemeral, progress
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import (
+    ArchiveError,
+    RaftError,
+    Refused,
+    TimedOut,
+)
+from ansible_collections.holdfast.raft.plugins.module_utils._base.products import OPENBAO, Product
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster import audit, forecasting, module_base
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster import token as api_token
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft import standbys
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.key_sources import (
+    seal_key_from_file,
+    share_bytes,
+)
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.session import Cluster, authorised, try_node
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot import archive as snapshot_archive
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot import (
     compatibility,
     conversion,
     overwriting,
     stalls,
     transfer,
 )
-from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata import SnapshotContents
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot.metadata import SnapshotContents
+from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client
 
 
 def as_dict(archive: snapshot_archive.Archive | None) -> dict[str, object]:
@@ -392,12 +401,12 @@ def as_dict(archive: snapshot_archive.Archive | None) -> dict[str, object]:
 
 def saved(module: AnsibleModule, cluster: Cluster) -> dict[str, object]:
     path = module.params["path"]
-    _ephemeral.check(path, module.params["allow_ephemeral"])
+    ephemeral.check(path, module.params["allow_ephemeral"])
     before = as_dict(transfer.described(path))
     if module.check_mode:
         authorised(cluster.leader(), "read", "snapshot", certain=True)
         diff = {"before": before, "after": {"state_sha256": "that of the leader"}}
-        prediction = {"changed": True, "diff": diff, **_forecast.predict(module, files=[path])}
+        prediction = {"changed": True, "diff": diff, **forecasting.predict(module, files=[path])}
         directory = os.path.dirname(os.path.abspath(path))
         if module.params["forecast"] is not None and not os.path.lexists(directory):
             # The forecast does not cover the modules of other collections.
@@ -409,7 +418,7 @@ def saved(module: AnsibleModule, cluster: Cluster) -> dict[str, object]:
         return prediction
     changed, archive = transfer.save(cluster, path, module.params["force"])
     if changed:
-        _progress.record(f"saved {path}")
+        progress.record(f"saved {path}")
     api_token.renew(cluster.leader(confirm=False))
     return {"changed": changed, "diff": {"before": before, "after": as_dict(archive)}, **as_dict(archive)}
 
@@ -431,11 +440,11 @@ def read(path: str, file: str) -> tuple[snapshot_archive.Archive, SnapshotConten
 def checked(module: AnsibleModule, file: str) -> dict[str, object]:
     path = module.params["path"]
     if module.check_mode and not os.path.lexists(path):
-        _module.shares_of(module)
+        module_base.shares_of(module)
         return {"changed": False}
     archive, contents = read(path, file)
     if contents.seal_type == "shamir":
-        contents.prove(_module.shares_of(module))
+        contents.prove(module_base.shares_of(module))
     key_file = module.params["seal_key_file"]
     if contents.seal_type == "static" and key_file and not contents.opens_with_seal_key(seal_key_from_file(key_file)):
         raise Refused(
@@ -519,8 +528,8 @@ def send(
         file=file,
         contents=contents,
         force=params["force"],
-        shares=_module.shares_of(module),
-        waiter=_module.waiter_of(module),
+        shares=module_base.shares_of(module),
+        waiter=module_base.waiter_of(module),
         leave_sealed=params["leave_sealed"],
         take_over=params["take_over"],
         seal_key_file=params["seal_key_file"] or "",
@@ -534,7 +543,7 @@ def send(
         module.warn(job.unproven)
     if not params["force"]:
         api_token.check_survives_restore(leader, params["path"], archive.made)
-    _module.mask(module, job.shares)
+    module_base.mask(module, job.shares)
     for url in job.left_out():
         warning = f"{url} is sealed or does not respond; the restore does not wait for it"
         if target == OPENBAO:
@@ -573,7 +582,7 @@ def send(
 
 def keys_for_standbys(module: AnsibleModule, job: transfer.Restore) -> standbys.Keys:
     shares = job.shares or transfer.stored_shares(module.params["cluster_shares_file"] or "")
-    _module.mask(module, filter(share_bytes, shares))
+    module_base.mask(module, filter(share_bytes, shares))
     return standbys.Keys(job.contents, shares, job.static_keys())
 
 
@@ -608,7 +617,7 @@ def check_audit_devices(module: AnsibleModule, job: transfer.Restore, target: Pr
     params = module.params
     wanted_devices = None
     if params["audit_devices"]:
-        wanted_devices = _audit.devices_in(json.loads(params["audit_devices"]))
+        wanted_devices = audit.devices_in(json.loads(params["audit_devices"]))
     if target:
         for warning in job.examine_audit(target, wanted_devices, params["cluster_shares_file"] or ""):
             module.warn(warning)
@@ -620,7 +629,7 @@ def authorise_and_back_up(module: AnsibleModule, job: transfer.Restore, leader: 
     directory = params["backup_dir"] or os.path.dirname(os.path.abspath(params["path"]))
     if params["backup"]:
         alternative = "set backup=false (in the playbook restore: holdfast_backup=false)"
-        _ephemeral.check(directory, params["allow_ephemeral"], alternative)
+        ephemeral.check(directory, params["allow_ephemeral"], alternative)
 
     endpoints = ["snapshot"]
     if params["force"]:
@@ -681,12 +690,12 @@ def perform(module: AnsibleModule, job: transfer.Restore, leader: Client, losses
 def run(module: AnsibleModule) -> dict[str, object]:
     path = module.params["path"]
     state = module.params["state"]
-    is_predicted = path in _forecast.Forecast.of(module).files and not os.path.lexists(path)
+    is_predicted = path in forecasting.Forecast.of(module).files and not os.path.lexists(path)
     if is_predicted and state == "checked":
-        return {"changed": False, **_forecast.unchecked(module, "the snapshot", [path])}
+        return {"changed": False, **forecasting.unchecked(module, "the snapshot", [path])}
     if is_predicted and state == "restored":
-        authorised(_module.cluster_of(module).leader(), "update", "snapshot", certain=True)
-        note = _forecast.unchecked(module, "the snapshot", [path])
+        authorised(module_base.cluster_of(module).leader(), "update", "snapshot", certain=True)
+        note = forecasting.unchecked(module, "the snapshot", [path])
         return {"changed": True, "backup_file": "", "stale_standbys": [], **note}
     if state == "checked":
         with snapshot_archive.as_saved(path) as file:
@@ -698,7 +707,7 @@ def run(module: AnsibleModule) -> dict[str, object]:
     if state == "saved":
         overwriting.check_target(path)
         overwriting.check_credentials(path, module.params)
-    cluster = _module.cluster_of(module)
+    cluster = module_base.cluster_of(module)
     transfer.check_storage(cluster)
     if state == "saved":
         return saved(module, cluster)
@@ -707,14 +716,14 @@ def run(module: AnsibleModule) -> dict[str, object]:
 
 
 def main() -> None:
-    connection = _module.connection()
+    connection = module_base.connection()
     connection["url"]["required"] = False  # checking a file needs no server
     module = AnsibleModule(
         argument_spec={
             **connection,
-            **_module.authentication(),
-            **_module.shares(),
-            **_module.waiting(300),
+            **module_base.authentication(),
+            **module_base.shares(),
+            **module_base.waiting(300),
             "path": {"type": "path", "required": True},
             "state": {"type": "str", "choices": ["saved", "restored", "checked"], "default": "saved"},
             "force": {"type": "bool", "default": False},
@@ -733,10 +742,10 @@ def main() -> None:
         supports_check_mode=True,
     )
     if module.params["state"] == "saved":
-        assumed = _forecast.predict(module, files=[module.params["path"]])
+        assumed = forecasting.predict(module, files=[module.params["path"]])
     else:
         assumed = {"backup_file": "", "stale_standbys": []}
-    _module.run(module, run, assumed)
+    module_base.run(module, run, assumed)
 
 
 if __name__ == "__main__":

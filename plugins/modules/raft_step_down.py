@@ -55,33 +55,33 @@ leader:
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _forecast, _module
-from ansible_collections.holdfast.raft.plugins.module_utils._api.waiter import Waiter
-from ansible_collections.holdfast.raft.plugins.module_utils._raft.membership import hand_over, informed_view
+from ansible_collections.holdfast.raft.plugins.module_utils._base.waiter import Waiter
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster import forecasting, module_base
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft.membership import hand_over, informed_view
 
 
 def run(module: AnsibleModule) -> dict[str, object]:
     params = module.params
-    cluster = _module.cluster_of(module)
-    waiter = _module.waiter_of(module) if params["wait"] else Waiter(0.0)
-    forecast = _forecast.Forecast.of(module)
+    cluster = module_base.cluster_of(module)
+    waiter = module_base.waiter_of(module) if params["wait"] else Waiter(0.0)
+    forecast = forecasting.Forecast.of(module)
     view = forecast.applied_to(informed_view(cluster, waiter))
     before, after = hand_over(cluster, params["node_ids"], waiter, module.check_mode, wait=params["wait"], view=view)
-    note = _forecast.unchecked(module, "the health of new members", forecast.joined)
-    return {**_module.changes({"leader": before}, {"leader": after}), "leader": after, **note}
+    note = forecasting.unchecked(module, "the health of new members", forecast.joined)
+    return {**module_base.changes({"leader": before}, {"leader": after}), "leader": after, **note}
 
 
 def main() -> None:
     module = AnsibleModule(
         argument_spec={
-            **_module.connection(),
-            **_module.authentication(),
-            **_module.waiting(),
+            **module_base.connection(),
+            **module_base.authentication(),
+            **module_base.waiting(),
             "node_ids": {"type": "list", "elements": "str", "required": True},
         },
         supports_check_mode=True,
     )
-    _module.run(module, run, assumed={"leader": ""})
+    module_base.run(module, run, assumed={"leader": ""})
 
 
 if __name__ == "__main__":

@@ -72,9 +72,10 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _module, _progress
-from ansible_collections.holdfast.raft.plugins.module_utils._api.session import RAFT, Cluster, authorised
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import NotFound, RaftError, TimedOut
+from ansible_collections.holdfast.raft.plugins.module_utils._base import progress
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import NotFound, RaftError, TimedOut
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster import module_base
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.session import RAFT, Cluster, authorised
 
 PATH = f"{RAFT}/tls"
 
@@ -87,7 +88,7 @@ def due(state: t.Mapping[str, t.Any], days: int, now: datetime.datetime) -> bool
 
 
 def rotate(module: AnsibleModule) -> dict[str, object]:
-    cluster = _module.cluster_of(module)
+    cluster = module_base.cluster_of(module)
     try:
         state: t.Mapping[str, t.Any] = cluster.leader().get(PATH).data
     except NotFound:
@@ -98,7 +99,7 @@ def rotate(module: AnsibleModule) -> dict[str, object]:
         authorised(cluster.leader(), "update", "tls", certain=False)
     if changed and not module.check_mode:
         cluster.leader().put(PATH, {})
-        _progress.record("began the CA rotation")
+        progress.record("began the CA rotation")
         if module.params["wait"]:
             state = _finished(cluster, module)
     return {"changed": changed, "authorities": state["authorities"]}
@@ -117,7 +118,7 @@ def _finished(cluster: Cluster, module: AnsibleModule) -> t.Mapping[str, t.Any]:
         return state
 
     try:
-        return _module.waiter_of(module).until(
+        return module_base.waiter_of(module).until(
             read, lambda state: not state["rotating"], "the servers' new certificates", (RaftError,)
         )
     except TimedOut as exc:
@@ -133,14 +134,14 @@ def _finished(cluster: Cluster, module: AnsibleModule) -> t.Mapping[str, t.Any]:
 def main() -> None:
     module = AnsibleModule(
         argument_spec={
-            **_module.connection(),
-            **_module.authentication(),
-            **_module.waiting(),
+            **module_base.connection(),
+            **module_base.authentication(),
+            **module_base.waiting(),
             "older_than": {"type": "int", "default": 0},
         },
         supports_check_mode=True,
     )
-    _module.run(module, rotate, assumed={"authorities": []})
+    module_base.run(module, rotate, assumed={"authorities": []})
 
 
 if __name__ == "__main__":

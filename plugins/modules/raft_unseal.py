@@ -98,32 +98,32 @@ import time
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _forecast, _module
-from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
-from ansible_collections.holdfast.raft.plugins.module_utils._api.models import Node
-from ansible_collections.holdfast.raft.plugins.module_utils._api.session import (
-    ELECTION_TIMEOUT_S,
-    Cluster,
-    check_not_removed,
-    read_nodes,
-    try_node,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._api.waiter import Waiter
-from ansible_collections.holdfast.raft.plugins.module_utils._api.workers import for_each, within
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import (
     KeyStoreError,
     RaftError,
     TimedOut,
     Unreachable,
 )
-from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST
-from ansible_collections.holdfast.raft.plugins.module_utils._seal.unseal import (
+from ansible_collections.holdfast.raft.plugins.module_utils._base.products import HOLDFAST
+from ansible_collections.holdfast.raft.plugins.module_utils._base.waiter import Waiter
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster import forecasting, module_base
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import Node
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.unseal import (
     add,
     needed,
     opens_by_restart,
     submit,
     takes_shares,
 )
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.session import (
+    ELECTION_TIMEOUT_S,
+    Cluster,
+    check_not_removed,
+    read_nodes,
+    try_node,
+)
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.workers import for_each, within
+from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client
 
 AUTO_UNSEAL_TIMEOUT_S = 30.0  # seconds that auto-unseal may take, counted from the server's first response
 
@@ -145,14 +145,14 @@ class Unsealing:
 
     def __init__(self, module: AnsibleModule) -> None:
         self.module = module
-        self.settings = _module.settings_of(module, needs_token=False)
+        self.settings = module_base.settings_of(module, needs_token=False)
         # In check mode, a cluster that would only be created by this run has no keys yet, and reports that it is
         # uninitialised.
-        self.predicted = bool(_module.awaited(module))
+        self.predicted = bool(module_base.awaited(module))
         self.shares: list[str] = []
         self._no_shares: KeyStoreError | None = None  # raised later, because auto-unseal needs no keys
         try:
-            self.shares = [] if self.predicted else _module.shares_of(module)
+            self.shares = [] if self.predicted else module_base.shares_of(module)
         except KeyStoreError as exc:
             sources = [name for name in ("shares", "shares_file", "shares_command") if module.params[name]]
             if len(sources) > 1:
@@ -161,13 +161,13 @@ class Unsealing:
         self.ignored: list[str] = module.params["ignore"]
         self.partial: bool = module.params["partial"]
         self.wait: bool = module.params["wait"]
-        self.waiter = _module.waiter_of(module) if self.wait else Waiter(0.0)
+        self.waiter = module_base.waiter_of(module) if self.wait else Waiter(0.0)
         self.urls = list(dict.fromkeys(url.rstrip("/") for url in module.params["url"]))
         self._failed = threading.Event()  # set when one server has failed permanently, to stop waiting for the others
 
     def set_aside_waiting(self) -> list[str]:
         """Leave out the servers that check mode has not really started or initialised, and return their addresses."""
-        waiting = _forecast.Forecast.of(self.module).waiting(self.urls, self.settings)
+        waiting = forecasting.Forecast.of(self.module).waiting(self.urls, self.settings)
         waiting_urls = [node.url for node in waiting if not node.initialized]
         self.urls = [url for url in self.urls if url not in waiting_urls]
         return waiting_urls
@@ -374,14 +374,14 @@ def run(module: AnsibleModule) -> dict[str, object]:
         first = {server.url: server.first for server in servers if server.first}
         sealed = {node.url: node.sealed for node in after}
     before = {url: node.sealed for url, node in first.items()}
-    changes = _module.changes({"sealed": before}, {"sealed": {url: sealed[url] for url in before}})
+    changes = module_base.changes({"sealed": before}, {"sealed": {url: sealed[url] for url in before}})
     needing_restart = [node for node in after if sealed[node.url] and opens_by_restart(node)]
     if needing_restart:
-        _module.warn(module, _needs_restart(needing_restart))
+        module_base.warn(module, _needs_restart(needing_restart))
     unsealed = [url for url, was_sealed in before.items() if was_sealed and not sealed[url]]
-    changes.update(_forecast.predict(module, opened=unsealed))
+    changes.update(forecasting.predict(module, opened=unsealed))
     if waiting_urls:
-        changes.update(_forecast.unchecked(module, "the unseal keys", waiting_urls), changed=True)
+        changes.update(forecasting.unchecked(module, "the unseal keys", waiting_urls), changed=True)
     if not job.partial:
         return {**changes, "unsealed": unsealed, "progress": {}}
     has_progressed = any(first[node.url].progress != node.progress for node in after if node.url in first)
@@ -395,17 +395,17 @@ def run(module: AnsibleModule) -> dict[str, object]:
 def main() -> None:
     module = AnsibleModule(
         argument_spec={
-            **_module.connection(),
-            **_module.authentication(),
-            **_module.shares(),
-            **_module.waiting(),
+            **module_base.connection(),
+            **module_base.authentication(),
+            **module_base.shares(),
+            **module_base.waiting(),
             "ignore": {"type": "list", "elements": "str", "choices": ["uninitialized", "unreachable"], "default": []},
             "recovery_keys": {"type": "bool", "default": False, "no_log": False},
             "partial": {"type": "bool", "default": False},
         },
         supports_check_mode=True,
     )
-    _module.run(module, run)
+    module_base.run(module, run)
 
 
 if __name__ == "__main__":

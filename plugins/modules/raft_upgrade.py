@@ -86,9 +86,10 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _module, _progress
-from ansible_collections.holdfast.raft.plugins.module_utils._api.session import RAFT, authorised
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import NotFound
+from ansible_collections.holdfast.raft.plugins.module_utils._base import progress
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import NotFound
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster import module_base
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.session import RAFT, authorised
 
 
 def _report(policies: t.Sequence[t.Mapping[str, t.Any]], waiting: t.Sequence[str]) -> list[str]:
@@ -107,7 +108,7 @@ def _report(policies: t.Sequence[t.Mapping[str, t.Any]], waiting: t.Sequence[str
 
 
 def finish(module: AnsibleModule) -> dict[str, object]:
-    leader = _module.cluster_of(module).leader()
+    leader = module_base.cluster_of(module).leader()
     try:
         status = leader.get(f"{RAFT}/upgrade").data
     except NotFound:
@@ -127,15 +128,15 @@ def finish(module: AnsibleModule) -> dict[str, object]:
     if waiting:
         after = before
         if not module.check_mode:
-            _module.warn(
+            module_base.warn(
                 module, f"The upgrade was not finished. Narrow or accept these policies first: {', '.join(waiting)}"
             )
     if after > before and not module.check_mode:
         leader.put(f"{RAFT}/upgrade", {})
-        _progress.record("finished the upgrade")
+        progress.record("finished the upgrade")
         after = int(leader.get(f"{RAFT}/upgrade").data["format"])
     return {
-        **_module.changes({"format": before}, {"format": after}),
+        **module_base.changes({"format": before}, {"format": after}),
         "format": after,
         "servers": status["servers"],
         **policy_report,
@@ -145,9 +146,9 @@ def finish(module: AnsibleModule) -> dict[str, object]:
 def main() -> None:
     options = {"accept_policies": {"type": "list", "elements": "str", "default": []}}
     module = AnsibleModule(
-        argument_spec={**_module.connection(), **_module.authentication(), **options}, supports_check_mode=True
+        argument_spec={**module_base.connection(), **module_base.authentication(), **options}, supports_check_mode=True
     )
-    _module.run(module, finish, assumed={"changed": False, "format": 0, "servers": {}})
+    module_base.run(module, finish, assumed={"changed": False, "format": 0, "servers": {}})
 
 
 if __name__ == "__main__":

@@ -100,11 +100,12 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils._backup import choice, job
-from ansible_collections.holdfast.raft.plugins.module_utils._backup.names import file_safe
-from ansible_collections.holdfast.raft.plugins.module_utils._backup.schedule import Schedule
-from ansible_collections.holdfast.raft.plugins.module_utils._backup.target import Target
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError, Refused
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError, Refused
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup import choice
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup.names import file_safe
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup.schedule import Schedule
+from ansible_collections.holdfast.raft.plugins.module_utils._features.snapshot import job
+from ansible_collections.holdfast.raft.plugins.module_utils._features.snapshot.target import Target
 
 SPEC: dict[str, dict[str, t.Any]] = {
     "cluster_name": {"type": "str", "required": True},

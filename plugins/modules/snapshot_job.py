@@ -134,10 +134,10 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _progress
-from ansible_collections.holdfast.raft.plugins.module_utils._backup import job, timer
-from ansible_collections.holdfast.raft.plugins.module_utils._backup.schedule import Schedule
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError, Sealed, Unreachable
+from ansible_collections.holdfast.raft.plugins.module_utils._base import progress
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError, Sealed, Unreachable
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup.schedule import Schedule
+from ansible_collections.holdfast.raft.plugins.module_utils._features.snapshot import job, timer
 
 SPEC: dict[str, dict[str, t.Any]] = {
     "cluster_name": {"type": "str", "required": True},
@@ -209,7 +209,7 @@ def main() -> None:
     if not params["_given"]:
         module.fail_json(msg="snapshot_job needs its action plugin: call it as holdfast.raft.snapshot_job")
     installation = timer.Timer(module, params["cluster_name"], params["instance"])
-    _progress.reset()
+    progress.reset()
     try:
         if params["state"] == "present":
             result = present(module, installation)
@@ -217,10 +217,10 @@ def main() -> None:
             for warning in installation.remove(params["cluster_urls"], ends_schedule=params["state"] == "ended"):
                 module.warn(warning)
     except RaftError as exc:
-        module.fail_json(**_progress.failure(str(exc), changed=bool(installation.changes.done)))
+        module.fail_json(**progress.failure(str(exc), changed=bool(installation.changes.done)))
     except OSError as exc:
         module.fail_json(
-            **_progress.failure(
+            **progress.failure(
                 f"{exc.filename}: {exc.strerror}; this task needs root", changed=bool(installation.changes.done)
             )
         )

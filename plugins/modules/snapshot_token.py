@@ -66,19 +66,24 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _kv, _module
-from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
-from ansible_collections.holdfast.raft.plugins.module_utils._api.waiter import Waiter
-from ansible_collections.holdfast.raft.plugins.module_utils._backup import record
-from ansible_collections.holdfast.raft.plugins.module_utils._config.entries import POLICIES, Configuration, Entry
-from ansible_collections.holdfast.raft.plugins.module_utils._config.namespaces import Namespace
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import (
+from ansible_collections.holdfast.raft.plugins.module_utils._base import kv
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import (
     ApiError,
     Forbidden,
     NotFound,
     RaftError,
     Refused,
 )
+from ansible_collections.holdfast.raft.plugins.module_utils._base.waiter import Waiter
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster import module_base
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup import record
+from ansible_collections.holdfast.raft.plugins.module_utils._features.configure.entries import (
+    POLICIES,
+    Configuration,
+    Entry,
+)
+from ansible_collections.holdfast.raft.plugins.module_utils._features.configure.namespaces import Namespace
+from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client
 
 POLICY = "holdfast-snapshot"
 PERIOD = "768h"
@@ -105,7 +110,7 @@ def is_users_mount(leader: Client) -> bool:
         mount = leader.get("sys/mounts").data.get(f"{record.MOUNT}/")
         if mount is None:
             return False
-        if mount["type"] not in _kv.ENGINES or _kv.version(mount) != 1:
+        if mount["type"] not in kv.ENGINES or kv.version(mount) != 1:
             return True
         keys = leader.get(f"{record.MOUNT}/?list=true").data["keys"]
         paths = [f"{record.MOUNT}/{key}" for key in keys]
@@ -118,7 +123,7 @@ def is_users_mount(leader: Client) -> bool:
 
 def run(module: AnsibleModule) -> dict[str, t.Any]:
     params = module.params
-    leader = _module.cluster_of(module).leader()
+    leader = module_base.cluster_of(module).leader()
     if params["state"] == "checked":
         if is_users_mount(leader):
             module.warn(
@@ -155,8 +160,8 @@ def run(module: AnsibleModule) -> dict[str, t.Any]:
 def main() -> None:
     module = AnsibleModule(
         argument_spec={
-            **_module.connection(),
-            **_module.authentication(),
+            **module_base.connection(),
+            **module_base.authentication(),
             "host": {"type": "str"},
             "policy": {"type": "str"},
             "state": {"type": "str", "choices": ["created", "checked"], "default": "created"},
@@ -164,7 +169,7 @@ def main() -> None:
         required_if=[("state", "created", ("host", "policy"))],
         supports_check_mode=True,
     )
-    _module.run(module, run)
+    module_base.run(module, run)
 
 
 if __name__ == "__main__":

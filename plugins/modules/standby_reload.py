@@ -78,12 +78,12 @@ import contextlib
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _module
-from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import KeyStoreError, RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._raft import standbys
-from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import seal_key_from_file
-from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.present import read_start
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import KeyStoreError, RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster import module_base
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft import standbys
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.key_sources import seal_key_from_file
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot.present import read_start
+from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client
 
 
 def read_keys(module: AnsibleModule, leader: Client) -> standbys.Keys:
@@ -94,7 +94,7 @@ def read_keys(module: AnsibleModule, leader: Client) -> standbys.Keys:
     with contextlib.suppress(RaftError):
         contents = read_start(leader)
     try:
-        shares = _module.shares_of(module)
+        shares = module_base.shares_of(module)
         if module.params["seal_key_file"]:
             seal_keys.append(seal_key_from_file(module.params["seal_key_file"]))
     except KeyStoreError as exc:
@@ -103,8 +103,8 @@ def read_keys(module: AnsibleModule, leader: Client) -> standbys.Keys:
 
 
 def run(module: AnsibleModule) -> dict[str, object]:
-    cluster = _module.cluster_of(module)
-    waiter = _module.waiter_of(module)
+    cluster = module_base.cluster_of(module)
+    waiter = module_base.waiter_of(module)
     if module.params["restarted"]:
         standbys.wait_until_serving(cluster, module.params["restarted"], waiter)
         return {"changed": False}
@@ -122,16 +122,16 @@ def run(module: AnsibleModule) -> dict[str, object]:
 def main() -> None:
     module = AnsibleModule(
         argument_spec={
-            **_module.connection(),
-            **_module.authentication(),
-            **_module.shares(),
+            **module_base.connection(),
+            **module_base.authentication(),
+            **module_base.shares(),
             "seal_key_file": {"type": "path", "no_log": False},
             "restarted": {"type": "str"},
             "wait_timeout": {"type": "int", "default": 120},
         },
         supports_check_mode=True,
     )
-    _module.run(module, run)
+    module_base.run(module, run)
 
 
 if __name__ == "__main__":

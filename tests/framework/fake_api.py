@@ -6,8 +6,8 @@ from __future__ import annotations
 import json
 import types
 
-from ansible_collections.holdfast.raft.plugins.module_utils._bulk.connection import Response
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import ApiError
+from ansible_collections.holdfast.raft.plugins.module_utils._http.bulk.connection import Response
 
 
 class FakeApi:

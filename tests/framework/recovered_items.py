@@ -3,14 +3,14 @@
 
 from __future__ import annotations
 
-from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Settings
-from ansible_collections.holdfast.raft.plugins.module_utils._api.session import Cluster
-from ansible_collections.holdfast.raft.plugins.module_utils._backup.api import Api
-from ansible_collections.holdfast.raft.plugins.module_utils._items import report, transfer
-from ansible_collections.holdfast.raft.plugins.module_utils._items.extract import Extractor
-from ansible_collections.holdfast.raft.plugins.module_utils._items.live import LiveCluster
-from ansible_collections.holdfast.raft.plugins.module_utils._items.names import Wanted
-from ansible_collections.holdfast.raft.plugins.module_utils._items.recovery import Recovery
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.session import Cluster
+from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_secrets import report, transfer
+from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_secrets.extract import Extractor
+from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_secrets.live import LiveCluster
+from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_secrets.names import Wanted
+from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_secrets.recovery import Recovery
+from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Settings
+from ansible_collections.holdfast.raft.plugins.module_utils._http.host_client import Api
 
 
 class Run:

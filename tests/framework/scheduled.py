@@ -14,10 +14,11 @@ import typing as t
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils._backup import job, record
-from ansible_collections.holdfast.raft.plugins.module_utils._backup.schedule import Schedule
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup import record
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup.schedule import Schedule
+from ansible_collections.holdfast.raft.plugins.module_utils._features.snapshot import job
 from ansible_collections.holdfast.raft.plugins.modules import snapshot_token
-from ansible_collections.holdfast.raft.plugins.plugin_utils._host_programs import pack
+from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.host_programs import pack
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import run_module
 from framework import ROOT
 from framework.single_server import SingleServer
@@ -34,7 +35,7 @@ class ScheduledJob:
         self.server, self.home, self.schedule, self.cluster = server, home, schedule, cluster
         self.path, self.python = os.environ["PATH"], sys.executable
         (home / "state").mkdir(parents=True)
-        (home / "job.pyz").write_bytes(pack("_backup.job"))
+        (home / "job.pyz").write_bytes(pack("_features.snapshot.job"))
         policy = (ROOT / "playbooks" / "files" / "policies" / "snapshot.hcl").read_text()
         self.token = run_module(snapshot_token.main, server.options(host="n1", policy=policy))["client_token"]
 

@@ -23,9 +23,13 @@ if not os.environ.get("BAO_BIN"):
 from framework.processes import ServerProcess
 from framework.waiting import until
 
-from ansible_collections.holdfast.raft.plugins.module_utils._recovery import bolt
-from ansible_collections.holdfast.raft.plugins.module_utils._recovery.directory import read_log
-from ansible_collections.holdfast.raft.plugins.module_utils._recovery.log import Peer, RaftLog, Unreadable
+from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_quorum import bolt
+from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_quorum.directory import read_log
+from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_quorum.log import (
+    Peer,
+    RaftLog,
+    Unreadable,
+)
 from ansible_collections.holdfast.raft.plugins.modules import raft_bootstrap
 from ansible_collections.holdfast.raft.tests.live.conftest import Bao
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import run_module

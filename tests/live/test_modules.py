@@ -23,9 +23,9 @@ if not os.environ.get("BAO_BIN"):
 from framework.keepers import Keeper
 from framework.waiting import until
 
-from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client, Settings
-from ansible_collections.holdfast.raft.plugins.module_utils._api.session import Cluster
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.session import Cluster
+from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client, Settings
 from ansible_collections.holdfast.raft.plugins.modules import (
     acl_policy,
     raft_autopilot,

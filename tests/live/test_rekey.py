@@ -15,10 +15,10 @@ if not os.environ.get("BAO_BIN"):
         "no BAO_BIN names the program of an OpenBao or a Vault: its shares are not replaced", allow_module_level=True
     )
 
-from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Settings
-from ansible_collections.holdfast.raft.plugins.module_utils._api.session import Cluster
-from ansible_collections.holdfast.raft.plugins.module_utils._products import OPENBAO, VAULT
-from ansible_collections.holdfast.raft.plugins.module_utils._seal import rekey
+from ansible_collections.holdfast.raft.plugins.module_utils._base.products import OPENBAO, VAULT
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal import rekey
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.session import Cluster
+from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Settings
 from ansible_collections.holdfast.raft.plugins.modules import raft_bootstrap, raft_rekey, raft_unseal
 from ansible_collections.holdfast.raft.tests.live.conftest import Bao
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module

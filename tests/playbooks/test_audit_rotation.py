@@ -18,7 +18,7 @@ from framework.waiting import until
 
 from ansible_collections.holdfast.raft.plugins.module_utils._host import logrotate
 from ansible_collections.holdfast.raft.plugins.modules import holdfast_node
-from ansible_collections.holdfast.raft.plugins.plugin_utils._role.package import SUPERVISOR, Packages
+from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.release.package import SUPERVISOR, Packages
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import run_module
 from tools.live_server import release
 from tools.local_cluster import free_base

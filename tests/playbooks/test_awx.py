@@ -282,7 +282,7 @@ def test_the_image_has_a_supported_ansible_core(tmp_path: pathlib.Path) -> None:
 def test_surveys_are_valid(path: pathlib.Path) -> None:
     """Each survey follows AWX's rules, and each question sets a variable that the playbooks know."""
     survey = json.loads(path.read_text())
-    known = (ROOT / "plugins" / "plugin_utils" / "_inventory/variables.py").read_text()
+    known = (ROOT / "plugins" / "plugin_utils" / "_plan/inventory/variables.py").read_text()
     assert set(survey) == {"name", "description", "spec"}
     for question in survey["spec"]:
         assert question["type"] in TYPES

@@ -31,7 +31,7 @@ from framework.scheduled import ScheduledJob, needs_rclone
 from framework.single_server import HOLDFAST, Api, SingleServer, kms_seal, transit_seal
 from framework.waiting import until
 
-from ansible_collections.holdfast.raft.plugins.module_utils._backup.names import SnapshotName
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup.names import SnapshotName
 from tools import live_server
 from tools.local_cluster import LocalCluster, build_archive
 from tools.local_database import PASSWORD, Postgres, programs

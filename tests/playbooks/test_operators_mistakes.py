@@ -18,7 +18,7 @@ import time
 import pytest
 from framework import ROOT
 
-from ansible_collections.holdfast.raft.plugins.module_utils._pki import certificate
+from ansible_collections.holdfast.raft.plugins.module_utils._host.pki import certificate
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_state import Seal
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_state import archive as packed
 from tools.local_cluster import LocalCluster

@@ -15,8 +15,8 @@ from framework.products import LIVE_GATE
 from framework.scheduled import ScheduledJob, needs_rclone
 from framework.single_server import HOLDFAST, Api, SingleServer, kms_seal
 
-from ansible_collections.holdfast.raft.plugins.module_utils._items.journal import Journal
-from ansible_collections.holdfast.raft.plugins.module_utils._items.names import Wanted
+from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_secrets.journal import Journal
+from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_secrets.names import Wanted
 
 pytestmark = [needs_bwrap, needs_rclone]
 PRODUCTS = [pytest.param(HOLDFAST, id="holdfast"), *LIVE_GATE]

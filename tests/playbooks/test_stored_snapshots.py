@@ -16,7 +16,7 @@ from framework.products import LIVE, PRODUCTS
 from framework.scheduled import ScheduledJob, needs_rclone
 from framework.single_server import HOLDFAST, Api, SingleServer
 
-from ansible_collections.holdfast.raft.plugins.module_utils._backup import record
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup import record
 from tools import live_server
 from tools.local_cluster import LocalCluster, free_base
 

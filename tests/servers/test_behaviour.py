@@ -11,8 +11,8 @@ from framework.products import LIVE
 from framework.single_server import HOLDFAST, SingleServer
 from test_migration_proof import product
 
-from ansible_collections.holdfast.raft.plugins.module_utils._behaviour import rows
-from ansible_collections.holdfast.raft.plugins.module_utils._behaviour.model import Server
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.behaviour import rows
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.behaviour.model import Server
 from tools import live_server
 
 # The experiments in which a row's releases differ from holdfast. In all other experiments, every server must agree.

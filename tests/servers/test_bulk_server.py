@@ -9,10 +9,10 @@ import pytest
 from framework.products import PRODUCTS
 from framework.single_server import HOLDFAST, SingleServer
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _kv
-from ansible_collections.holdfast.raft.plugins.module_utils._backup.api import Api
-from ansible_collections.holdfast.raft.plugins.module_utils._bulk import metadata
-from ansible_collections.holdfast.raft.plugins.module_utils._drill.browser import Browser
+from ansible_collections.holdfast.raft.plugins.module_utils._base import kv
+from ansible_collections.holdfast.raft.plugins.module_utils._host.sandbox.browser import Browser
+from ansible_collections.holdfast.raft.plugins.module_utils._http.bulk import metadata
+from ansible_collections.holdfast.raft.plugins.module_utils._http.host_client import Api
 
 NAMES = ["a", "a/below", "a b&c+d", "Z", "ä", "b", "c", "d", "e", "f/1", "f/2", "f/3"]
 
@@ -24,7 +24,7 @@ def test_listed_metadata_is_that_of_single_reads_also_under_a_rate_limit(program
         server.call("sys/mounts/kv", type="kv-v2")
         reader = Browser(Api(server.url, server.token))
         for name in [*NAMES, "b"]:
-            reader.send("PUT", _kv.quoted(f"kv/data/{name}"), json.dumps({"data": {"v": name}}).encode())
+            reader.send("PUT", kv.quoted(f"kv/data/{name}"), json.dumps({"data": {"v": name}}).encode())
         server.call("kv/destroy/b", versions=[1])
         server.call("kv/metadata/b", max_versions=4, delete_version_after="1h", custom_metadata={"team": "web"})
         is_vault = server.request("LIST", "kv/detailed-metadata/").status_code == 404

@@ -8,9 +8,9 @@ import json
 import pytest
 import requests
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _module
-from ansible_collections.holdfast.raft.plugins.module_utils._config.entries import Entry
-from ansible_collections.holdfast.raft.plugins.module_utils._config.run import destroys_data
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster import module_base
+from ansible_collections.holdfast.raft.plugins.module_utils._features.configure.entries import Entry
+from ansible_collections.holdfast.raft.plugins.module_utils._features.configure.run import destroys_data
 from ansible_collections.holdfast.raft.plugins.modules import api_objects
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 
@@ -41,7 +41,7 @@ def apply(server, monkeypatch):
 
     def run(*objects, check=False, **options):
         warnings = []
-        monkeypatch.setattr(_module, "warn", lambda _module, text: warnings.append(text))
+        monkeypatch.setattr(module_base, "warn", lambda _module, text: warnings.append(text))
         return {
             **run_module(api_objects.main, server.options(objects=list(objects), **options), check),
             "warnings": warnings,

@@ -12,14 +12,15 @@ import subprocess
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils._backup.api import Api
-from ansible_collections.holdfast.raft.plugins.module_utils._drill import inside, sandbox
-from ansible_collections.holdfast.raft.plugins.module_utils._drill import server as temporary
-from ansible_collections.holdfast.raft.plugins.module_utils._drill.browser import Browser
-from ansible_collections.holdfast.raft.plugins.module_utils._drill.contents import Reader
-from ansible_collections.holdfast.raft.plugins.module_utils._drill.order import Order
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._migration import copy, inventory
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import ApiError, RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._features.drill import inside
+from ansible_collections.holdfast.raft.plugins.module_utils._features.drill.contents import Reader
+from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate import copy, inventory
+from ansible_collections.holdfast.raft.plugins.module_utils._host.sandbox import isolation as sandbox
+from ansible_collections.holdfast.raft.plugins.module_utils._host.sandbox import server as temporary
+from ansible_collections.holdfast.raft.plugins.module_utils._host.sandbox.browser import Browser
+from ansible_collections.holdfast.raft.plugins.module_utils._host.sandbox.order import Order
+from ansible_collections.holdfast.raft.plugins.module_utils._http.host_client import Api
 from tools.local_cluster import free_base
 
 pytestmark = pytest.mark.slow

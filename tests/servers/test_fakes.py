@@ -12,7 +12,7 @@ from framework.products import LIVE
 from framework.single_server import HOLDFAST, SingleServer
 from framework.waiting import until
 
-from ansible_collections.holdfast.raft.plugins.module_utils._products import kind_of
+from ansible_collections.holdfast.raft.plugins.module_utils._base.products import kind_of
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import RAFT, Lab, make_tls
 
 NOBODY = {"server_id": "nobody"}

@@ -17,10 +17,10 @@ from framework.recovered_items import Run
 from framework.single_server import SingleServer
 from framework.waiting import until
 
-from ansible_collections.holdfast.raft.plugins.module_utils._drill.browser import Browser
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, Forbidden, RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._items.live import LiveCluster
-from ansible_collections.holdfast.raft.plugins.module_utils._items.recovery import Recovery
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import ApiError, Forbidden, RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_secrets.live import LiveCluster
+from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_secrets.recovery import Recovery
+from ansible_collections.holdfast.raft.plugins.module_utils._host.sandbox.browser import Browser
 
 AWKWARD = (
     b'{"big":123456789012345678901234567890,"exact":0.10000000000000000001,'

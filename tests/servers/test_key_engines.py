@@ -20,10 +20,10 @@ from framework.configurations import apply, entry, settles
 from framework.products import PRODUCTS
 from framework.single_server import HOLDFAST, SingleServer
 
-from ansible_collections.holdfast.raft.plugins.module_utils._backup.api import Api
-from ansible_collections.holdfast.raft.plugins.module_utils._drill.browser import Browser
-from ansible_collections.holdfast.raft.plugins.module_utils._drill.contents import Reader
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import ApiError, RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._features.drill.contents import Reader
+from ansible_collections.holdfast.raft.plugins.module_utils._host.sandbox.browser import Browser
+from ansible_collections.holdfast.raft.plugins.module_utils._http.host_client import Api
 from ansible_collections.holdfast.raft.plugins.modules import config_export, raft_info, raft_snapshot
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 

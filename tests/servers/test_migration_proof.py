@@ -25,18 +25,18 @@ from framework.products import LIVE
 from framework.single_server import HOLDFAST, Api, SingleServer
 from framework.waiting import until
 
-from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client, Settings
-from ansible_collections.holdfast.raft.plugins.module_utils._migration import logins, record
-from ansible_collections.holdfast.raft.plugins.module_utils._migration.canaries import canary_token
-from ansible_collections.holdfast.raft.plugins.module_utils._migration.openbao_fields import FIELDS
-from ansible_collections.holdfast.raft.plugins.module_utils._migration.reader import Reader
+from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate import logins, record
+from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.canaries import canary_token
+from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.openbao_fields import FIELDS
+from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.reader import Reader
+from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client, Settings
 from ansible_collections.holdfast.raft.plugins.modules import (
     migration_canaries,
     migration_check,
     migration_proof,
     migration_target,
 )
-from ansible_collections.holdfast.raft.plugins.plugin_utils._migration import activity
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.migrate import activity
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 from tools import live_server
 from tools.generate import openbao_fields

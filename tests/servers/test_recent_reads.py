@@ -7,8 +7,8 @@ import dataclasses
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils._api import client as api
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import Forbidden
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import Forbidden
+from ansible_collections.holdfast.raft.plugins.module_utils._http import client as api
 
 
 def test_a_response_lasts_briefly_for_one_token_and_until_a_write(server, monkeypatch):

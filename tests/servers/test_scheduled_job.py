@@ -21,13 +21,13 @@ from framework.products import PRODUCTS
 from framework.scheduled import ScheduledJob, needs_rclone
 from framework.single_server import HOLDFAST, Api, SingleServer
 
-from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client, Settings
-from ansible_collections.holdfast.raft.plugins.module_utils._backup import api
-from ansible_collections.holdfast.raft.plugins.module_utils._backup import job as program
-from ansible_collections.holdfast.raft.plugins.module_utils._backup.names import SnapshotName
-from ansible_collections.holdfast.raft.plugins.module_utils._backup.schedule import Schedule
-from ansible_collections.holdfast.raft.plugins.module_utils._backup.target import Target
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import ApiError, ArchiveError
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import ApiError, ArchiveError
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup.names import SnapshotName
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup.schedule import Schedule
+from ansible_collections.holdfast.raft.plugins.module_utils._features.snapshot import job as program
+from ansible_collections.holdfast.raft.plugins.module_utils._features.snapshot.target import Target
+from ansible_collections.holdfast.raft.plugins.module_utils._http import host_client as api
+from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client, Settings
 from ansible_collections.holdfast.raft.plugins.modules import snapshot_token
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed
 from tools import live_server

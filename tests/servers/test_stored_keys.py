@@ -19,18 +19,18 @@ from framework.products import IS_VAULT, LIVE, PRODUCTS
 from framework.single_server import HOLDFAST, PROGRAMS, SingleServer, transit_seal
 from framework.waiting import until
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _secret_files
-from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client, Settings
-from ansible_collections.holdfast.raft.plugins.module_utils._api.session import read_node
-from ansible_collections.holdfast.raft.plugins.module_utils._products import kind_of
-from ansible_collections.holdfast.raft.plugins.module_utils._seal import unseal
-from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_sources import shares_in
-from ansible_collections.holdfast.raft.plugins.module_utils._seal.rekey import KeyLocation
-from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import metadata
-from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata import SnapshotContents
-from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.present import present_state
+from ansible_collections.holdfast.raft.plugins.module_utils._base import secret_files
+from ansible_collections.holdfast.raft.plugins.module_utils._base.products import kind_of
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal import unseal
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.key_sources import shares_in
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.rekey import KeyLocation
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.session import read_node
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot import metadata
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot.metadata import SnapshotContents
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot.present import present_state
+from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client, Settings
 from ansible_collections.holdfast.raft.plugins.modules import raft_keys_info, raft_rekey, raft_snapshot
-from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.vault_files import VaultCipher
+from ansible_collections.holdfast.raft.plugins.plugin_utils._ansible.vault_files import VaultCipher
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import FIXTURES, ModuleFailed, run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_state import NAMES
 
@@ -270,7 +270,7 @@ def test_an_interrupted_rekey_resumes_from_encrypted_files(
     tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     vault = VaultLib([("default", VaultSecret(b"blue kettle"))])
-    monkeypatch.setattr(_secret_files, "cipher", VaultCipher(vault))
+    monkeypatch.setattr(secret_files, "cipher", VaultCipher(vault))
     store = KeyLocation.store
 
     def store_and_stop(location: KeyLocation, content: bytes) -> None:

@@ -46,7 +46,7 @@ CHECK_LOCKS = {
 }
 TEST_LOCKS = {"tests/playbooks/test_awx.py": ("builder", "awx-image")}
 # Most tests in these folders use no more of Ansible than AnsibleModule.
-PLAIN_FOLDERS = {"modules", "module_utils", "plan"}
+PLAIN_FOLDERS = {"modules", "module_utils", "plan", "features", "playbooks"}
 USES_ANSIBLE = r"""(from|import) ansible(_runner)?\b|["'/]ansible-\w+["']|test_cluster_hosts import"""
 
 

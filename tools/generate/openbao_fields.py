@@ -16,11 +16,11 @@ from tools.checkout import ROOT, collections_path
 
 sys.path.insert(0, str(collections_path()))
 
-from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client, Settings
-from ansible_collections.holdfast.raft.plugins.module_utils._migration import tables, target
-from ansible_collections.holdfast.raft.plugins.module_utils._migration.reader import Reader
+from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate import tables, target
+from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.reader import Reader
+from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client, Settings
 
-PATH = ROOT / "plugins" / "module_utils" / "_migration" / "openbao_fields.py"
+PATH = ROOT / "plugins" / "module_utils" / "_features" / "migrate" / "openbao_fields.py"
 HEADER = '''# Copyright (c) 2026, the holdfast developers
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause

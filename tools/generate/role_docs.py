@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Generate docs/variables.md, and each role's argument specification and table of variables.
 
-The page comes from plugins/plugin_utils/_inventory/variables.py. A role's variables come from the documentation of the
+The page comes from plugin_utils/_plan/inventory/variables.py. A role's variables come from the documentation of the
 module that it calls.
 
     python3 -m tools.generate.role_docs [--check]
@@ -188,8 +188,10 @@ def table(role: str) -> str:
 def variables() -> str:
     """Render docs/variables.md."""
     sys.path.insert(0, str(collections_path()))
-    known = importlib.import_module("ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.variables")
-    declarations = importlib.import_module("ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks")
+    known = importlib.import_module("ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.variables")
+    declarations = importlib.import_module(
+        "ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.declarations"
+    )
     playbooks = sorted(declarations.PLAYBOOKS.values(), key=lambda playbook: playbook.name)
     rows = ["| Variable | Type | Default | Playbooks | Meaning |", "|---|---|---|---|---|"]
     for name, setting in known.SETTINGS.items():

@@ -18,7 +18,8 @@ import pwd
 import re
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._host import hcl
+from ansible_collections.holdfast.raft.plugins.module_utils._base import hcl
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot.libpq import environment_of
 from ansible_collections.holdfast.raft.plugins.module_utils._host.config import (
     InstancePaths,
     Options,
@@ -30,7 +31,6 @@ from ansible_collections.holdfast.raft.plugins.module_utils._host.config import 
 )
 from ansible_collections.holdfast.raft.plugins.module_utils._host.removal import is_orphaned
 from ansible_collections.holdfast.raft.plugins.module_utils._host.writer import Writer
-from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.libpq import environment_of
 
 # Hidden by the unit's ProtectHome and PrivateTmp.
 HIDDEN = ("/home", "/root", "/run/user", "/tmp", "/var/tmp")

@@ -11,9 +11,10 @@ import socket
 import typing as t
 import urllib.parse
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _audit
-from ansible_collections.holdfast.raft.plugins.module_utils._audit import Device
-from ansible_collections.holdfast.raft.plugins.module_utils._host import access, config, hcl
+from ansible_collections.holdfast.raft.plugins.module_utils._base import hcl
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster import audit
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.audit import Device
+from ansible_collections.holdfast.raft.plugins.module_utils._host import access, config
 from ansible_collections.holdfast.raft.plugins.module_utils._host.audit_blocks import declared
 from ansible_collections.holdfast.raft.plugins.module_utils._host.writer import Writer
 
@@ -49,7 +50,7 @@ def block_error(options: config.Options, paths: t.Collection[str], unit: bool) -
             return f"the paths of the audit devices {device.path}/ and {other} overlap: give one of them another path"
         if f"{device.path}/" not in paths:
             continue
-        error = _audit.openbao_error(device) or _output_error(device, config.variables(options))
+        error = audit.openbao_error(device) or _output_error(device, config.variables(options))
         if not error and device.file:
             error = access.log_error(options, device.file, unit)
         if error:
@@ -57,7 +58,7 @@ def block_error(options: config.Options, paths: t.Collection[str], unit: bool) -
     return ""
 
 
-def arrival_errors(devices: _audit.Table, pid: int, unit: str) -> list[str]:
+def arrival_errors(devices: audit.Table, pid: int, unit: str) -> list[str]:
     """Return why the running server `pid` could not log to devices that a snapshot is about to bring.
 
     Each device has the `entry` of holdfast_audit that prepares the host for it, or "". `unit` is the server's systemd
@@ -111,7 +112,7 @@ def _output_error(device: Device, environment: t.Mapping[str, str]) -> str:
     if target and options.get("skip_test") != "true" and not _accepts_connections(target):
         return (
             f"the receiver of {name} accepts no connection from this host: start it, or correct its "
-            f"{_audit.OPENBAO_TYPES[device.type]}"
+            f"{audit.OPENBAO_TYPES[device.type]}"
         )
     return ""
 

@@ -16,8 +16,8 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _files, _progress
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._base import durable, progress
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import text_of
 
 LIST = "files.json"
@@ -61,7 +61,7 @@ class Changes:
                 self._is_busy = is_nested
             del self.done[count:]
             if not is_nested:  # The outer change may still undo this one.
-                _progress.record(text)
+                progress.record(text)
 
     def preview(self, action: t.Callable[[], t.Any]) -> None:
         """In check mode, call `action` only to collect its file diffs, without listing its changes.
@@ -97,14 +97,14 @@ class Changes:
             self.do(f"no {path}", lambda: os.unlink(path))
 
     def _write(self, path: str, content: str, owner: Owner) -> None:
-        with _files.temporary_file_for(path) as stream:
+        with durable.temporary_file_for(path) as stream:
             stream.write(content.encode())
             stream.flush()
             os.fsync(stream.fileno())
             _own(stream.name, owner)
             self.module.atomic_move(stream.name, path)  # Unlike a plain rename, it sets the SELinux context.
         _own(path, owner)  # atomic_move copies the old file's attributes
-        _files.sync_name(path)
+        durable.sync_name(path)
 
     def account(self, user: str, group: str, home: str) -> None:
         """Create a system account without a shell, if it is missing. `home` is not created.
@@ -190,7 +190,7 @@ def keep(backup_dir: str, files: t.Iterable[str], backup_id: str = "") -> None:
         names[file] = str(number) if os.path.exists(file) else ""
         if names[file]:
             _copy(file, os.path.join(backup_dir, names[file]))
-    _files.write(os.path.join(backup_dir, LIST), json.dumps(names).encode())
+    durable.write(os.path.join(backup_dir, LIST), json.dumps(names).encode())
     if backup_id:
         with open(os.path.join(backup_dir, BACKUP_ID), "w", encoding="utf-8") as stream:
             stream.write(backup_id)
@@ -225,7 +225,7 @@ def forget(backup_dir: str, files: t.Iterable[str]) -> None:
     names = json.loads(text_of(listing) or "{}")
     copies = [names.pop(file) for file in files if file in names]
     if copies:
-        _files.write_credential(listing, json.dumps(names).encode(), 0o600)
+        durable.write_credential(listing, json.dumps(names).encode(), 0o600)
     for name in filter(None, copies):
         os.unlink(os.path.join(backup_dir, name))
 
@@ -256,8 +256,8 @@ def restore_files(backup_dir: str) -> bool:
 def _copy(source: str, target: str) -> None:
     """Copy a file atomically, with its mode, timestamps and owner."""
     status = os.stat(source)
-    with _files.temporary_file_for(target) as stream:
+    with durable.temporary_file_for(target) as stream:
         shutil.copy2(source, stream.name)
         if os.getuid() == 0:
             os.fchown(stream.fileno(), status.st_uid, status.st_gid)
-        _files.publish(stream.name, target)
+        durable.publish(stream.name, target)

@@ -13,12 +13,12 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _files
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError, Refused
+from ansible_collections.holdfast.raft.plugins.module_utils._base import durable
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError, Refused
+from ansible_collections.holdfast.raft.plugins.module_utils._base.products import KINDS
 from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import Installed, in_use, text_of
 from ansible_collections.holdfast.raft.plugins.module_utils._host.installer import locked, make_current
 from ansible_collections.holdfast.raft.plugins.module_utils._host.release import Release, read
-from ansible_collections.holdfast.raft.plugins.module_utils._products import KINDS
 
 MARK = ".complete"
 CHECKSUM = ".checksum"
@@ -84,7 +84,7 @@ class Program:
         program = f"{home}/bin/{self._kind.program}"
         digest = self._extract(archive, program)
         os.chmod(program, 0o755)
-        _files.sync(program)
+        durable.sync(program)
         shutil.copyfile(self._supervisor, f"{home}/libexec/supervise.py")
         with open(f"{home}/{MARK}", "w", encoding="utf-8") as mark:
             mark.write(digest)

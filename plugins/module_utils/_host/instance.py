@@ -31,9 +31,13 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _progress
-from ansible_collections.holdfast.raft.plugins.module_utils._address import covers, host_of
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError, Refused
+from ansible_collections.holdfast.raft.plugins.module_utils._base import hcl, progress
+from ansible_collections.holdfast.raft.plugins.module_utils._base.address import covers, host_of
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError, Refused
+from ansible_collections.holdfast.raft.plugins.module_utils._base.products import HOLDFAST, KINDS, OPENBAO
+from ansible_collections.holdfast.raft.plugins.module_utils._base.results import Inspection
+from ansible_collections.holdfast.raft.plugins.module_utils._base.text import shortened
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal import blocks
 from ansible_collections.holdfast.raft.plugins.module_utils._host import (
     audit,
     audit_blocks,
@@ -41,7 +45,6 @@ from ansible_collections.holdfast.raft.plugins.module_utils._host import (
     conflicts,
     facts,
     hardening,
-    hcl,
     logrotate,
     replaced_unit,
 )
@@ -80,10 +83,6 @@ from ansible_collections.holdfast.raft.plugins.module_utils._host.startup import
     startup_error,
     with_provided_certificate,
 )
-from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, KINDS, OPENBAO
-from ansible_collections.holdfast.raft.plugins.module_utils._results import Inspection
-from ansible_collections.holdfast.raft.plugins.module_utils._seal import blocks
-from ansible_collections.holdfast.raft.plugins.module_utils._text import shortened
 
 COMMANDS = "/usr/local/bin"  # also on sudo's PATH
 MAX_LISTED_PATHS = 5
@@ -388,7 +387,7 @@ class Node:
 
     def _roll_back(self) -> None:
         if self._restore():
-            _progress.record("restored the previous files")
+            progress.record("restored the previous files")
             self._service.again()
 
     def absent(self) -> Inspection:
@@ -816,7 +815,7 @@ class Node:
             self._restore()
             os.unlink(paths.owed)
             raise RaftError(f"{NOT_SWITCHED}, and runs with the old ones. The reason: {exc}") from exc
-        _progress.record(f"file {paths.configuration}")
+        progress.record(f"file {paths.configuration}")
         self._service.reload()
         os.unlink(paths.owed)
         shutil.rmtree(paths.kept)  # there was no restart, so there is nothing to roll back
@@ -866,7 +865,7 @@ class Node:
         try:
             self._prepare_restart(start, texts)
             stopped = True
-            _progress.record("stopped the server for its restart")
+            progress.record("stopped the server for its restart")
             self._service.restart(start)
         except (RaftError, OSError) as exc:
             if stopped and not self.options["way_back"]:

@@ -20,12 +20,12 @@ import time
 import typing as t
 from urllib.parse import quote, urlsplit
 
-from ansible_collections.holdfast.raft.plugins.module_utils._api.tls import PARTIAL_CHAIN
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import NotPossible, RaftError, Refused
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import NotPossible, RaftError, Refused
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.blocks import KEY_SERVICES
 from ansible_collections.holdfast.raft.plugins.module_utils._host import aws
 from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import text_of
 from ansible_collections.holdfast.raft.plugins.module_utils._host.settings import Settings
-from ansible_collections.holdfast.raft.plugins.module_utils._seal.blocks import KEY_SERVICES
+from ansible_collections.holdfast.raft.plugins.module_utils._http.tls import PARTIAL_CHAIN
 
 TIMEOUT_S = 10
 UNIX = "unix://"

@@ -14,7 +14,7 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils._audit import masked
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.audit import masked
 from ansible_collections.holdfast.raft.plugins.module_utils._host import audit_blocks, config, replaced_unit
 from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import text_of
 from ansible_collections.holdfast.raft.plugins.module_utils._host.product import product_of_service, setting

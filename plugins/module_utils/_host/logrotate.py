@@ -15,7 +15,7 @@ import shlex
 import sys
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._audit import devices_in
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.audit import devices_in
 from ansible_collections.holdfast.raft.plugins.module_utils._host import config
 from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import text_of
 

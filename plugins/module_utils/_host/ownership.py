@@ -10,9 +10,9 @@ import http.client
 import json
 import time
 
-from ansible_collections.holdfast.raft.plugins.module_utils._address import endpoint
-from ansible_collections.holdfast.raft.plugins.module_utils._api.tls import unverified_context
+from ansible_collections.holdfast.raft.plugins.module_utils._base.address import endpoint
 from ansible_collections.holdfast.raft.plugins.module_utils._host.product import cluster_of, setting
+from ansible_collections.holdfast.raft.plugins.module_utils._http.tls import unverified_context
 
 ANY = "any"
 CLUSTER = "cluster"

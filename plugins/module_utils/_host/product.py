@@ -10,7 +10,8 @@ import json
 import re
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import Refused
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import Refused
+from ansible_collections.holdfast.raft.plugins.module_utils._base.products import HOLDFAST, KINDS, Product
 from ansible_collections.holdfast.raft.plugins.module_utils._host.config import (
     MANAGED,
     OWNER,
@@ -19,7 +20,6 @@ from ansible_collections.holdfast.raft.plugins.module_utils._host.config import 
     named,
 )
 from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import text_of
-from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST, KINDS, Product
 
 
 def installed_product(options: Options) -> Product:

@@ -11,7 +11,7 @@ from __future__ import annotations
 
 import os
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _files
+from ansible_collections.holdfast.raft.plugins.module_utils._base import durable
 from ansible_collections.holdfast.raft.plugins.module_utils._host import changes
 from ansible_collections.holdfast.raft.plugins.module_utils._host.config import InstancePaths
 from ansible_collections.holdfast.raft.plugins.module_utils._host.conflicts import is_managed_unit
@@ -33,7 +33,7 @@ def save(paths: InstancePaths, loaded_file: str) -> None:
     file = paths.unit_file if os.path.exists(paths.unit_file) else loaded_file
     if is_foreign(file):
         changes.keep(paths.before_adoption, [paths.unit_file])
-        _files.write(f"{paths.before_adoption}/origin", file.encode())
+        durable.write(f"{paths.before_adoption}/origin", file.encode())
 
 
 def read(paths: InstancePaths, loaded_file: str) -> tuple[str, str]:

@@ -10,15 +10,15 @@ import os
 import secrets
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _secret_files
+from ansible_collections.holdfast.raft.plugins.module_utils._base import secret_files
 
 
 def copy_key(check_mode: bool, src: str, dest: str) -> bool:
     """Copy a key file, and return whether that changes `dest`."""
-    if _secret_files.same_content(src, dest):
+    if secret_files.same_content(src, dest):
         return False
     if not check_mode:
-        _secret_files.copy(src, dest)
+        secret_files.copy(src, dest)
     return True
 
 
@@ -27,7 +27,7 @@ def generate_seal_key(check_mode: bool, dest: str, like: str = "", force: bool =
     if os.path.exists(dest) and not force:
         return False
     if not check_mode:
-        _secret_files.write(dest, secrets.token_hex(32).encode(), like)
+        secret_files.write(dest, secrets.token_hex(32).encode(), like)
     return True
 
 

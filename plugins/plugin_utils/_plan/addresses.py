@@ -8,12 +8,12 @@ from __future__ import annotations
 
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._address import covers, host_of
-from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.probes import describe_certificate
+from ansible_collections.holdfast.raft.plugins.module_utils._base.address import covers, host_of
+from ansible_collections.holdfast.raft.plugins.module_utils._features.status.probes import describe_certificate
 from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import certificates
-from ansible_collections.holdfast.raft.plugins.module_utils._network.routes import is_loopback
-from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.hosts import are_on_several_machines
-from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import absolute
+from ansible_collections.holdfast.raft.plugins.module_utils._host.network.routes import is_loopback
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.hosts import are_on_several_machines
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.values import absolute
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
 
 

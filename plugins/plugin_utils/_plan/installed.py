@@ -16,9 +16,9 @@ import pathlib
 import shlex
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _ephemeral, _installed
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
-from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.paths import (
+from ansible_collections.holdfast.raft.plugins.module_utils._base import ephemeral, installed
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.paths import (
     DEFAULT_HOMES,
     PLAYBOOK_DIRS,
     playbook_dir_variants,
@@ -137,7 +137,7 @@ def _is_misplaced(path: str) -> bool:
 
     If it ends with an AWX job, the checks of jobs apply instead.
     """
-    return bool(_installed.collection_of(path)) and not _ephemeral.loss_error(path)
+    return bool(installed.collection_of(path)) and not ephemeral.loss_error(path)
 
 
 def _misplaced_variables(plan: Plan) -> dict[str, pathlib.Path]:
@@ -165,7 +165,7 @@ def _advice(plan: Plan) -> str:
 def _destination(plan: Plan) -> Destination:
     """Return the directory to suggest instead of playbook_dir."""
     inventory_dir = plan.variables.text("inventory_dir")
-    if not inventory_dir or _installed.collection_of(inventory_dir):
+    if not inventory_dir or installed.collection_of(inventory_dir):
         home = f"{DEFAULT_HOMES}/{plan.name}"
         return Destination(pathlib.Path(os.path.expanduser(home)), home)
     if any(map(os.path.isdir, plan.variables.value("ansible_inventory_sources") or ())):
@@ -179,7 +179,7 @@ def _relative(path: pathlib.Path) -> pathlib.Path:
     for playbook_dir in PLAYBOOK_DIRS:
         if path.is_relative_to(playbook_dir):
             return path.relative_to(playbook_dir)
-    return path.relative_to(_installed.collection_of(str(path.parent)) or path)
+    return path.relative_to(installed.collection_of(str(path.parent)) or path)
 
 
 def _files_at(path: pathlib.Path) -> set[pathlib.Path]:
@@ -187,7 +187,7 @@ def _files_at(path: pathlib.Path) -> set[pathlib.Path]:
     files = set()
     for candidate in map(pathlib.Path, playbook_dir_variants(str(path))):
         files |= {candidate, *candidate.parent.glob(f"{glob.escape(candidate.name)}.*"), *candidate.rglob("*")}
-    return _without_shipped(files, _installed.collection_of(str(path)))
+    return _without_shipped(files, installed.collection_of(str(path)))
 
 
 def _added_files() -> set[pathlib.Path]:
@@ -202,8 +202,8 @@ def _without_shipped(paths: t.Iterable[pathlib.Path], collection: str) -> set[pa
     """Return the files among `paths` that did not come with the collection."""
     files = {path for path in paths if os.path.isfile(path) and path.suffix != ".pyc"}
     try:
-        entries = json.loads(pathlib.Path(collection, _installed.FILE_LIST).read_bytes())["files"]
-        names = [_installed.FILE_LIST, _installed.MANIFEST, *(entry["name"] for entry in entries)]
+        entries = json.loads(pathlib.Path(collection, installed.FILE_LIST).read_bytes())["files"]
+        names = [installed.FILE_LIST, installed.MANIFEST, *(entry["name"] for entry in entries)]
     except (OSError, ValueError, KeyError, TypeError):  # The collection was copied here without ansible-galaxy.
         return {path for path in files if path.suffix not in SHIPPED_SUFFIXES}
     return files - {pathlib.Path(collection, name) for name in names}

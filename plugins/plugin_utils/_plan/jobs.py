@@ -10,9 +10,9 @@ import json
 import os
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _ephemeral, _files
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._results import NodeStatus
+from ansible_collections.holdfast.raft.plugins.module_utils._base import durable, ephemeral
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._base.results import NodeStatus
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule, raft_info
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.playbook import Home
@@ -32,13 +32,13 @@ class Mark(t.NamedTuple):
 def persists(path: str) -> bool:
     """Return whether a path is a file, or a directory with content, that outlasts the job."""
     has_content = bool(os.listdir(path)) if os.path.isdir(path) else os.path.exists(path)
-    return has_content and not _ephemeral.loss_error(path)
+    return has_content and not ephemeral.loss_error(path)
 
 
 def lost_key_error(*paths: str) -> str:
     """Return an error message if one of these paths for an existing cluster's keys ends with the job."""
     for path in paths:
-        if path and _ephemeral.loss_error(path):
+        if path and ephemeral.loss_error(path):
             return (
                 f"{path} would be written inside an execution environment, which is thrown away after the job, and the "
                 "cluster needs the keys in it. Use a mounted path: set holdfast_home, or the variable for this path. "
@@ -91,14 +91,14 @@ def mark_home(plan: Plan, run_module: RunModule) -> None:
     if os.access(plan.paths.home, os.W_OK):
         urls = plan.api()["url"]
         mark = Mark(plan.name, _cluster_id(_nodes(urls, run_module)), urls)
-        _files.write(plan.paths.mark, json.dumps(mark._asdict()).encode(), 0o600)
+        durable.write(plan.paths.mark, json.dumps(mark._asdict()).encode(), 0o600)
 
 
 def check_generated(plan: Plan, run_module: RunModule, created: t.Iterable[str]) -> None:
     """Raise RaftError if lookups have `created` files that end with the job, except for a new throw-away cluster."""
     if not plan.playbook.sends_secrets:
         return
-    lost = sorted(filter(_ephemeral.loss_error, created))
+    lost = sorted(filter(ephemeral.loss_error, created))
     if lost and (not plan.variables.flag("holdfast_allow_ephemeral") or cluster_exists(plan, run_module)):
         raise RaftError(
             f"A lookup in the inventory has generated {', '.join(lost)} inside an execution environment, which is "
@@ -124,7 +124,7 @@ def check_planned_keys(plan: Plan, planned: PlanResult) -> None:
 
 
 def _has_mounted_home(plan: Plan) -> bool:
-    return _ephemeral.in_execution_environment() and not _ephemeral.loss_error(plan.paths.home)
+    return ephemeral.in_execution_environment() and not ephemeral.loss_error(plan.paths.home)
 
 
 def _is_empty(plan: Plan) -> bool:

@@ -15,20 +15,20 @@ import typing as t
 
 from ansible.errors import AnsibleError
 
-from ansible_collections.holdfast.raft.plugins.module_utils._backup.schedule import Schedule
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._host.hcl import TRUE
-from ansible_collections.holdfast.raft.plugins.module_utils._seal.blocks import is_disabled
-from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.hosts import (
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._base.hcl import TRUE
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup.schedule import Schedule
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.blocks import is_disabled
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.hosts import (
     Member,
     active_zone_of,
     check_role_only_variables,
     zone_of,
 )
-from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.paths import ControllerPaths, home_of
-from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.registered import Registered
-from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.unmanaged import group_of, unmanaged_error
-from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import (
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.paths import ControllerPaths, home_of
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.registered import Registered
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.unmanaged import group_of, unmanaged_error
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.values import (
     RunVariables,
     Variables,
     absolute,

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The form of a playbook's declaration. _playbooks.py has the declarations themselves."""
+"""The form of a playbook's declaration. _playbooks/declarations.py has the declarations themselves."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ import enum
 import functools
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.variables import COMMON_VARIABLES
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.variables import COMMON_VARIABLES
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import PlanResult
 

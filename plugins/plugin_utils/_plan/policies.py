@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import TOKEN_USED
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import TOKEN_USED
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.playbook import Playbook
 
 

@@ -13,14 +13,19 @@ from __future__ import annotations
 import glob
 import os
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _ephemeral, _secret_files
-from ansible_collections.holdfast.raft.plugins.module_utils._backup import choice
-from ansible_collections.holdfast.raft.plugins.module_utils._config import entries, misplaced, mounts, pruning
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import KeyStoreError, RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._items.names import Wanted, parse_time
-from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.hosts import conflicts
-from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import absolute
+from ansible_collections.holdfast.raft.plugins.module_utils._base import ephemeral, secret_files
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import KeyStoreError, RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup import choice
+from ansible_collections.holdfast.raft.plugins.module_utils._features.configure import (
+    entries,
+    misplaced,
+    mounts,
+    pruning,
+)
+from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_secrets.names import Wanted, parse_time
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import addresses, jobs
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.hosts import conflicts
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.values import absolute
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
 
 
@@ -161,7 +166,7 @@ def check_seal_key_storage(plan: Plan) -> str:
     """
     if not plan.seal_key or os.path.isfile(plan.seal_key) or plan.variables.flag("holdfast_allow_ephemeral"):
         return ""
-    error = _ephemeral.loss_error(plan.seal_key)
+    error = ephemeral.loss_error(plan.seal_key)
     return f"{error}. Nothing was changed" if error else ""
 
 
@@ -188,11 +193,9 @@ def check_seal_key_rotation(plan: Plan) -> str:
             f"needs the present key, and {plan.seal_key} is not on this controller. Copy it from the one that built "
             "the cluster"
         )
-    elif error := _secret_files.encryption_error(plan.seal_key) or _secret_files.encryption_error(
-        plan.previous_seal_key
-    ):
+    elif error := secret_files.encryption_error(plan.seal_key) or secret_files.encryption_error(plan.previous_seal_key):
         reason = f"could not store the new key: {error}"
-    elif storage_error := _ephemeral.loss_error(plan.seal_key):
+    elif storage_error := ephemeral.loss_error(plan.seal_key):
         reason = f"would lose the new key: {storage_error}"
     else:
         return check_managed_servers(plan) or addresses.check_loopback(plan) or check_unique_settings(plan)
@@ -272,9 +275,9 @@ def check_new_key_storage(plan: Plan) -> str:
 def check_key_encryption(plan: Plan) -> str:
     """Refuse to replace an encrypted key file by plain keys if this run could not encrypt them."""
     replacement = plan.variables.path("holdfast_restore_shares_file")
-    if not replacement or _secret_files.is_encrypted(replacement):
+    if not replacement or secret_files.is_encrypted(replacement):
         return ""
-    error = _secret_files.encryption_error(plan.paths.keys.shares_file)
+    error = secret_files.encryption_error(plan.paths.keys.shares_file)
     return f"{error}. Nothing was restored" if error else ""
 
 
@@ -283,10 +286,10 @@ def check_token_password(plan: Plan) -> str:
     if not plan.paths.certificates.known:  # Without a CA, no token is sent.
         return ""
     keys = plan.paths.keys
-    if keys.token_command or not _secret_files.is_encrypted(keys.token_file):
+    if keys.token_command or not secret_files.is_encrypted(keys.token_file):
         return ""
     try:
-        _secret_files.read(keys.token_file)
+        secret_files.read(keys.token_file)
     except KeyStoreError as exc:
         return f"{exc}. Nothing was changed"
     return ""
@@ -454,7 +457,7 @@ def check_snapshot_storage(plan: Plan) -> str:
     """Refuse a run whose final snapshot would be lost with the job's container."""
     if plan.variables.flag("holdfast_allow_ephemeral"):
         return ""
-    error = _ephemeral.loss_error(snapshot_given(plan) or plan.paths.snapshots)
+    error = ephemeral.loss_error(snapshot_given(plan) or plan.paths.snapshots)
     return f"{error}. Nothing was changed" if error else ""
 
 
@@ -503,7 +506,7 @@ def check_config_is_set(plan: Plan) -> str:
 def check_export_file(plan: Plan) -> str:
     """Refuse an export without a file, or into one that ends with the job."""
     if path := plan.variables.path("holdfast_export_file"):
-        return "" if plan.variables.flag("holdfast_allow_ephemeral") else _ephemeral.loss_error(path)
+        return "" if plan.variables.flag("holdfast_allow_ephemeral") else ephemeral.loss_error(path)
     return "Name the file for the export, such as -e holdfast_export_file=config.yml"
 
 

@@ -8,9 +8,9 @@ from __future__ import annotations
 
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._products import KINDS
-from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.hosts import active_zone_of
-from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import flag
+from ansible_collections.holdfast.raft.plugins.module_utils._base.products import KINDS
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.hosts import active_zone_of
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.values import flag
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
 
 

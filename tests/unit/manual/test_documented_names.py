@@ -11,8 +11,8 @@ import typing as t
 import pytest
 from framework import ROOT
 
-from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.variables import known, variable_errors
-from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks import PLAYBOOKS
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.variables import known, variable_errors
+from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.declarations import PLAYBOOKS
 
 PAGES = sorted(
     [

@@ -7,12 +7,14 @@ import pytest
 import yaml
 from framework import ROOT
 
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
 from ansible_collections.holdfast.raft.plugins.modules import migration_step
-from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.variables import SETTINGS, known
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.recover_quorum import steps as recover_quorum
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.restore import steps as restore
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.variables import SETTINGS, known
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import with_released_keys
-from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks import PLAYBOOKS, find_playbook
-from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import recover_quorum, restore, runner
+from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks import runner
+from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.declarations import PLAYBOOKS, find_playbook
 
 INCLUDES = ("ansible.builtin.import_playbook", "ansible.builtin.import_tasks", "ansible.builtin.include_tasks")
 PLAN_MODULE = "holdfast.raft.cluster_plan"

@@ -13,7 +13,7 @@ from framework import ROOT
 from jinja2.nativetypes import NativeEnvironment
 
 from ansible_collections.holdfast.raft.plugins.filter.cluster import FilterModule
-from ansible_collections.holdfast.raft.plugins.module_utils._drill.report import VERDICTS, Report
+from ansible_collections.holdfast.raft.plugins.module_utils._features.drill.report import VERDICTS, Report
 
 
 class Undefined(jinja2.ChainableUndefined, jinja2.StrictUndefined):

@@ -6,7 +6,7 @@ from __future__ import annotations
 import datetime
 import pathlib
 
-from ansible_collections.holdfast.raft.plugins.module_utils._pki.certificate import (
+from ansible_collections.holdfast.raft.plugins.module_utils._host.pki.certificate import (
     CertificatePaths,
     CertificateSpec,
     issue,

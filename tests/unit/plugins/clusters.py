@@ -6,15 +6,15 @@ from __future__ import annotations
 import dataclasses
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._api.models import ClusterView, Node, Server
-from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.evidence import (
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import ClusterView, Node, Server
+from ansible_collections.holdfast.raft.plugins.module_utils._features.status.evidence import (
     Controller,
     Evidence,
     Expected,
     Observation,
     Probe,
 )
-from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis.host_report import HostReport
+from ansible_collections.holdfast.raft.plugins.module_utils._features.status.host_report import HostReport
 
 NOW = 1_800_000_000
 DAY = 86400

@@ -9,7 +9,7 @@ from urllib.parse import urlsplit
 
 import requests
 
-from ansible_collections.holdfast.raft.plugins.module_utils._api import client
+from ansible_collections.holdfast.raft.plugins.module_utils._http import client
 
 REAL_SESSION = client._session
 

@@ -28,7 +28,7 @@ import typing as t
 import uuid
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
-from ansible_collections.holdfast.raft.plugins.module_utils._pki import certificate as pki_certificate
+from ansible_collections.holdfast.raft.plugins.module_utils._host.pki import certificate as pki_certificate
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_clock import Clock
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_state import Seal, archive
 

@@ -8,8 +8,8 @@ import typing as t
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_store import FileKeyStore
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.key_store import FileKeyStore
 
 # The playbooks' overrides. Each lifts only the refusals that name it.
 OVERRIDES = dict.fromkeys(

@@ -12,8 +12,8 @@ import re
 
 from framework import layouts
 
-from ansible_collections.holdfast.raft.plugins.module_utils._adoption import needs, old_server
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._features.adopt import needs, old_server
 from ansible_collections.holdfast.raft.plugins.module_utils._host import (
     access,
     config,

@@ -13,7 +13,7 @@ import pytest
 import yaml
 from framework import ROOT
 
-from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import API_OPTIONS, with_api_defaults
+from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.controller import API_OPTIONS, with_api_defaults
 
 API = {
     "url": ["https://a"],

@@ -9,10 +9,10 @@ import pytest
 from ansible.parsing.dataloader import DataLoader
 from cryptography.hazmat.primitives import serialization
 
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._pki.certificate import load_certificate
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._host.pki.certificate import load_certificate
 from ansible_collections.holdfast.raft.plugins.modules import holdfast_pki
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.node_secrets import read_pem
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers.role.node_secrets import read_pem
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import run_module
 
 

@@ -11,12 +11,12 @@ import typing as t
 import pytest
 from ansible.parsing.vault import VaultLib, VaultSecret
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _secret_files
-from ansible_collections.holdfast.raft.plugins.module_utils._api import tls
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import KeyStoreError
-from ansible_collections.holdfast.raft.plugins.module_utils._seal.rekey import KeyLocation
+from ansible_collections.holdfast.raft.plugins.module_utils._base import secret_files
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import KeyStoreError
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.rekey import KeyLocation
+from ansible_collections.holdfast.raft.plugins.module_utils._http import tls
 from ansible_collections.holdfast.raft.plugins.modules import holdfast_pki
-from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.vault_files import VaultCipher
+from ansible_collections.holdfast.raft.plugins.plugin_utils._ansible.vault_files import VaultCipher
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.lookup.test_cluster_hosts import play
 
@@ -26,7 +26,7 @@ PASSWORDS = {name: VaultSecret(f"{name} kettle".encode()) for name in ("dev", "p
 @pytest.fixture(autouse=True)
 def passwords(monkeypatch: pytest.MonkeyPatch) -> None:
     vault = VaultLib([(name, PASSWORDS[name]) for name in ("dev", "prod")])
-    monkeypatch.setattr(_secret_files, "cipher", VaultCipher(vault))
+    monkeypatch.setattr(secret_files, "cipher", VaultCipher(vault))
 
 
 def encrypt(path: pathlib.Path, password: str = "prod", label: str | None = "prod") -> str:
@@ -65,7 +65,7 @@ def test_a_rekey_needs_a_replacement_that_decrypts(tmp_path: pathlib.Path, monke
 def test_a_merge_conflict_is_not_blamed_on_the_password(tmp_path: pathlib.Path) -> None:
     (tmp_path / "keys").write_text("$ANSIBLE_VAULT;1.1;AES256\n<<<<<<< HEAD\n3132\n")
     with pytest.raises(KeyStoreError, match="it is damaged"):
-        _secret_files.read(str(tmp_path / "keys"))
+        secret_files.read(str(tmp_path / "keys"))
 
 
 @pytest.mark.parametrize(("before", "after"), [("prod", "prod"), ("lost", "dev"), (None, "dev")])
@@ -73,10 +73,10 @@ def test_a_copy_prefers_the_password_of_its_destination(tmp_path: pathlib.Path, 
     source, copy = encrypt(tmp_path / "source", "dev", "dev"), tmp_path / "copy"
     if before:
         encrypt(copy, before)
-    assert not _secret_files.same_content(source, str(copy))
-    _secret_files.copy(source, str(copy))
+    assert not secret_files.same_content(source, str(copy))
+    secret_files.copy(source, str(copy))
     assert decrypt(copy, after) == b"source"
-    assert _secret_files.same_content(source, str(copy))
+    assert secret_files.same_content(source, str(copy))
 
 
 def test_keys_beside_an_encrypted_ca_key_are_encrypted(tmp_path: pathlib.Path) -> None:

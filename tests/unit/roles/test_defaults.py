@@ -11,7 +11,7 @@ import yaml
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
 from framework import ROOT
 
-from ansible_collections.holdfast.raft.plugins.module_utils._pki import store
+from ansible_collections.holdfast.raft.plugins.module_utils._host.pki import store
 from ansible_collections.holdfast.raft.plugins.modules import holdfast_node
 
 

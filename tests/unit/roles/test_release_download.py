@@ -16,10 +16,10 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 from framework.release_mirror import Mirror, Signer
 
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import Refused
-from ansible_collections.holdfast.raft.plugins.plugin_utils import _drill_inputs
-from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import RunVariables
-from ansible_collections.holdfast.raft.plugins.plugin_utils._role import download, publishers, retry
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import Refused
+from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.release import download, publishers, retry
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.drill import inputs
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.values import RunVariables
 from ansible_collections.holdfast.raft.tests.unit.plugins.releases import packed, program
 
 pytestmark = [pytest.mark.slow, pytest.mark.skipif(not shutil.which("gpg"), reason="gnupg is not installed")]
@@ -199,8 +199,8 @@ def test_the_drill_downloads_only_a_new_version(site, tmp_path, signer, by_url):
         "archive_cache": str(tmp_path / "cache"),
     }
     server = {"product": "OpenBao", "version": "2.6.2", "installation": "", "processor": "x86_64", "target": ""}
-    assert (_drill_inputs.new_version(options, server, RunVariables({})), site.mirror.requests) == (("", []), [])
-    assert _drill_inputs.new_version(options, {**server, "version": "2.6.1"}, RunVariables({}))[0].endswith(
+    assert (inputs.new_version(options, server, RunVariables({})), site.mirror.requests) == (("", []), [])
+    assert inputs.new_version(options, {**server, "version": "2.6.1"}, RunVariables({}))[0].endswith(
         "_linux_amd64.tar.gz"
     )
 

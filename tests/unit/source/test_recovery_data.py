@@ -19,9 +19,14 @@ from holdfast.consensus.wal import replay, writer
 from holdfast.consensus.wal.disk import FileDisk
 from holdfast.consensus.wal.repair_hints import last_configuration
 
+from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_quorum import directory, encoding, wal
+from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_quorum.log import (
+    Peer,
+    Position,
+    RaftLog,
+    Unreadable,
+)
 from ansible_collections.holdfast.raft.plugins.module_utils._host import config, facts
-from ansible_collections.holdfast.raft.plugins.module_utils._recovery import directory, encoding, wal
-from ansible_collections.holdfast.raft.plugins.module_utils._recovery.log import Peer, Position, RaftLog, Unreadable
 from ansible_collections.holdfast.raft.plugins.modules import raft_data
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 

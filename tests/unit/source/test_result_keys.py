@@ -8,16 +8,16 @@ import re
 import pytest
 from framework import ROOT
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _results
+from ansible_collections.holdfast.raft.plugins.module_utils._base import results
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import PlanResult
 
 TYPES_BY_NAME = {
     "earlier": PlanResult,
-    "host_info": _results.HostInfo,
-    "info": _results.ClusterInfo,
-    "inspection": _results.Inspection,
-    "network": _results.NetworkFacts,
-    "preflight": _results.Preflight,
+    "host_info": results.HostInfo,
+    "info": results.ClusterInfo,
+    "inspection": results.Inspection,
+    "network": results.NetworkFacts,
+    "preflight": results.Preflight,
 }
 
 

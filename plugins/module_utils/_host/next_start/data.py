@@ -13,12 +13,12 @@ import shlex
 import time
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import NotPossible
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import NotPossible
+from ansible_collections.holdfast.raft.plugins.module_utils._base.results import Obstacle
+from ansible_collections.holdfast.raft.plugins.module_utils._base.text import shortened
 from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import has_state
 from ansible_collections.holdfast.raft.plugins.module_utils._host.next_start import permissions
 from ansible_collections.holdfast.raft.plugins.module_utils._host.next_start.launch import Launch, obstacle
-from ansible_collections.holdfast.raft.plugins.module_utils._results import Obstacle
-from ansible_collections.holdfast.raft.plugins.module_utils._text import shortened
 
 # The entries of a data directory that a server uses. Any other one may belong to anybody.
 WRITTEN = (

@@ -17,8 +17,10 @@ import pwd
 import re
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._address import Endpoint
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import NotPossible
+from ansible_collections.holdfast.raft.plugins.module_utils._base.address import Endpoint
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import NotPossible
+from ansible_collections.holdfast.raft.plugins.module_utils._base.products import HOLDFAST
+from ansible_collections.holdfast.raft.plugins.module_utils._base.results import Obstacle
 from ansible_collections.holdfast.raft.plugins.module_utils._host.conflicts import listeners
 from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import (
     environment_of_process,
@@ -28,8 +30,6 @@ from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import (
 from ansible_collections.holdfast.raft.plugins.module_utils._host.location import Installation
 from ansible_collections.holdfast.raft.plugins.module_utils._host.service import parse_properties
 from ansible_collections.holdfast.raft.plugins.module_utils._host.settings import Settings, configuration_files
-from ansible_collections.holdfast.raft.plugins.module_utils._products import HOLDFAST
-from ansible_collections.holdfast.raft.plugins.module_utils._results import Obstacle
 
 PROGRAM = re.compile(r"(holdfast|bao|openbao|vault)([-_.]?v?\d[\w.+-]*)?")
 # With these properties, the server sees other files than this module does.

@@ -12,7 +12,8 @@ from __future__ import annotations
 import os
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import NotPossible
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import NotPossible
+from ansible_collections.holdfast.raft.plugins.module_utils._base.results import NextStart, Obstacle
 from ansible_collections.holdfast.raft.plugins.module_utils._host.location import Installation
 from ansible_collections.holdfast.raft.plugins.module_utils._host.next_start import (
     configuration,
@@ -25,7 +26,6 @@ from ansible_collections.holdfast.raft.plugins.module_utils._host.next_start imp
 )
 from ansible_collections.holdfast.raft.plugins.module_utils._host.next_start.launch import Launch, obstacle
 from ansible_collections.holdfast.raft.plugins.module_utils._host.probing import Probes
-from ansible_collections.holdfast.raft.plugins.module_utils._results import NextStart, Obstacle
 
 
 class Trial:

@@ -13,10 +13,10 @@ from ansible.errors import AnsibleFilterError
 from jinja2 import Undefined
 
 from ansible_collections.holdfast.raft.plugins.filter.cluster import absolute, flag, members, names, options, survey
-from ansible_collections.holdfast.raft.plugins.module_utils._address import listener, url
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._base.address import listener, url
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
 from ansible_collections.holdfast.raft.plugins.modules import holdfast_pki
-from ansible_collections.holdfast.raft.plugins.plugin_utils._role.package import Packages
+from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.release.package import Packages
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 
 

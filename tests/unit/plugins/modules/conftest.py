@@ -8,9 +8,9 @@ import tempfile
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils._api import client
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft import membership
 from ansible_collections.holdfast.raft.plugins.module_utils._host import instance
-from ansible_collections.holdfast.raft.plugins.module_utils._raft import membership
+from ansible_collections.holdfast.raft.plugins.module_utils._http import client
 from ansible_collections.holdfast.raft.plugins.modules import raft_preflight
 from ansible_collections.holdfast.raft.tests.unit.plugins.building import IDS, Build
 from ansible_collections.holdfast.raft.tests.unit.plugins.direct_requests import open_session

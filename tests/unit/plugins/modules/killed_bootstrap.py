@@ -10,8 +10,8 @@ import typing as t
 
 from ansible.module_utils import basic
 
-from ansible_collections.holdfast.raft.plugins.module_utils._api import client
-from ansible_collections.holdfast.raft.plugins.module_utils._seal import key_store
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal import key_store
+from ansible_collections.holdfast.raft.plugins.module_utils._http import client
 from ansible_collections.holdfast.raft.plugins.modules import raft_bootstrap
 
 

@@ -15,7 +15,7 @@ import typing as t
 
 from ansible.module_utils import basic
 
-from ansible_collections.holdfast.raft.plugins.module_utils._api import client
+from ansible_collections.holdfast.raft.plugins.module_utils._http import client
 from ansible_collections.holdfast.raft.plugins.modules import raft_bootstrap
 
 

@@ -8,7 +8,7 @@ import typing as t
 import pytest
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils._network import routes, rules, ufw
+from ansible_collections.holdfast.raft.plugins.module_utils._host.network import routes, rules, ufw
 from ansible_collections.holdfast.raft.plugins.modules import firewall_rules
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_firewalls import FakeHost

@@ -8,7 +8,7 @@ import typing as t
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils._forecast import is_among
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.forecasting import is_among
 from ansible_collections.holdfast.raft.plugins.modules import (
     acl_policy,
     raft_bootstrap,

@@ -7,8 +7,8 @@ import typing as t
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils._pki import certificate
-from ansible_collections.holdfast.raft.plugins.module_utils._pki.certificate import validation_errors
+from ansible_collections.holdfast.raft.plugins.module_utils._host.pki import certificate
+from ansible_collections.holdfast.raft.plugins.module_utils._host.pki.certificate import validation_errors
 from ansible_collections.holdfast.raft.plugins.modules import holdfast_pki
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import Lab

@@ -8,8 +8,8 @@ import typing as t
 import pytest
 from framework.waiting import until
 
-from ansible_collections.holdfast.raft.plugins.module_utils._api.models import Node
-from ansible_collections.holdfast.raft.plugins.module_utils._raft import membership
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import Node
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft import membership
 from ansible_collections.holdfast.raft.plugins.modules import (
     raft_peer,
     raft_seal,

@@ -7,7 +7,7 @@ import typing as t
 import pytest
 from framework.waiting import until
 
-from ansible_collections.holdfast.raft.plugins.module_utils._network import ports
+from ansible_collections.holdfast.raft.plugins.module_utils._host.network import ports
 from ansible_collections.holdfast.raft.plugins.modules import port_check
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import run_module
 

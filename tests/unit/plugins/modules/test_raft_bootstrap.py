@@ -12,10 +12,10 @@ import typing as t
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils._api.models import Node
-from ansible_collections.holdfast.raft.plugins.module_utils._api.session import read_nodes
-from ansible_collections.holdfast.raft.plugins.module_utils._seal import init as seal_init
-from ansible_collections.holdfast.raft.plugins.module_utils._seal import key_store
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import Node
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal import init as seal_init
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal import key_store
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.session import read_nodes
 from ansible_collections.holdfast.raft.plugins.modules import raft_bootstrap
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import FakeNode, Lab

@@ -23,7 +23,7 @@ from cryptography.hazmat.primitives.serialization import (
 )
 from cryptography.x509.oid import NameOID
 
-from ansible_collections.holdfast.raft.plugins.module_utils._pki import certificate as pki_certificate
+from ansible_collections.holdfast.raft.plugins.module_utils._host.pki import certificate as pki_certificate
 from ansible_collections.holdfast.raft.plugins.modules import raft_certificate
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 

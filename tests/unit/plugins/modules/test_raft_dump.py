@@ -14,7 +14,7 @@ import typing as t
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.postgres import Database
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot.postgres import Database
 from ansible_collections.holdfast.raft.plugins.modules import raft_dump
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import Lab, Member

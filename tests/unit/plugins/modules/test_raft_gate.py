@@ -5,9 +5,9 @@ import typing as t
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils._api.models import ClusterView, Server
-from ansible_collections.holdfast.raft.plugins.module_utils._raft import replication
-from ansible_collections.holdfast.raft.plugins.module_utils._raft.restart_check import ClusterObservation
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import ClusterView, Server
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft import replication
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft.restart_check import ClusterObservation
 from ansible_collections.holdfast.raft.plugins.modules import raft_gate
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import FakeCluster, Lab

@@ -10,12 +10,12 @@ import typing as t
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils._api import client
-from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Settings
-from ansible_collections.holdfast.raft.plugins.module_utils._api.session import Cluster
-from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis import info as raft_info_module
-from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis import mounts
-from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import present
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.session import Cluster
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot import present
+from ansible_collections.holdfast.raft.plugins.module_utils._features.status import info as raft_info_module
+from ansible_collections.holdfast.raft.plugins.module_utils._features.status import mounts
+from ansible_collections.holdfast.raft.plugins.module_utils._http import client
+from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Settings
 from ansible_collections.holdfast.raft.plugins.modules import acl_policy, raft_info
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import RAFT, Lab, Member

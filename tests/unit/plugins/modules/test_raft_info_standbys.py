@@ -8,8 +8,8 @@ import threading
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils._diagnosis import mounts, standbys
-from ansible_collections.holdfast.raft.plugins.module_utils._proxy import connect, stream
+from ansible_collections.holdfast.raft.plugins.module_utils._features.status import mounts, standbys
+from ansible_collections.holdfast.raft.plugins.module_utils._http.proxy import connect, stream
 from ansible_collections.holdfast.raft.plugins.modules import raft_info
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import run_module
 

@@ -7,7 +7,7 @@ import typing as t
 import pytest
 from ansible.module_utils import basic
 
-from ansible_collections.holdfast.raft.plugins.module_utils._raft import join as raft_join_module
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft import join as raft_join_module
 from ansible_collections.holdfast.raft.plugins.modules import raft_join
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import FakeCluster, FakeNode, Lab, Member

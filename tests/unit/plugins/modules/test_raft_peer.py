@@ -7,7 +7,7 @@ import typing as t
 import pytest
 from ansible.module_utils import basic
 
-from ansible_collections.holdfast.raft.plugins.module_utils._raft import replication
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft import replication
 from ansible_collections.holdfast.raft.plugins.modules import raft_peer
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import FakeCluster, Lab, Member

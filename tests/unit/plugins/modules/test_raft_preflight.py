@@ -9,7 +9,7 @@ import typing as t
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import present
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot import present
 from ansible_collections.holdfast.raft.plugins.modules import holdfast_pki, raft_info, raft_preflight
 from ansible_collections.holdfast.raft.tests.unit.plugins.building import IDS, LEADER_LAST, Build
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module

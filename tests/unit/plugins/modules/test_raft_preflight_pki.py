@@ -10,7 +10,7 @@ import typing as t
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils._pki import certificate
+from ansible_collections.holdfast.raft.plugins.module_utils._host.pki import certificate
 from ansible_collections.holdfast.raft.tests.unit.plugins.building import IDS, LEADER_LAST, Build
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import FakeCluster, Lab
 

@@ -13,11 +13,11 @@ import typing as t
 import pytest
 from ansible.module_utils import basic
 
-from ansible_collections.holdfast.raft.plugins.module_utils._api.models import Node
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import ArchiveError
-from ansible_collections.holdfast.raft.plugins.module_utils._products import VAULT
-from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import archive as snapshot_archive
-from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import overwriting, transfer
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import ArchiveError
+from ansible_collections.holdfast.raft.plugins.module_utils._base.products import VAULT
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import Node
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot import archive as snapshot_archive
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot import overwriting, transfer
 from ansible_collections.holdfast.raft.plugins.modules import raft_snapshot
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import FakeCluster, Lab

@@ -11,7 +11,7 @@ import typing as t
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.archive import StateScanner, StopReading
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot.archive import StateScanner, StopReading
 from ansible_collections.holdfast.raft.plugins.modules import raft_snapshot
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import FakeCluster, Lab

@@ -11,8 +11,8 @@ import tarfile
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import archive as snapshot_archive
-from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import leader_lock
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot import archive as snapshot_archive
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot import leader_lock
 from ansible_collections.holdfast.raft.plugins.modules import raft_snapshot
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_state import archive, record

@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils._snapshot import overwriting, transfer
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot import overwriting, transfer
 from ansible_collections.holdfast.raft.plugins.modules import raft_snapshot
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_state import archive, record

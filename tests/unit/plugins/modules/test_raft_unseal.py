@@ -8,10 +8,10 @@ import typing as t
 import pytest
 from framework.waiting import until
 
-from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Client
-from ansible_collections.holdfast.raft.plugins.module_utils._api.models import Node
-from ansible_collections.holdfast.raft.plugins.module_utils._api.session import try_node
-from ansible_collections.holdfast.raft.plugins.module_utils._api.workers import MIN_REQUEST_TIMEOUT_S
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import Node
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.session import try_node
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.workers import MIN_REQUEST_TIMEOUT_S
+from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client
 from ansible_collections.holdfast.raft.plugins.modules import raft_unseal
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import FakeCluster, Lab

@@ -7,9 +7,9 @@ import typing as t
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _module
-from ansible_collections.holdfast.raft.plugins.module_utils._api.client import Settings
-from ansible_collections.holdfast.raft.plugins.module_utils._api.session import Cluster
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster import module_base
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.session import Cluster
+from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Settings
 from ansible_collections.holdfast.raft.plugins.modules import raft_autopilot, raft_join, raft_peer
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import FakeCluster, Lab, Member
@@ -177,6 +177,6 @@ def test_a_leader_that_is_being_elected_is_waited_for(lab: Lab) -> None:
 def test_waiting_for_a_cluster_without_quorum_times_out(lab: Lab, monkeypatch: pytest.MonkeyPatch) -> None:
     cluster = lab.cluster("n1", "n2", "n3")
     cluster.leader = ""
-    monkeypatch.setattr(_module, "ELECTION_TIMEOUT_S", 0.5)
+    monkeypatch.setattr(module_base, "ELECTION_TIMEOUT_S", 0.5)
     with pytest.raises(ModuleFailed, match=r"no leader found: .* knows no leader"):
         run_module(raft_autopilot.main, lab.params(cluster, max_trailing_logs=700))

@@ -8,9 +8,9 @@ import json
 import pytest
 from ansible.module_utils import basic
 
-from ansible_collections.holdfast.raft.plugins.module_utils._api.models import ClusterView, Node, Server
-from ansible_collections.holdfast.raft.plugins.module_utils._raft import standbys
-from ansible_collections.holdfast.raft.plugins.module_utils._snapshot.metadata import SnapshotContents
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import ClusterView, Node, Server
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft import standbys
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot.metadata import SnapshotContents
 from ansible_collections.holdfast.raft.plugins.modules import raft_snapshot, standby_reload
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_state import Seal, archive

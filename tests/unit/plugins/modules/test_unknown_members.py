@@ -7,8 +7,8 @@ import typing as t
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils._api import session
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import Unreachable
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import Unreachable
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster import session
 from ansible_collections.holdfast.raft.tests.unit.plugins.building import Build
 
 

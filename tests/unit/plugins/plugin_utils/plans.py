@@ -5,11 +5,11 @@ from __future__ import annotations
 
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import RunVariables
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.values import RunVariables
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult
-from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks import PLAYBOOKS
-from ansible_collections.holdfast.raft.plugins.plugin_utils._steps.runner import find_step
+from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.declarations import PLAYBOOKS
+from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.runner import find_step
 
 HOSTS: dict[str, dict[str, t.Any]] = {name: {} for name in ("n1", "n2", "n3")}
 HOME = "/home/ada"

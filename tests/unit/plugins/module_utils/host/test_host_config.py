@@ -16,9 +16,9 @@ import pytest
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
 from framework import ROOT
 
+from ansible_collections.holdfast.raft.plugins.module_utils._base.products import OPENBAO, VAULT, Product
 from ansible_collections.holdfast.raft.plugins.module_utils._host import config as files
 from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import storage
-from ansible_collections.holdfast.raft.plugins.module_utils._products import OPENBAO, VAULT, Product
 from ansible_collections.holdfast.raft.plugins.modules.holdfast_node import SPEC
 
 KEY = "-----BEGIN PRIVATE KEY-----\nTUlJ\n-----END PRIVATE KEY-----\n"

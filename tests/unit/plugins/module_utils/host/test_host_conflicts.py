@@ -10,7 +10,7 @@ import typing as t
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._host import conflicts as neighbours
 from ansible_collections.holdfast.raft.plugins.module_utils._host.config import InstancePaths
 from ansible_collections.holdfast.raft.plugins.module_utils._host.service import Start, Systemd

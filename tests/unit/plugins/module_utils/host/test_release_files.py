@@ -8,7 +8,7 @@ import pathlib
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._host.release import is_release, read
 from ansible_collections.holdfast.raft.tests.unit.plugins.releases import AARCH64, packed, program
 

@@ -8,8 +8,11 @@ from unittest import mock
 import pytest
 from ansible.errors import AnsibleActionFail
 
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import TOKEN_USED
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions import api, host_info, key_files, migration
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import TOKEN_USED
+from ansible_collections.holdfast.raft.plugins.plugin_utils._actions import key_files
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.migrate import action as migration
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status import host_info
+from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks import api
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import plan
 
 

@@ -8,13 +8,14 @@ import subprocess
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _ephemeral, _installed
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._pki import store
-from ansible_collections.holdfast.raft.plugins.module_utils._seal.key_store import FileKeyStore
-from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory import paths
+from ansible_collections.holdfast.raft.plugins.module_utils._base import ephemeral
+from ansible_collections.holdfast.raft.plugins.module_utils._base import installed as installed_paths
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.key_store import FileKeyStore
+from ansible_collections.holdfast.raft.plugins.module_utils._host.pki import store
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import installed
-from ansible_collections.holdfast.raft.plugins.plugin_utils._steps.runner import run_step
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory import paths
+from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.runner import run_step
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import JUDGED, Servers, plan
 
 OWN = "ansible_collections/holdfast/raft"
@@ -65,8 +66,8 @@ def test_an_installation_is_told_from_a_source_tree(tmp_path, directory, files, 
         write(tmp_path / directory / name)
     (tmp_path / "link").symlink_to(directory)
     for start in (directory, "link"):
-        assert bool(_installed.collection_of(f"{tmp_path}/{start}/.state/init.json")) is is_installed
-    assert not _installed.collection_of(f"{tmp_path}/{directory}-keys/init.json")
+        assert bool(installed_paths.collection_of(f"{tmp_path}/{start}/.state/init.json")) is is_installed
+    assert not installed_paths.collection_of(f"{tmp_path}/{directory}-keys/init.json")
 
 
 @pytest.mark.parametrize("name", ["holdfast_home", "holdfast_secrets_dir", "holdfast_shares_file", "holdfast_pki_dir"])
@@ -153,7 +154,7 @@ def test_the_modules_refuse_too(playbooks):
 
 def test_a_throw_away_job_may_still_write_there(playbooks, monkeypatch):
     monkeypatch.setenv("AWX_PRIVATE_DATA_DIR", str(playbooks.parents[3]))
-    assert _ephemeral.write_error(f"{playbooks}/init.json", allow_ephemeral=True) == ""
+    assert ephemeral.write_error(f"{playbooks}/init.json", allow_ephemeral=True) == ""
     assert installed.write_error(plan(), [f"{playbooks}/init.json"]) == ""
 
 

@@ -7,11 +7,11 @@ import contextlib
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils import _ephemeral
-from ansible_collections.holdfast.raft.plugins.module_utils._errors import RaftError
-from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.cache import DEFAULT_CACHE, prepare_cache
+from ansible_collections.holdfast.raft.plugins.module_utils._base import ephemeral
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import jobs, validation
-from ansible_collections.holdfast.raft.plugins.plugin_utils._steps import runner
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.cache import DEFAULT_CACHE, prepare_cache
+from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks import runner
 from ansible_collections.holdfast.raft.tests.unit.plugins.guards import record_owners
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import URLS, Servers, plan
 
@@ -24,7 +24,7 @@ STOPPED = {"n1": {"_holdfast_node_seen": {"has_data": True}}}
 def job(tmp_path, monkeypatch):
     """Provide a function that returns the plan of a job whose home is the mount `tmp_path`."""
     monkeypatch.setenv("AWX_PRIVATE_DATA_DIR", "/runner")
-    monkeypatch.setenv(_ephemeral.PERSISTENT, f"{tmp_path}:/runner")
+    monkeypatch.setenv(ephemeral.PERSISTENT, f"{tmp_path}:/runner")
     return lambda playbook, **given: plan(playbook, **{"holdfast_home": str(tmp_path), **given})
 
 
@@ -228,7 +228,7 @@ def test_a_home_is_marked_for_a_new_cluster_or_with_valid_keys(job, run_step, tm
 
 def test_a_job_keeps_the_default_cache_in_a_home_that_still_counts_as_empty(job, tmp_path, monkeypatch):
     monkeypatch.setenv("HOME", "/runner")
-    monkeypatch.setenv(_ephemeral.PERSISTENT, "")
+    monkeypatch.setenv(ephemeral.PERSISTENT, "")
     assert prepare_cache(job("build").variables, DEFAULT_CACHE) == DEFAULT_CACHE
     variables = job("build", holdfast_persistent_paths=[str(tmp_path)]).variables
     assert prepare_cache(variables, "/runner/own") == "/runner/own"

@@ -8,9 +8,9 @@ import typing as t
 import pytest
 from ansible.errors import AnsibleFilterError, AnsibleUndefinedVariable
 
-from ansible_collections.holdfast.raft.plugins.plugin_utils._controller import Templated
-from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.values import RunVariables
-from ansible_collections.holdfast.raft.plugins.plugin_utils._inventory.variables import SETTINGS
+from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.controller import Templated
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.values import RunVariables
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.variables import SETTINGS
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import HOME, plan
 
 INIT = f"{HOME}/prod/secrets/init.json"

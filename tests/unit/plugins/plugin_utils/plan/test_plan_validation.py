@@ -9,7 +9,7 @@ import typing as t
 import pytest
 
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import first_error
-from ansible_collections.holdfast.raft.plugins.plugin_utils._steps.runner import run_step
+from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.runner import run_step
 from ansible_collections.holdfast.raft.tests.unit.plugins.guards import OVERRIDES, expecting
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import Servers, plan
 

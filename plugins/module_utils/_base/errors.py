@@ -1,0 +1,119 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""The collection's exceptions.
+
+Every message is written for the person who runs the play, and never contains a token or a key. `module_base.run`
+converts these exceptions to `fail_json`.
+"""
+
+from __future__ import annotations
+
+import typing as t
+
+TOKEN_USED = "the request used the token"  # begins the note that names the source of a denied token
+
+
+class RaftError(Exception):
+    """The base class of the collection's exceptions. `details` are added to the failed task's result."""
+
+    def __init__(self, message: str, **details: t.Any) -> None:
+        super().__init__(message)
+        self.details = details
+
+
+class MissingLibrary(RaftError):
+    """A Python library is missing on the host where the module runs.
+
+    `library` is its name, and `trace` is the import error.
+    """
+
+    def __init__(self, library: str, trace: str) -> None:
+        super().__init__(f"the Python library {library} is missing")
+        self.library = library
+        self.trace = trace
+
+
+class Unreachable(RaftError):
+    """A request got no response.
+
+    The connection was refused or timed out, or name resolution or the TLS handshake failed.
+    """
+
+
+class Untrusted(Unreachable):
+    """One side rejected the other's certificate, or required a missing one. Retrying cannot fix this."""
+
+
+class OutcomeUnknown(Unreachable):
+    """A request was sent but no response arrived, so it may or may not have taken effect."""
+
+
+class ProxyError(RaftError):
+    """A proxy's settings are wrong, or it forbids a connection. That says nothing about the server behind it."""
+
+
+class ApiError(RaftError):
+    """An error status from a server. `status`, `url` and `errors` describe the response."""
+
+    def __init__(self, message: str, status: int, url: str, errors: t.Sequence[str] = ()) -> None:
+        super().__init__(message, status=status, url=url, errors=list(errors))
+        self.status = status
+        self.url = url
+        self.errors = tuple(errors)
+
+    def says(self, text: str) -> bool:
+        """Return whether one of the server's error messages contains `text`, ignoring case."""
+        return any(text.lower() in error.lower() for error in self.errors)
+
+
+class Sealed(ApiError):
+    """503: the server is sealed or not initialised."""
+
+
+class Forbidden(ApiError):
+    """403: the token is missing or invalid, or its policies do not allow the request."""
+
+
+class NotFound(ApiError):
+    """404: no such path on this server, or nothing there yet."""
+
+
+class TimedOut(RaftError):
+    """The deadline passed before the awaited state was reached."""
+
+
+class Refused(RaftError):
+    """An operation was declined or given up, because it is unsafe, cannot be confirmed, or concerns another cluster."""
+
+
+class NotPossible(Refused):
+    """A check cannot be made, because a permission, access or a feature is missing. That says nothing about health."""
+
+
+class SharesRefused(RaftError):
+    """A server rejected the unseal keys."""
+
+
+class KeyStoreError(RaftError):
+    """Keys or a token could not be stored or read."""
+
+
+class ArchiveError(RaftError):
+    """A file is not a complete and intact snapshot."""
+
+
+def api_error(url: str, status: int, messages: t.Iterable[object], fallback: str = "no reason given") -> ApiError:
+    """Return the exception for a response with an error status and the server's messages."""
+    errors = [_one_line(str(message)) for message in messages]
+    error_class = {403: Forbidden, 404: NotFound, 503: Sealed}.get(status, ApiError)
+    return error_class(f"{url} answered {status}: {'; '.join(errors) or fallback}", status, url, errors)
+
+
+def _one_line(text: str) -> str:
+    """Flatten a Go multi-error to one line, dropping its "1 error occurred:" heading and its bullets."""
+    lines = [line.strip(" \t*") for line in text.strip().splitlines()]
+    if len(lines) > 1 and lines[0].endswith(("error occurred:", "errors occurred:")):
+        lines = lines[1:]
+    return " ".join(line for line in lines if line)

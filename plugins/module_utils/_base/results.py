@@ -1,0 +1,237 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""The types of the module results that the playbooks' plan reads. The modules document each key."""
+
+from __future__ import annotations
+
+import typing as t
+
+
+class TaskResult(t.TypedDict, total=False):
+    """The keys that any result may have. A failed task has no others."""
+
+    changed: bool
+    failed: bool
+    msg: str
+    module_stdout: str
+    module_stderr: str
+    warnings: list[str]
+
+
+class NodeStatus(t.TypedDict):
+    """The status of one server, with the fields of `_cluster.models.Node`."""
+
+    url: str
+    reachable: bool
+    error: str
+    silent: bool
+    untrusted: bool
+    initialized: bool
+    sealed: bool
+    standby: bool
+    removed: bool
+    seal_type: str
+    migrates: bool
+    threshold: int
+    shares: int
+    progress: int
+    nonce: str
+    storage_type: str
+    version: str
+    product: str
+    cluster_id: str
+    cluster_name: str
+    ha_enabled: bool
+    is_leader: bool
+    leader_address: str
+    applied_index: int | None
+    committed_index: int | None
+    seal_warning: str
+    active_time: str
+    clock_offset: int | None
+
+
+class MemberStatus(t.TypedDict):
+    """One member of the Raft configuration."""
+
+    node_id: str
+    address: str
+    api_address: str
+    state: str
+    voter: bool
+    role: str
+    healthy: bool | None
+    applied_index: int | None
+
+
+class _OptionalInfo(TaskResult, total=False):
+    unchecked: str
+    stored_keys: dict[str, t.Any]
+
+
+class ClusterInfo(_OptionalInfo):
+    """The result of raft_info."""
+
+    nodes: list[NodeStatus]
+    initialized: bool
+    sealed: list[str]
+    not_answering: list[str]
+    leader: str
+    members: list[MemberStatus]
+    table: list[str]
+    failure_tolerance: int
+    membership_error: str
+    autopilot: dict[str, t.Any]
+    token_known: bool
+    findings: list[dict[str, t.Any]]
+    problems: list[str]
+    not_checked: list[str]
+    observed: dict[str, t.Any]  # For `Observation.from_dict`.
+
+
+class _OptionalPreflight(TaskResult, total=False):
+    info: ClusterInfo
+
+
+class Preflight(_OptionalPreflight):
+    """The result of raft_preflight."""
+
+    initialized: bool
+    settled: bool
+    has_leader: bool
+    leader: str
+    roles: dict[str, str]
+    versions: list[str]
+    certificates_due: bool
+    restarting: list[str]
+    waiting: list[str]
+    stuck: list[str]
+    failing_seal: list[str]
+    seal_errors: dict[str, str]
+    product: str
+    unsealing: list[str]
+    joining: list[str]
+    fresh: list[str]
+    called: dict[str, str]
+    shares: bool
+    automatic: bool
+    seal_type: str
+    token: bool
+    asked: list[str]
+
+
+class NetworkFacts(t.TypedDict, total=False):
+    """A host's firewalls and addresses. It is empty if the host was not inspected."""
+
+    firewalls: list[str]
+    managed: bool
+    root: bool
+    listen: list[str]
+    source: str
+
+
+# A host's unit and process are another tool's (old), ours (adopted), or one of each (switching). A managed host has
+# never had another unit.
+Stage = t.Literal["old", "switching", "adopted", "managed"]
+
+
+class Difference(t.TypedDict):
+    """A setting that a server would get another value for. Both values are described without secrets."""
+
+    name: str
+    old: str
+    new: str
+
+
+class Adoption(t.TypedDict):
+    """A host's part in an adoption. `outdated` means that it was adopted with other settings than the inventory has."""
+
+    stage: Stage
+    obstacles: list[str]
+    differences: list[Difference]
+    outdated: bool
+
+
+class Inspection(TaskResult, total=False):
+    """The result of holdfast_node. Its keys depend on the requested state."""
+
+    server: str
+    configuration: str
+    running: bool
+    has_data: bool
+    lost_members: list[str]
+    storage: str
+    api_addr: str
+    cluster_addr: str
+    network_id: str
+    ca: str
+    certificate: str
+    log_command: str
+    seal: t.Mapping[str, t.Any]  # See `_seal.blocks.HostSeal`.
+    audit_blocks: dict[str, list[str]]
+    archive_for: str
+    restart: bool
+    pending_diff: list[str]
+    version: str
+    previous_version: str
+    change: str
+    new_defaults: bool
+    adoption: Adoption
+    kept: str
+    lacks_rclone: bool
+    needs_mounts: bool
+    planned: list[str]
+    done: list[str]
+    network: NetworkFacts
+    digest: str  # The action plugin adds this key and the next.
+    processor: str
+    diff: list[dict[str, str]]
+
+
+class Obstacle(t.TypedDict):
+    """A reason why a server would not start. raft_host_info documents the keys."""
+
+    kind: str
+    cause: str
+    remedy: str
+    commands: list[str]
+
+
+class NextStart(t.TypedDict, total=False):
+    """The settings of a running server's next start. raft_host_info documents the keys."""
+
+    edited: bool
+    listening: list[str]
+    listeners: list[str]
+    plugins: list[str]
+    seals: list[str]
+    seal_keys: list[str]
+    seal_keys_edited: bool
+
+
+class HostInfo(TaskResult, total=False):
+    """The result of raft_host_info. With an `error`, it has only `failed_probes` and `not_checked`."""
+
+    error: str
+    awaits_adoption: bool
+    pid: int
+    node_id: str
+    data_dir: str
+    seal_error: str | None
+    has_data: bool | None
+    lost_members: list[str]
+    free_bytes: int | None
+    open_files: int
+    open_files_limit: int
+    open_files_hard_limit: int
+    certificate: str
+    log: list[str]
+    errors: list[str]
+    commands: t.Mapping[str, str]
+    obstacles: list[Obstacle]
+    next_start: NextStart
+    connections: dict[str, str]
+    failed_probes: list[str]
+    not_checked: list[str]

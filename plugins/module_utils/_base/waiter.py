@@ -1,0 +1,61 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""Polling until a condition holds or a monotonic deadline passes."""
+
+from __future__ import annotations
+
+import time
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import TimedOut, Untrusted
+
+T = t.TypeVar("T")
+
+FIRST_PAUSE = 0.02
+LONGEST_PAUSE = 1.0
+PAUSE_SHARE = 0.05  # A pause is this share of the time already waited, so polling adds little to any wait.
+
+
+class Waiter:
+    """A deadline that all waits of one module run share. `timeout` is in seconds."""
+
+    def __init__(self, timeout: float) -> None:
+        self.timeout = timeout
+        self._deadline = time.monotonic() + timeout
+
+    def left(self) -> float:
+        """Return the seconds until the deadline, or 0 if it has passed."""
+        return max(0.0, self._deadline - time.monotonic())
+
+    def until(
+        self,
+        read: t.Callable[[], T],
+        done: t.Callable[[T], bool],
+        what: str,
+        tolerate: tuple[type[Exception], ...] = (),
+        describe: t.Callable[[T], str] | None = None,
+    ) -> T:
+        """Poll `read` and return the first value for which `done` is true.
+
+        Exceptions in `tolerate` cause a retry, except Untrusted, which retrying cannot fix. At the deadline, raises
+        TimedOut. Its message contains `what`, and either the last value (formatted by `describe`) or the last tolerated
+        exception.
+        """
+        began = time.monotonic()
+        while True:
+            try:
+                value = read()
+                if done(value):
+                    return value
+                last = describe(value) if describe else ""
+            except Untrusted:
+                raise
+            except tolerate as exc:
+                last = str(exc)
+            if self.left() <= 0:
+                reason = f" (last state: {last})" if last else ""
+                raise TimedOut(f"timed out after {self.timeout:g} s waiting for {what}{reason}")
+            pause = FIRST_PAUSE + (time.monotonic() - began) * PAUSE_SHARE
+            time.sleep(min(pause, LONGEST_PAUSE, self.left()))

@@ -1,0 +1,380 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""Shared argument specs with their environment fallbacks, and the conversion of exceptions to fail_json.
+
+Each group of options has a matching documentation fragment.
+"""
+
+from __future__ import annotations
+
+import base64
+import os
+import time
+import typing as t
+
+from ansible.module_utils.basic import AnsibleModule, env_fallback, missing_required_lib
+from ansible.module_utils.errors import AnsibleFallbackNotFound
+
+from ansible_collections.holdfast.raft.plugins.module_utils._base import progress
+from ansible_collections.holdfast.raft.plugins.module_utils._base.duration import seconds
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import (
+    TOKEN_USED,
+    Forbidden,
+    KeyStoreError,
+    MissingLibrary,
+    RaftError,
+    Sealed,
+    Unreachable,
+    Untrusted,
+)
+from ansible_collections.holdfast.raft.plugins.module_utils._base.lists import UNKNOWN_HOME, tidy
+from ansible_collections.holdfast.raft.plugins.module_utils._base.secret_files import DECRYPTED
+from ansible_collections.holdfast.raft.plugins.module_utils._base.waiter import Waiter
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster import forecasting
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal import pgp
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.key_sources import (
+    damaged_line,
+    describe_missing,
+    from_command,
+    from_file,
+    has_recovery_keys,
+    share_bytes,
+    shares_in,
+    skipped_line,
+    token_in,
+    word,
+)
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.session import ELECTION_TIMEOUT_S, Cluster
+from ansible_collections.holdfast.raft.plugins.module_utils._http.client import RATE_LIMIT_TIMEOUT_S, Settings
+from ansible_collections.holdfast.raft.plugins.module_utils._http.proxy.url import Proxy
+
+try:
+    from ansible.module_utils.secrets import register_secrets
+except ImportError:  # before ansible-core 2.22
+    register_secrets = None
+
+Spec = t.Dict[str, t.Dict[str, t.Any]]
+Action = t.Callable[[AnsibleModule], t.Mapping[str, t.Any]]
+
+
+def mask(module: AnsibleModule, secrets: t.Iterable[str]) -> None:
+    """Keep secrets out of the module's result and the system log.
+
+    ansible-core 2.22 masks only those that are registered.
+    """
+    values = list(secrets)
+    module.no_log_values.update(values)
+    if register_secrets:
+        register_secrets(values)
+
+
+def env(*suffixes: str) -> tuple[t.Any, list[str]]:
+    """Return a fallback to BAO_X and then VAULT_X, the order that OpenBao's own client uses."""
+    return env_fallback, [prefix + suffix for suffix in suffixes for prefix in ("BAO_", "VAULT_")]
+
+
+def _verify_from_env(*names: str) -> bool:
+    """Return the fallback for `validate_certs`, which is the inverse of `*_SKIP_VERIFY`."""
+    for name in names:
+        if name in os.environ:
+            return os.environ[name].strip().lower() not in ("1", "t", "true", "yes", "on")
+    raise AnsibleFallbackNotFound
+
+
+def _timeout_from_env(*names: str) -> float | str:
+    """Parse `*_CLIENT_TIMEOUT` as seconds or a Go duration.
+
+    An invalid value is returned as it is, for Ansible to reject.
+    """
+    for name in names:
+        if os.environ.get(name):
+            try:
+                return seconds(os.environ[name])
+            except RaftError:
+                return os.environ[name]
+    raise AnsibleFallbackNotFound
+
+
+def connection(many: bool = True) -> Spec:
+    """Return the connection options. With `many`, `url` is a list of cluster members instead of one server."""
+    url: dict[str, t.Any] = {"type": "list", "elements": "str"} if many else {"type": "str"}
+    return {
+        "url": {**url, "fallback": env("ADDR"), "required": True},
+        "ca_cert": {"type": "path", "fallback": env("CACERT")},
+        "ca_path": {"type": "path", "fallback": env("CAPATH")},
+        "client_cert": {"type": "path", "fallback": env("CLIENT_CERT")},
+        "client_key": {"type": "path", "no_log": False, "fallback": env("CLIENT_KEY")},
+        "tls_server_name": {"type": "str", "fallback": env("TLS_SERVER_NAME")},
+        "validate_certs": {"type": "bool", "default": True, "fallback": (_verify_from_env, env("SKIP_VERIFY")[1])},
+        "timeout": {"type": "float", "default": 30.0, "fallback": (_timeout_from_env, env("CLIENT_TIMEOUT")[1])},
+        "proxy": {"type": "str", "no_log": True},
+        "use_proxy": {"type": "bool", "default": False},
+        "decrypted_files": {"type": "dict", "no_log": True},
+        "forecast": {"type": "dict"},
+    }
+
+
+def authentication(namespaced: bool = False) -> Spec:
+    """Return the token and namespace options.
+
+    Only `namespaced` modules read the namespace from the environment, because the others fail outside the root
+    namespace.
+    """
+    spec: Spec = {
+        "token": {"type": "str", "no_log": True, "fallback": env("TOKEN")},
+        "token_file": {"type": "path", "no_log": False},
+        "token_command": {"type": "list", "elements": "str", "no_log": False},
+        "namespace": {"type": "str"},
+    }
+    if namespaced:
+        spec["namespace"]["fallback"] = env("NAMESPACE")
+    return spec
+
+
+def waiting(timeout: int = 60) -> Spec:
+    return {"wait": {"type": "bool", "default": True}, "wait_timeout": {"type": "int", "default": timeout}}
+
+
+def shares() -> Spec:
+    """Return the options that supply unseal keys."""
+    return {
+        "shares": {"type": "list", "elements": "str", "no_log": True},
+        "shares_file": {"type": "path", "no_log": False},
+        "shares_command": {"type": "list", "elements": "str", "no_log": False},
+    }
+
+
+def settings_of(module: AnsibleModule, needs_token: bool = True, extra_urls: t.Iterable[str] = ()) -> Settings:
+    """Build the connection settings from the module's options, and mask the token in the module's output.
+
+    Without `needs_token`, a missing token is not an error, because the task itself may create the token file.
+    `extra_urls` lists API addresses from options other than `url`.
+    """
+    params = module.params
+    if not params["timeout"] > 0:
+        raise RaftError(f"timeout must be greater than 0, not {params['timeout']:g}")
+    if not params["url"]:
+        raise RaftError("url names no address: give at least one, such as https://10.0.0.1:8200")
+    if params["client_key"] and not params["client_cert"]:
+        raise RaftError(
+            "client_key was given without client_cert: give both, or a client_cert that has the key in the same file"
+        )
+    token = params.get("token")
+    source = ""
+    content = None
+    if params.get("token_command"):  # command and file override the token, which may be from the environment
+        source = params["token_command"][0]
+        content = from_command(params["token_command"])
+    elif params.get("token_file") and (needs_token or os.path.exists(params["token_file"])):
+        source = params["token_file"]
+        try:
+            content = from_file(source)
+        except KeyStoreError as exc:
+            raise KeyStoreError(
+                f"there is no token: {exc}. Name another file with token_file (in the playbooks: holdfast_token_file)",
+                missing="token",
+            ) from exc
+    if source:
+        token = token_in(content)
+        if not token and needs_token:
+            raise KeyStoreError(
+                f"{source} {describe_missing(content, 'token')}: expected a single word, or JSON with root_token",
+                missing="token",
+            )
+    if token:
+        token = word(token, "token")
+        mask(module, [token])
+    urls = [params["url"]] if isinstance(params["url"], str) else params["url"]
+    return Settings(
+        token=token,
+        ca_cert=params["ca_cert"],
+        ca_path=params["ca_path"],
+        client_cert=params["client_cert"],
+        client_key=params["client_key"],
+        tls_server_name=params["tls_server_name"],
+        validate_certs=params["validate_certs"],
+        namespace=word(params.get("namespace"), "namespace"),
+        timeout=params["timeout"],
+        use_proxy=params["use_proxy"] and not params["proxy"],
+        proxy=Proxy.parse(params["proxy"]) if params["proxy"] else None,
+        user_urls=(*urls, *extra_urls),
+        deadline=time.monotonic() + params.get("wait_timeout", RATE_LIMIT_TIMEOUT_S),
+    )
+
+
+def token_source(module: AnsibleModule) -> str:
+    """Return a note for a permission error that says where the token came from, or "" if there is none."""
+    params = module.params
+    if params.get("token_command"):
+        return f"; {TOKEN_USED} from the command {params['token_command'][0]}"
+    if params.get("token_file") and os.path.exists(params["token_file"]):
+        return f"; {TOKEN_USED} in {params['token_file']}"
+    if not params.get("token"):
+        return ""
+    _fallback, variables = env("TOKEN")
+    for name in variables:
+        if os.environ.get(name) == params["token"]:
+            return f"; {TOKEN_USED} of the environment variable {name}"
+    return f"; {TOKEN_USED} of the option token (in the playbooks: holdfast_token)"
+
+
+def awaited(module: AnsibleModule) -> str:
+    """Return the path in `shares_file` if this is check mode and that file does not exist, or else "".
+
+    An earlier raft_bootstrap task would have created it in a real run. The result is also "" if the unseal keys or the
+    token come from another source.
+    """
+    params = module.params
+    path: str = params["shares_file"]
+    if not module.check_mode or not path:
+        return ""
+    if params["shares"] or params["shares_command"] or params.get("token") or params.get("token_command"):
+        return ""
+    if params.get("token_file") and params["token_file"] != path:
+        return ""
+    return "" if os.path.lexists(path) else path
+
+
+def shares_of(module: AnsibleModule) -> list[str]:
+    """Return the unseal keys or recovery keys from whichever option supplies them, or [].
+
+    They are masked in the module's output.
+    """
+    keys = read_shares(module.params, lambda text: warn(module, text))
+    mask(module, keys)
+    return keys
+
+
+def read_shares(params: t.Mapping[str, t.Any], show_warning: t.Callable[[str], None]) -> list[str]:
+    """Return the keys that the options `shares`, `shares_file` or `shares_command` supply.
+
+    Raise KeyStoreError if they are unusable.
+    """
+    used_options = [name for name in ("shares", "shares_file", "shares_command") if params[name]]
+    if len(used_options) > 1:
+        raise KeyStoreError(f"{' and '.join(used_options)} are mutually exclusive")
+    # an empty survey field gives an empty element
+    keys = [share.strip() for share in params["shares"] or [] if share.strip()]
+    source = ""
+    content = None
+    if params["shares_file"]:
+        source = params["shares_file"]
+        try:
+            content = from_file(source)
+        except KeyStoreError as exc:
+            raise KeyStoreError(
+                f"there are no unseal keys: {exc}. Name another file with shares_file, or a program with "
+                "shares_command (in the playbooks: holdfast_shares_file, holdfast_shares_command)"
+            ) from exc
+    elif params["shares_command"]:
+        source = params["shares_command"][0]
+        content = from_command(params["shares_command"])
+    if source:
+        if pgp.is_message(content):
+            content = pgp.decrypted(content or b"", source)
+        keys = shares_in(content)
+        if has_recovery_keys(content) and not all(map(share_bytes, keys)):
+            keys = []  # encrypted recovery keys, which no server needs in order to unseal
+    if source and not keys and not has_recovery_keys(content):
+        raise KeyStoreError(f"{source} {describe_missing(content, 'unseal keys')}")
+    if source and not all(map(share_bytes, keys)):  # masking ordinary words would make messages unreadable
+        line = damaged_line(content)
+        location = f", in line {line}" if line else ""
+        raise KeyStoreError(
+            f"{source} gives unseal keys that are encrypted or damaged{location}: each must be in hexadecimal or "
+            "base64, one per line or as operator init prints them"
+        )
+    if keys and (line := skipped_line(content)):
+        show_warning(f"{source} has a damaged key in line {line}, which is not used. Correct it, or start it with #")
+    return keys
+
+
+def waiter_of(module: AnsibleModule) -> Waiter:
+    """Return the Waiter for the module's `wait_timeout`. Raises RaftError if that is negative."""
+    if module.params["wait_timeout"] < 0:
+        raise RaftError(f"wait_timeout must not be negative, not {module.params['wait_timeout']}")
+    return Waiter(module.params["wait_timeout"])
+
+
+def cluster_of(module: AnsibleModule) -> Cluster:
+    """Return the Cluster for the option `url`. Its first leader search allows time for an election."""
+    election_timeout = 0.0
+    if module.params.get("wait", True):
+        election_timeout = min(ELECTION_TIMEOUT_S, module.params.get("wait_timeout", ELECTION_TIMEOUT_S))
+    return Cluster(module.params["url"], settings_of(module), election_timeout)
+
+
+def warn(module: AnsibleModule, text: str) -> None:
+    """Emit a warning with secrets masked. Ansible itself only masks results."""
+    for secret in sorted(filter(None, map(str, module.no_log_values)), key=len, reverse=True):
+        text = text.replace(secret, "********")
+    module.warn(text)
+
+
+def changes(before: t.Mapping[str, t.Any], after: t.Mapping[str, t.Any]) -> dict[str, t.Any]:
+    """Return `changed` and `diff` for a module's result, from the states `before` and `after`.
+
+    Ansible cannot diff lists, so both are mappings.
+    """
+    return {"changed": before != after, "diff": {"before": before, "after": after}}
+
+
+def _check_homes(module: AnsibleModule) -> None:
+    """Raise RaftError for a path whose `~` could not be expanded.
+
+    Using it would create a directory with that literal name.
+    """
+    for name, spec in module.argument_spec.items():
+        if "path" not in (spec.get("type"), spec.get("elements")):
+            continue
+        value = module.params.get(name)
+        paths = value if isinstance(value, list) else [value]
+        for path in paths:
+            if str(path or "").startswith("~"):
+                raise RaftError(f"{name}: {UNKNOWN_HOME.format(path)}; give an absolute path")
+
+
+def _perform(module: AnsibleModule, action: Action, assumed: t.Mapping[str, t.Any]) -> t.Mapping[str, t.Any]:
+    """Return the result of `action`, or an assumed one if it needs a cluster that check mode has only predicted."""
+    waiting_urls = forecasting.prepare(module)
+    try:
+        return action(module)
+    except (Unreachable, Sealed) as exc:
+        if not waiting_urls or isinstance(exc, Untrusted):
+            raise
+        # The search for a leader reports a rejected certificate only as text, so ask again.
+        if not forecasting.Forecast.of(module).waiting(waiting_urls, settings_of(module, needs_token=False)):
+            raise
+    note = forecasting.unchecked(module, "the credentials, or what the task would change", waiting_urls)
+    return {"changed": True, **assumed, **note}
+
+
+def run(module: AnsibleModule, action: Action, assumed: t.Mapping[str, t.Any] | None = None) -> t.NoReturn:
+    """Run `action` and exit the module with its result, or fail with the message of a RaftError.
+
+    `assumed` has the return values for check mode, in case the cluster does not exist yet.
+    """
+    progress.reset()
+    try:
+        DECRYPTED.clear()
+        decrypted_files = module.params.get("decrypted_files") or {}
+        for path, text in decrypted_files.items():
+            DECRYPTED[path] = base64.b64decode(text)
+        tidy(module.params)
+        _check_homes(module)
+        result = _perform(module, action, assumed or {})
+    except MissingLibrary as exc:
+        module.fail_json(**progress.failure(missing_required_lib(exc.library), exception=exc.trace))
+    except Forbidden as exc:
+        failure = progress.failure(str(exc), **exc.details)
+        failure["msg"] += token_source(module)
+        module.fail_json(**failure)
+    except RaftError as exc:
+        module.fail_json(**progress.failure(str(exc), **exc.details))
+    except OSError as exc:
+        module.fail_json(**progress.failure(f"{exc}. Remove the cause, and run again"))
+    else:
+        module.exit_json(**result)
+    raise AssertionError("this line cannot be reached, because exit_json and fail_json end the process")

@@ -1,0 +1,348 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""Execution of the planner's steps through the API. The membership is read again after each step."""
+
+from __future__ import annotations
+
+import dataclasses
+import time
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._base import progress
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import (
+    ApiError,
+    OutcomeUnknown,
+    RaftError,
+    Refused,
+    Sealed,
+    TimedOut,
+    Unreachable,
+)
+from ansible_collections.holdfast.raft.plugins.module_utils._base.waiter import Waiter
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster import capabilities
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import ClusterView
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft.planner import (
+    ABSENT,
+    Step,
+    Wanted,
+    after,
+    check_transfer,
+    describe_unknown,
+    next_step,
+    plan,
+)
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft.replication import proven
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.session import (
+    POLL_INTERVAL_S,
+    RAFT,
+    Cluster,
+    check_not_removed,
+    read_nodes,
+    try_node,
+)
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.workers import MIN_REQUEST_TIMEOUT_S
+from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client
+
+# OpenBao's errors for a member that already has the requested role.
+ALREADY = {"demote": "already a non-voter", "promote": "is not a non-voter"}
+CALLS = {
+    "transfer": "sys/step-down",
+    "remove": f"{RAFT}/remove-peer",
+    "promote": f"{RAFT}/promote",
+    "demote": f"{RAFT}/demote",
+}
+NOT_YET = (Unreachable, Sealed)
+HEALTH_TIMEOUT_S = 15.0
+# seconds after an election in which OpenBao's and Vault's autopilot may still call healthy voters unhealthy
+AUTOPILOT_LAG_S = 10.0
+
+
+@dataclasses.dataclass(frozen=True)
+class Outcome:
+    """The membership before and after a change (predicted, in check mode), its steps, and the server's warnings."""
+
+    before: ClusterView
+    after: ClusterView
+    steps: tuple[Step, ...]
+    warnings: tuple[str, ...] = ()
+
+
+def reconcile(
+    cluster: Cluster,
+    wanted: Wanted,
+    waiter: Waiter,
+    force: bool = False,
+    wait: bool = True,
+    check_mode: bool = False,
+    view: ClusterView | None = None,
+    removal: t.Mapping[str, str] | None = None,
+) -> Outcome:
+    """Change the membership to `wanted` (see `planner.plan`), one safe step at a time.
+
+    - `wait`: whether to wait for autopilot to promote learners.
+    - `view`: a result of `informed_view` that is still current, to save a request.
+    - `removal`: extra fields for each remove-peer request.
+
+    Raises Refused, before any change, if the plan is unsafe or a wanted server is not a member.
+    """
+    view = view or informed_view(cluster, waiter)
+    try:
+        steps = plan(view, wanted, force)
+    except Refused:
+        view = _wait_for_autopilot(cluster, view, waiter)
+        steps = plan(view, wanted, force)
+    before = view
+    if check_mode:
+        capabilities.check(cluster.leader(confirm=False), needs(steps))
+        for step in steps:
+            view = after(view, step, wanted)
+        return Outcome(before, view, tuple(steps))
+    if len(needs(steps)) > 1:  # a single denied request cannot leave a partial change
+        capabilities.check(cluster.leader(confirm=False), needs(steps))
+    if not force and any(step.action in ("remove", "demote", "transfer") for step in steps):
+        view = _proven(cluster, view)
+        plan(view, wanted)
+
+    done: list[Step] = []
+    warnings: dict[str, None] = {}  # each warning once, in order
+    try:
+        while True:
+            view, chosen = _choose(cluster, view, wanted, waiter, force)
+            if chosen is None or (chosen.action == "wait" and not wait):
+                return Outcome(before, view, tuple(done), tuple(warnings))
+            step = chosen
+            warnings.update(dict.fromkeys(_execute(cluster, step, removal or {})))
+            done.append(step)
+            if step.action in ("promote", "demote") and not wait:
+                return Outcome(before, cluster.view(), tuple(done), tuple(warnings))
+            view = _take_effect(cluster, step, waiter)
+    except RaftError as exc:
+        taken = as_lines(step for step in done if step.action != "wait")
+        if taken:
+            exc.details.update(steps=taken)
+        raise
+
+
+def needs(steps: t.Iterable[Step]) -> dict[str, t.Sequence[str]]:
+    """Return the capabilities that a token needs for `steps`, by path."""
+    needed: dict[str, t.Sequence[str]] = {}
+    for step in steps:
+        if step.action == "transfer":
+            needed[CALLS[step.action]] = capabilities.SUDO
+        elif step.action in CALLS:
+            needed[CALLS[step.action]] = capabilities.UPDATE
+    return needed
+
+
+def hand_over(
+    cluster: Cluster,
+    node_ids: t.Collection[str],
+    waiter: Waiter,
+    check_mode: bool,
+    wait: bool = True,
+    view: ClusterView | None = None,
+) -> tuple[str, str]:
+    """Transfer leadership to a server that is not in `node_ids`, and return the IDs of the old and the new leader.
+
+    The new leader is "" if a transfer is only predicted or not waited for. Raises Refused if no other healthy voter can
+    take over.
+    """
+    view = view or informed_view(cluster, waiter)
+    unknown_ids = sorted(node_id for node_id in node_ids if view.get(node_id) is None)
+    if unknown_ids:
+        raise Refused(f"leadership was not transferred: {describe_unknown(view, unknown_ids)}")
+    old_leader = view.leader_id
+    leader = old_leader
+    while leader in node_ids:  # leadership may first move to another of them
+        excluded = dict.fromkeys(node_ids, ABSENT)
+        try:
+            check_transfer(view, leader, excluded)
+        except Refused:
+            view = _wait_for_autopilot(cluster, view, waiter)
+        if not check_mode:
+            view = _proven(cluster, view)
+        check_transfer(view, leader, excluded)
+        if old_leader != leader and not waiter.left():
+            raise TimedOut(f"leadership keeps moving between {', '.join(sorted(node_ids))}; run again")
+        step = Step("transfer", leader)
+        if check_mode:
+            capabilities.check(cluster.leader(confirm=False), needs([step]))
+            return old_leader, ""
+        _execute(cluster, step, {})
+        if not wait:
+            return old_leader, ""
+        view = _take_effect(cluster, step, waiter)
+        leader = view.leader_id
+    return old_leader, leader
+
+
+def _wait_for_autopilot(cluster: Cluster, view: ClusterView, waiter: Waiter) -> ClusterView:
+    """Return the membership after a short wait for autopilot to count as many healthy members as are unsealed.
+
+    Just after an election, autopilot knows only the leader. `view` is the membership that was read last.
+    """
+
+    def autopilot_lags(view: ClusterView) -> bool:
+        answering = [node for node in read_nodes(cluster.urls, cluster.settings) if node.reachable and not node.sealed]
+        healthy = [server for server in view.servers if server.healthy]
+        return len(answering) > len(healthy)
+
+    patience = Waiter(min(AUTOPILOT_LAG_S, waiter.left()))
+    while autopilot_lags(view) and patience.left():
+        time.sleep(POLL_INTERVAL_S)
+        view = cluster.view()
+    return view
+
+
+def _proven(cluster: Cluster, view: ClusterView) -> ClusterView:
+    """Write a test entry to the Raft log, and return `view` with the voters that miss it marked unhealthy.
+
+    If the write fails, return `view` unchanged.
+    """
+    try:
+        return proven(cluster, view)
+    except (ApiError, Unreachable):
+        return view
+
+
+def informed_view(cluster: Cluster, waiter: Waiter) -> ClusterView:
+    """Read the membership. After an election, wait briefly until autopilot knows the health of the voters."""
+    return patient_view(cluster.view, waiter.left())
+
+
+def patient_view(read: t.Callable[[], ClusterView], seconds: float, settled: bool = False) -> ClusterView:
+    """Poll the membership with `read` until it shows the health of all voters, or that the token may not read it.
+
+    With `settled`, also wait until autopilot has caught up with the last change.
+    On timeout, return the last membership that was read.
+    """
+    views: list[ClusterView] = []
+
+    def poll() -> ClusterView:
+        views.append(read())
+        return views[-1]
+
+    def is_conclusive(view: ClusterView) -> bool:
+        if settled and not view.is_settled:
+            return False
+        return bool(view.unread) or all(server.healthy is not None for server in view.voters)
+
+    try:
+        return Waiter(min(HEALTH_TIMEOUT_S, seconds)).until(poll, is_conclusive, "autopilot's state")
+    except TimedOut:
+        return views[-1]
+
+
+def _choose(
+    cluster: Cluster, view: ClusterView, wanted: Wanted, waiter: Waiter, force: bool
+) -> tuple[ClusterView, Step | None]:
+    """Return the current membership and the next safe step towards `wanted`, which is None if no step is left.
+
+    The step is first planned from `view`, the membership that was read last. An election can briefly make a safe step
+    look unsafe, so the membership is read again until the deadline.
+    """
+    try:
+        return view, next_step(view, wanted, force)
+    except Refused:
+        pass
+
+    def read() -> tuple[ClusterView, Step | None]:
+        view = cluster.view()
+        return view, next_step(view, wanted, force)
+
+    return waiter.until(read, lambda _choice: True, "a safe next step", tolerate=(*NOT_YET, Refused))
+
+
+def _execute(cluster: Cluster, step: Step, removal: t.Mapping[str, str]) -> list[str]:
+    """Send the leader the request for one membership change, and return its warnings.
+
+    A lost response is no error, because the caller reads the membership afterwards.
+    """
+    if step.action == "wait":
+        return []
+    # A follower forwards every request except step-down, which would have no effect there.
+    leader = cluster.leader(confirm=step.action == "transfer")
+    body = {}
+    if step.action == "transfer":
+        cluster.forget()
+    else:
+        body["server_id"] = step.node_id
+    if step.action == "remove":
+        body.update(removal)
+    try:
+        answer = leader.put(CALLS[step.action], body)
+    except OutcomeUnknown:
+        cluster.forget()
+        progress.record(f"{step} (requested, but not confirmed)")
+        return []
+    except ApiError as exc:
+        if exc.says(ALREADY.get(step.action, "\n")):
+            return []  # the step was based on autopilot's state, which lags by seconds
+        if exc.status != 404:
+            raise
+        raise Refused(
+            f"{leader.url} does not support {step.action} as a change of membership: {exc}",
+            status=exc.status,
+            url=exc.url,
+        ) from exc
+    progress.record(str(step))
+    return [str(warning) for warning in answer.body.get("warnings") or []]
+
+
+def _take_effect(cluster: Cluster, step: Step, waiter: Waiter) -> ClusterView:
+    """Wait until the cluster's membership shows the effect of `step`, and return that membership. Raises TimedOut.
+
+    The error has extra advice for a leader that accepts a step-down but stays the leader. This happens to an OpenBao or
+    Vault server that was unsealed twice while it joined.
+    """
+    leaders: list[str] = []
+
+    def read() -> ClusterView:
+        view = cluster.view()
+        leaders[:] = [view.leader.node_id] if view.leader else []
+        if step.action in ("wait", "promote", "demote") and not _effective(view, step):
+            _check_still_member(cluster, view, step.node_id)
+        return view
+
+    try:
+        return waiter.until(
+            read, lambda now: _effective(now, step), f"the effect of {step}", NOT_YET, lambda now: str(now.summary())
+        )
+    except TimedOut as exc:
+        if step.action == "transfer" and step.node_id in leaders:
+            raise TimedOut(
+                f"{exc}. {step.node_id} agreed to step down but is still the leader: restart that server", **exc.details
+            ) from exc
+        raise
+
+
+def _check_still_member(cluster: Cluster, view: ClusterView, node_id: str) -> None:
+    """Raise RaftError if the leader or the server itself reports its removal, after which it gets no role."""
+    server = view.get(node_id)
+    if server is None:
+        raise Refused(f"{node_id} was removed from the cluster before it had its role. Let it join again (raft_join)")
+    if server.api_address and not server.healthy:
+        # The address that a server reports may be unreachable from here, which must not delay the wait for long.
+        settings = dataclasses.replace(cluster.settings.reading(server.api_address), timeout=MIN_REQUEST_TIMEOUT_S)
+        check_not_removed(try_node(Client(server.api_address, settings)))
+
+
+def _effective(view: ClusterView, step: Step) -> bool:
+    server = view.get(step.node_id)
+    if step.action == "remove":
+        return server is None
+    if step.action == "transfer":
+        return view.leader is not None and view.leader.node_id != step.node_id
+    if step.action == "demote":
+        return server is not None and not server.voter and not server.unseen and server.permanent_non_voter is not False
+    if step.action == "promote":
+        return server is not None and not server.permanent_non_voter
+    # A server that has just joined may turn out to be marked as a non-voter. It then needs a promotion.
+    return server is not None and (server.voter or bool(server.permanent_non_voter))
+
+
+def as_lines(steps: t.Iterable[Step]) -> list[str]:
+    """Return the steps as strings for a module's result."""
+    return [str(step) for step in steps]

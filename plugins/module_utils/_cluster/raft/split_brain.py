@@ -1,0 +1,59 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""The signs that one cluster has become two, which happens if its old members return after a quorum recovery."""
+
+from __future__ import annotations
+
+import dataclasses
+import time
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import Node
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.session import POLL_INTERVAL_S, read_nodes
+from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Settings
+
+STEP_DOWN_S = 4.0  # After an election, the last leader may need this long to notice it.
+
+
+def rival_leaders(nodes: t.Iterable[Node]) -> list[Node]:
+    """Return the leaders that have the same cluster ID as another leader."""
+    leaders = [node for node in nodes if node.is_leader and node.cluster_id]
+    return [node for node in leaders if any(_are_rivals(node, other) for other in leaders)]
+
+
+def describe_rivals(names: t.Iterable[str]) -> str:
+    """Return the sentence that names the rival leaders and the harm that they do."""
+    return f"{' and '.join(names)} each lead a copy of the cluster, and accept writes that the other never gets"
+
+
+def _are_rivals(one: Node, other: Node) -> bool:
+    """Return whether two leaders are different servers of one cluster.
+
+    One server may have several addresses, and several servers may advertise the address of one load balancer.
+    """
+    is_same_server = (one.leader_address, one.active_time) == (other.leader_address, other.active_time)
+    return one.cluster_id == other.cluster_id and not is_same_server
+
+
+def after_election(nodes: list[Node], settings: Settings) -> list[Node]:
+    """Return the servers' status. While several claim to lead, ask those again for a few seconds."""
+    uncached = dataclasses.replace(settings, recent=None)
+    deadline = time.monotonic() + STEP_DOWN_S
+    while rival_leaders(nodes) and time.monotonic() < deadline:
+        time.sleep(POLL_INTERVAL_S)
+        urls = [node.url for node in rival_leaders(nodes)]
+        current = dict(zip(urls, read_nodes(urls, uncached)))
+        nodes = [current.get(node.url, node) for node in nodes]
+    return nodes
+
+
+def still_lost(recorded: t.Iterable[str], leader: str, members: t.Iterable[str]) -> set[str]:
+    """Return the node IDs that a recovery has left out, and that have not joined since.
+
+    The `recorded` ones are from the survivors' disks, which may be behind. The `members` that `leader` reports correct
+    that, unless it leads the old side.
+    """
+    lost = set(recorded)
+    return lost if leader in lost else lost.difference(members)

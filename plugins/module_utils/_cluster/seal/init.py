@@ -1,0 +1,309 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""Initialisation of a cluster's first server."""
+
+from __future__ import annotations
+
+import base64
+import contextlib
+import dataclasses
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._base import progress
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import (
+    ApiError,
+    OutcomeUnknown,
+    RaftError,
+    Refused,
+    TimedOut,
+    Unreachable,
+)
+from ansible_collections.holdfast.raft.plugins.module_utils._base.waiter import Waiter
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import Node
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.key_sources import shares_in, token_in
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.key_store import KeyStore
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.unseal import unseal
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.session import (
+    RAFT,
+    check_not_removed,
+    read_node,
+    read_nodes,
+    try_node,
+)
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.workers import within
+from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client
+
+SHAMIR = ("secret_shares", "secret_threshold", "pgp_keys")
+HAS_STATE = "cluster already has state"
+OTHERS = "form a cluster; join it"
+ROOT_KEY = "root_token_pgp_key"
+PUBLIC_KEY = 6  # the tag of the first packet in a public PGP key
+AUTOMATIC = ("recovery_shares", "recovery_threshold", "recovery_pgp_keys")
+
+
+def check_numbers(n: int, k: int, shares: str = SHAMIR[0], threshold: str = SHAMIR[1]) -> None:
+    """Raise RaftError if a threshold of `k` out of `n` key shares is invalid."""
+    if not 1 <= k <= n <= 255 or (k == 1 and n > 1):
+        raise RaftError(
+            f"{threshold} {k} of {shares} {n} is not possible: "
+            "use 1 of 1, or a threshold from 2 up to the number of shares, which is at most 255"
+        )
+
+
+def _packet_tag(packet: bytes) -> int:
+    """Return the tag of a PGP packet (RFC 4880, 4.2), or 0 if it is not a packet."""
+    if not packet or not packet[0] & 0x80:
+        return 0
+    has_new_format = packet[0] & 0x40
+    if has_new_format:
+        return packet[0] & 0x3F
+    return (packet[0] >> 2) & 0x0F
+
+
+def check_key(name: str, key: str) -> None:
+    """Raise RaftError unless `key` is a public PGP key in base64.
+
+    Some servers only check the key after they have initialised, and then return an error instead of the unseal keys.
+    """
+    try:
+        packet = base64.b64decode("".join(key.splitlines()), validate=True)
+    except ValueError:
+        packet = b""
+    if _packet_tag(packet) != PUBLIC_KEY:
+        raise RaftError(
+            f"{name}: not a public PGP key in base64, which gpg --export NAME | base64 prints (keybase:NAME and files "
+            "are understood by the command line of the servers only); nothing was initialised"
+        )
+
+
+def request_of(params: t.Mapping[str, t.Any]) -> dict[str, t.Any]:
+    """Return the fields of the `sys/init` request from the options. Raises RaftError for invalid values."""
+    for shares, threshold, keys in (SHAMIR, AUTOMATIC):
+        count = params[shares]
+        check_numbers(count, params[threshold], shares, threshold)
+        if params[keys] and len(params[keys]) != count:
+            raise RaftError(f"{keys} has {len(params[keys])} keys for {count} shares; one PGP key is needed per share")
+    for name in (SHAMIR[2], AUTOMATIC[2], ROOT_KEY):
+        pgp_keys = params[name] or []
+        if isinstance(pgp_keys, str):
+            pgp_keys = [pgp_keys]
+        for key in pgp_keys:
+            check_key(name, key)
+    return {name: params[name] for name in (*SHAMIR, *AUTOMATIC, ROOT_KEY) if params[name] is not None}
+
+
+@dataclasses.dataclass
+class Bootstrap:
+    """The steps that start a new cluster on its first server.
+
+    Call `observe`, then `initialize`, `unseal` and `activate_ha_storage`.
+    """
+
+    client: Client
+    peers: t.Sequence[str]
+    key_store: KeyStore
+    request: t.Mapping[str, t.Any]
+    waiter: Waiter
+    patient: bool = True  # whether to wait for unreachable peers
+    kept: bytes | None = None
+    nodes: t.Sequence[Node] = ()
+    formed: bool = False  # this run initialised the cluster
+
+    def observe(self) -> dict[str, t.Any]:
+        """Read the status of all servers and any stored unseal keys, and return the state of the server to initialise.
+
+        Raises Refused if continuing could lose or overwrite keys.
+        """
+        self.waiter.until(
+            lambda: read_node(self.client), lambda node: True, f"{self.client.url} to respond", (Unreachable,)
+        )
+        peers = [url.rstrip("/") for url in self.peers if url.rstrip("/") != self.client.url]
+        self._read([self.client.url, *peers])
+        self.kept = self.key_store.read()
+        if not self.nodes[0].reachable:
+            raise Unreachable(self.nodes[0].error)
+        self._refuse()
+        return self._state(self.nodes[0])
+
+    def assume(self, stopped: t.Sequence[Node]) -> dict[str, t.Any]:
+        """Do the same as `observe` in check mode, with the status that `stopped` servers would have once started."""
+        assumed = {node.url: node for node in stopped}
+        self._read([self.client.url, *self.peers])
+        self.nodes = [assumed.get(node.url, node) for node in self.nodes]
+        self.kept = self.key_store.read()
+        self._refuse()
+        return self._state(self.nodes[0])
+
+    def _read(self, urls: t.Sequence[str]) -> None:
+        """Query the status of the servers at `urls`.
+
+        Unless one is initialised, wait for the unreachable ones, which may still be starting.
+        """
+
+        waiter = self.waiter if self.patient else Waiter(0.0)
+
+        def read() -> t.Sequence[Node]:
+            self.nodes = read_nodes(urls, within(self.client.settings, waiter))
+            return self.nodes
+
+        with contextlib.suppress(TimedOut):
+            waiter.until(
+                read,
+                lambda nodes: bool(self.initialized_url) or all(node.reachable or node.untrusted for node in nodes),
+                "all servers to answer",
+            )
+
+    @property
+    def initialized_url(self) -> str:
+        """Return the URL of an initialised server, preferring an unsealed leader, or "" if there is none."""
+        initialized = [node for node in self.nodes if node.initialized]
+        if not initialized:
+            return ""
+        return min(initialized, key=lambda node: (node.sealed, not node.is_leader)).url
+
+    def predict(self, unseal: bool, ha_storage: bool) -> dict[str, t.Any]:
+        """Return the state that the first server would have after the bootstrap, for check mode."""
+        state = self._state(self.nodes[0])
+        if not self.initialized_url:
+            state["initialized"] = True
+        if state["initialized"] and unseal:
+            state["sealed"] = False
+        if ha_storage:
+            state["members"] = True
+        return state
+
+    def initialize(self) -> bytes | None:
+        """Initialise the server, store the response immediately, and return it.
+
+        Return None if the cluster is already initialised.
+        """
+        if self.initialized_url:
+            return None
+        automatic = self.nodes[0].seal_type not in ("", "shamir")
+        unused_fields = SHAMIR if automatic else AUTOMATIC
+        fields = {name: value for name, value in self.request.items() if name not in unused_fields}
+        self.key_store.prepare()
+        try:
+            response = self.client.put_raw("sys/init", fields)
+            progress.record(f"initialised {self.client.url}")
+        except RaftError as exc:
+            self._handle_init_error(exc)
+            raise
+        self.key_store.keep(response)
+        progress.record("stored its keys")
+        self.kept = response
+        self.formed = True
+        self.nodes = [dataclasses.replace(self.nodes[0], initialized=True), *self.nodes[1:]]
+        return response
+
+    def _handle_init_error(self, error: RaftError) -> None:
+        """Handle a failed `sys/init` request.
+
+        Raises Refused if the server was initialised anyway, because its keys are then lost.
+
+        OpenBao and Vault reject some PGP keys only after initialising. The key store's pending file is removed only if
+        the request certainly had no effect, because a proxy may time out while the server is still working.
+        """
+        refused = isinstance(error, ApiError) and error.status == 400
+        unsent = isinstance(error, Unreachable) and not isinstance(error, OutcomeUnknown)
+        node = try_node(self.client)
+        if node.reachable and node.initialized:
+            progress.record(f"{self.client.url} was initialised")
+            raise Refused(f"{self._lost_keys_message()} (the error: {error})", **error.details) from error
+        if unsent or (refused and node.reachable):
+            self.key_store.abandon()
+
+    def unseal(self, wait: bool) -> None:
+        """Unseal the server if it is initialised, and wait for a leader, without which no other server can join."""
+        if not self.nodes[0].initialized:
+            return
+        unseal(self.client, shares_in(self.kept), self.waiter, wait)
+        if wait and self._will_lead():
+            node = self.waiter.until(
+                lambda: read_node(self.client),
+                lambda node: bool(node.is_leader or node.leader_address or not node.ha_enabled or node.removed),
+                f"{self.client.url} to know a leader",
+                tolerate=(Unreachable, ApiError),
+            )
+            check_not_removed(node)
+
+    def _will_lead(self) -> bool:
+        """Return whether the server will become the leader on its own once it is unsealed.
+
+        It must be the only initialised server, and be in a Raft cluster. With `ha_storage`, a server that was
+        initialised before this run may have no Raft cluster until `activate_ha_storage` forms one.
+        """
+        initialized = [node for node in self.nodes if node.initialized]
+        if len(initialized) != 1:
+            return False
+        return not self.nodes[0].shared or self.formed
+
+    def activate_ha_storage(self) -> bool:
+        """Bootstrap Raft for `ha_storage` if it has no members yet.
+
+        Return False if this server must join an existing cluster instead.
+        """
+        client = self._with_token()
+        if _members(client):
+            return True
+        try:
+            client.put(f"{RAFT}/bootstrap", {})
+            progress.record(f"activated Raft on {client.url}")
+        except ApiError as exc:
+            if exc.says(OTHERS):
+                return False
+            if not exc.says(HAS_STATE):  # it has its own state, has just started, and will soon hear from its leader
+                raise
+        self.waiter.until(lambda: _members(client), bool, f"Raft to be active on {client.url}")
+        return True
+
+    def _state(self, node: Node) -> dict[str, t.Any]:
+        state: dict[str, t.Any] = {"initialized": node.initialized, "sealed": node.sealed}
+        if node.initialized and not node.sealed and node.storage_type not in ("", "raft"):
+            state["members"] = _members(self._with_token())
+        return state
+
+    def _with_token(self) -> Client:
+        settings = self.client.settings
+        return Client(self.client.url, dataclasses.replace(settings, token=settings.token or token_in(self.kept)))
+
+    def _refuse(self) -> None:
+        node = self.nodes[0]
+        if self.initialized_url:
+            if node.initialized and self.kept is None and self.key_store.interrupted():
+                raise Refused(self._lost_keys_message())
+            return
+        if shares_in(self.kept):
+            raise Refused(
+                "no server is initialised, but the key store (shares_file or shares_command) holds unseal keys "
+                "already, which are never overwritten; move them away if their cluster is gone, or start its servers "
+                "on their old data"
+            )
+        unreachable = [peer for peer in self.nodes if not peer.reachable]
+        if unreachable:
+            urls = ", ".join(peer.url for peer in unreachable)
+            raise Unreachable(
+                f"{urls} did not respond, so there may be a cluster that is initialised already; nothing "
+                "was done. Start these servers, or leave them out of the inventory, and run again (last error: "
+                f"{unreachable[0].error})"
+            )
+
+    def _lost_keys_message(self) -> str:
+        return (
+            f"{self.client.url} was initialised, but a run of this controller was interrupted before its unseal keys "
+            "were stored. Unless another controller initialised it and has them, they are lost. The server holds no "
+            "data yet, so in that case stop it, move its data directory away, start it, and run again"
+        )
+
+
+def _members(client: Client) -> bool:
+    """Return whether this server's Raft configuration has any members."""
+    try:
+        configuration = client.get(f"{RAFT}/configuration").data.get("config") or {}
+        return bool(configuration.get("servers"))
+    except ApiError as exc:
+        if exc.status in (400, 404, 500):
+            return False
+        raise

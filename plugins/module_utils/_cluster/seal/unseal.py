@@ -1,0 +1,143 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""Submission of unseal keys to a server."""
+
+from __future__ import annotations
+
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._base import progress
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import (
+    ApiError,
+    KeyStoreError,
+    RaftError,
+    SharesRefused,
+    Unreachable,
+)
+from ansible_collections.holdfast.raft.plugins.module_utils._base.waiter import Waiter
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import Node
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.key_sources import share_bytes
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.session import (
+    SEAL_MIGRATION_ERROR,
+    check_not_removed,
+    read_node,
+)
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.workers import within
+from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client
+
+# The errors with which Vault, OpenBao and holdfast reject a wrong key. Other errors are not caused by the keys.
+WRONG = ("message authentication failed", "invalid key", "combined key", "decrypting challenge")
+
+NOT_MIGRATING = "no seal migration is in progress"  # holdfast's error for a key that is submitted with `migrate`.
+
+SHAMIR = "shamir"
+OPENS_BY_RESTART = "uses auto-unseal. After it was sealed over the API, it unseals only when it is restarted"
+
+
+def opens_by_restart(node: Node) -> bool:
+    """Return whether `node` is initialised and uses auto-unseal, so that it unseals at startup without keys."""
+    return node.initialized and not takes_shares(node)
+
+
+def takes_shares(node: Node) -> bool:
+    """Return whether `node` is unsealed with keys, because it has a Shamir seal or is in a seal migration."""
+    return node.seal_type in ("", SHAMIR) or node.migrates
+
+
+def needed(node: Node, shares: t.Sequence[str]) -> list[str]:
+    """Return as many distinct keys as the threshold of `node`. Raises KeyStoreError if there are too few."""
+    distinct = list(dict.fromkeys(shares))
+    if len(distinct) < node.threshold:
+        raise KeyStoreError(f"{node.url} needs {node.threshold} different unseal keys, {len(distinct)} were given")
+    return distinct[: node.threshold]
+
+
+def unseal(client: Client, shares: t.Sequence[str], waiter: Waiter, wait: bool = True) -> Node:
+    """Unseal one server, unless it is already unsealed, and return its state.
+
+    Progress from another client is reset first. The result is polled for, because a joining server stays sealed until
+    it has the cluster's data. Raises SharesRefused if the keys are rejected, and TimedOut if the server stays sealed.
+    """
+    node = read_node(client)
+    if not node.initialized:
+        raise RaftError(f"{node.url} is not initialised: use raft_bootstrap for a new cluster, raft_join for a member")
+    if node.sealed and takes_shares(node):
+        submit(client, node, shares)
+    if not wait:
+        return read_node(client)
+    node = waiter.until(
+        lambda: read_node(Client(client.url, within(client.settings, waiter))),
+        lambda now: not now.sealed or now.removed,
+        f"{node.url} to be unsealed",
+        tolerate=(Unreachable, ApiError),
+        describe=_describe_sealed,
+    )
+    check_not_removed(node)
+    return node
+
+
+def _describe_sealed(node: Node) -> str:
+    if takes_shares(node):
+        return f"sealed, {node.progress} of {node.threshold} shares"
+    return node.seal_warning or "sealed"
+
+
+def submit(client: Client, node: Node, shares: t.Sequence[str]) -> None:
+    """Reset any unseal progress and submit the keys that `node` needs, without waiting.
+
+    Raises the same errors as `unseal`.
+    """
+    add(client, node, needed(node, shares), afresh=bool(node.progress))
+
+
+def add(client: Client, node: Node, shares: t.Sequence[str], afresh: bool = False) -> None:
+    """Submit keys to `node`, on top of its progress or, with `afresh`, after a reset.
+
+    Raises the same errors as `unseal`.
+    """
+    if not all(map(share_bytes, shares)):
+        raise KeyStoreError(
+            f"{node.url} got no unseal keys: those given are encrypted or damaged. Each must be a single word in "
+            "hexadecimal or base64"
+        )
+    if afresh:
+        client.put("sys/unseal", {"reset": True})
+    for position, share in enumerate(shares):
+        request: dict[str, t.Any] = {"key": share}
+        if node.migrates:
+            request["migrate"] = True
+        try:
+            response = client.put("sys/unseal", request)
+        except ApiError as exc:
+            if exc.says(SEAL_MIGRATION_ERROR):
+                return
+            if node.migrates and exc.says(NOT_MIGRATING):
+                # A sealed holdfast server receives the leader's changes, so the migration can end at any moment.
+                current = read_node(client)
+                if not current.migrates:
+                    if takes_shares(current):
+                        add(client, current, shares[position:])
+                    return
+            if exc.status not in (400, 500):
+                raise
+            raise _unseal_error(node.url, exc) from exc
+        if not response.body.get("sealed", True):
+            progress.record(f"unsealed {node.url}")
+            return
+    if shares:
+        progress.record(f"submitted unseal keys to {node.url}")
+
+
+def _unseal_error(url: str, error: ApiError) -> RaftError:
+    """Return an error that says whether the keys or the server caused an unseal request to fail."""
+    reason = "; ".join(error.errors) or error.status
+    if any(error.says(text) for text in WRONG):
+        message = f"{url} refused the unseal keys: {reason}; check that they are the unseal keys of this cluster"
+        return SharesRefused(message, status=error.status, url=error.url)
+    message = (
+        f"{url} accepted the unseal keys but could not be unsealed: {reason}; look at the log of that server, "
+        "remove the cause, and run again"
+    )
+    return ApiError(message, error.status, error.url, error.errors)

@@ -1,0 +1,420 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""API queries for the state of a node, the leader and the membership."""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import queue
+import threading
+import time
+import typing as t
+from concurrent.futures import ThreadPoolExecutor
+
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import (
+    ApiError,
+    NotFound,
+    ProxyError,
+    RaftError,
+    Sealed,
+    Unreachable,
+    Untrusted,
+)
+from ansible_collections.holdfast.raft.plugins.module_utils._base.products import HOLDFAST, kind_of
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster import capabilities
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import (
+    ClusterView,
+    Node,
+    parse_node,
+    parse_view,
+)
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.workers import for_each
+from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client, Settings
+
+# sys/health normally encodes the state in its status code. These parameters make it return 200 in every state.
+HEALTH = (
+    "sys/health?standbyok=true&perfstandbyok=true&sealedcode=200&uninitcode=200"
+    "&removedcode=200&drsecondarycode=200&haunhealthycode=200"
+)
+RAFT = "sys/storage/raft"
+HEAD_START = 1.0
+# The error that an unsealed OpenBao standby returns for its seal status until the leader has finished a seal migration.
+SEAL_MIGRATION_ERROR = "barrier seal type of"
+NO_ACTIVE = "active cluster node not found"  # A standby of OpenBao or Vault knows no leader to forward to.
+NO_STORE = "a program that is no secret store"
+PROBE_TIMEOUT_S = 5.0  # timeout in seconds for a request that only identifies a server
+ELECTION_TIMEOUT_S = 45.0  # seconds to wait for a leader; OpenBao needs 15 to 30 after all servers were sealed
+POLL_INTERVAL_S = 0.25
+T = t.TypeVar("T")
+
+
+def read_node(client: Client) -> Node:
+    """Query a server's seal status, health and leader, and return them as a Node. Raises Unreachable or ApiError."""
+    try:
+        seal = client.get("sys/seal-status").body
+    except ApiError as exc:
+        if not exc.says(SEAL_MIGRATION_ERROR):
+            raise
+        assumed_seal = {"initialized": True, "sealed": False, "commit_date": ""}
+        return parse_node(client.url, assumed_seal, {}, client.get("sys/leader").body)
+    health = client.get(HEALTH, ok=(200, 429, 472, 473, 474, 501, 503, 530)).body
+    clock_offset = None
+    if health.get("server_time_utc"):
+        clock_offset = int(health["server_time_utc"]) - int(time.time())
+    leader: t.Mapping[str, t.Any] = {}
+    if seal.get("initialized") and not seal.get("sealed"):
+        try:
+            leader = client.get("sys/leader").body
+        except (ApiError, Unreachable):
+            leader = {}  # it was sealed or lost its cluster between the two requests, which is a valid state
+    return dataclasses.replace(parse_node(client.url, seal, health, leader), clock_offset=clock_offset)
+
+
+def check_not_removed(node: Node, **details: t.Any) -> None:
+    """Raise RaftError for a server that reports its removal from the cluster. No wait can change that."""
+    if node.removed:
+        raise RaftError(
+            f"{node.url} reports that it has been removed from the cluster, so it cannot serve with its present data. "
+            "To let it join again, remove its member (raft_peer with state=absent), stop it, move its data aside, "
+            "start it, and join it (raft_join). The playbook status prints those commands",
+            **details,
+        )
+
+
+def is_holdfast(leader: Client) -> bool:
+    """Return whether the server is holdfast rather than OpenBao or Vault.
+
+    Only holdfast has the snapshot-status endpoint. If the token may not read it, the seal status decides.
+    """
+    try:
+        leader.get(f"{RAFT}/snapshot-status")
+        return True
+    except NotFound:
+        return False
+    except ApiError:
+        return kind_of(leader.get("sys/seal-status").body) == HOLDFAST
+
+
+def try_node(client: Client) -> Node:
+    """Query a server's status like `read_node`, but return a Node with `error` set if the request fails."""
+    try:
+        return read_node(client)
+    except (Unreachable, ApiError) as exc:
+        silent = isinstance(exc, Unreachable) and not isinstance(exc, Untrusted)
+        return Node(url=client.url, error=str(exc), silent=silent, untrusted=isinstance(exc, Untrusted))
+
+
+def read_nodes(urls: t.Sequence[str], settings: Settings) -> list[Node]:
+    """Query each server's status in parallel, so that the timeouts of unreachable servers do not add up."""
+    with ThreadPoolExecutor(max_workers=max(1, min(16, len(urls)))) as pool:
+        return list(pool.map(lambda url: try_node(Client(url, settings.reading(url))), urls))
+
+
+def cut_off(urls: t.Sequence[str], settings: Settings) -> dict[str, str]:
+    """Map each URL that this machine cannot reach to the reason. A refused connection counts as reachable."""
+    anonymous = _probe_settings(urls, settings)
+
+    def ask(url: str) -> str:
+        try:
+            Client(url, anonymous).get("sys/seal-status")
+        except ProxyError:
+            raise
+        except RaftError as exc:
+            summary, _separator, reason = str(exc).partition(": ")
+            if summary.startswith("no connection") and "refused" not in reason:
+                return reason
+        return ""
+
+    return {url: reason for url, reason in zip(urls, for_each(urls, ask)) if reason}
+
+
+def _probe_settings(urls: t.Sequence[str], settings: Settings) -> Settings:
+    """Return settings for an anonymous probe. Any certificate is accepted, because the request contains no secret."""
+    return dataclasses.replace(
+        settings,
+        token=None,
+        ca_cert=None,
+        ca_path=None,
+        validate_certs=False,
+        user_urls=tuple(urls),
+        timeout=min(settings.timeout, PROBE_TIMEOUT_S),
+    )
+
+
+def probe_nodes(urls: t.Sequence[str], settings: Settings) -> list[Node]:
+    """Query the status of the servers without a token, and without verifying their certificates."""
+    return read_nodes(urls, _probe_settings(urls, settings))
+
+
+def find_other_programs(
+    urls: t.Sequence[str], settings: Settings, nodes: t.Mapping[str, Node], wanted: str = HOLDFAST.name
+) -> dict[str, str]:
+    """Map each URL at which a program other than the product `wanted` responds to that program's description.
+
+    `nodes` holds the server statuses that are already known, by URL.
+    """
+    programs = {url: f"{node.product} {node.version}" for url, node in nodes.items() if node.reachable and node.product}
+    anonymous = _probe_settings(urls, settings)
+
+    def identify(url: str) -> str:
+        try:
+            seal = Client(url, anonymous).get("sys/seal-status").body
+        except ApiError as exc:
+            return "" if exc.status >= 500 else NO_STORE  # a load balancer may have no backend yet
+        except RaftError:
+            return ""
+        kind = kind_of(seal)
+        return f"{kind.name} {seal['version']}" if kind else NO_STORE
+
+    silent_urls = {url for url, node in nodes.items() if node.silent}
+    unknown_urls = [url for url in urls if url not in programs and url not in silent_urls]
+    programs.update(zip(unknown_urls, for_each(unknown_urls, identify)))
+    return {url: program for url, program in programs.items() if program and not program.startswith(f"{wanted} ")}
+
+
+@dataclasses.dataclass(frozen=True)
+class _Leader:
+    """A client for the cluster's last known leader, and the API address that the cluster reports for that leader.
+
+    If `direct` is false, the token may not be sent to that address, and `client` is for a standby that forwards
+    requests.
+    """
+
+    client: Client
+    address: str
+    direct: bool = True
+
+
+class _Leaderless(str):
+    """A message that a server is unsealed but knows no working leader.
+
+    The type tells the leader search to wait for an election.
+    """
+
+
+class _Sealed(str):
+    """A message that a server is sealed. The type makes a failed leader search advise unsealing."""
+
+
+class Cluster:
+    """A client for a whole cluster, which finds the leader through any of the API addresses in `urls`.
+
+    It remembers every API address that it learns, so it keeps working after the first server is removed. It caches the
+    leader for as long as the membership that it reads confirms that leader.
+    """
+
+    def __init__(self, urls: t.Sequence[str], settings: Settings, patience: float = 0.0) -> None:
+        """Create the cluster.
+
+        The first leader search waits up to `patience` seconds while an unsealed server reports no leader.
+        """
+        if not urls:
+            raise RaftError(
+                "no API address given; set the option url or the environment variable VAULT_ADDR or BAO_ADDR"
+            )
+        self.urls = [url.rstrip("/") for url in urls]
+        self.settings = settings
+        self._leader: _Leader | None = None
+        self._patience = patience
+        # addresses that the leader search does not try, with the error that they have just given
+        self.failed: dict[str, str] = {}
+
+    def leader(self, confirm: bool = True) -> Client:
+        """Return a client for the leader. Raises Unreachable if no address leads to a reachable leader.
+
+        The leader is asked to confirm its role, unless `confirm` is false and a leader is cached.
+        """
+        cached = self._leader
+        if cached is not None and not confirm:
+            return cached.client
+        self.forget()
+        deadline = time.monotonic() + self._patience
+        self._patience = 0.0
+        while True:
+            urls = sorted(self.urls, key=lambda url: cached is None or url != cached.client.url)
+            reasons: list[str] = []
+            standby = None
+            for answer in _staggered(self._ask_for_leader, urls):
+                if isinstance(answer, str):
+                    reasons.append(answer)
+                elif answer.direct:
+                    return self._led_by(answer)
+                else:
+                    standby = standby or answer
+            if standby is not None:
+                return self._led_by(standby)
+            if time.monotonic() >= deadline or not any(isinstance(reason, _Leaderless) for reason in reasons):
+                raise Unreachable("no leader found: " + "; ".join(reasons) + _no_leader_advice(reasons))
+            time.sleep(POLL_INTERVAL_S)
+
+    def _led_by(self, leader: _Leader) -> Client:
+        self._leader = leader
+        self._learn([leader.client.url])
+        return leader.client
+
+    def _ask_for_leader(self, url: str) -> _Leader | str:
+        """Return the leader found through `url`, or a string that explains why none was found."""
+        try:
+            client = Client(url, self.settings)
+            leader_url, leads = self._leader_of(client)
+            address = leader_url
+            if leader_url and not leads and self.settings.refuses(leader_url):
+                return _Leader(client, leader_url, direct=False)
+            if leader_url and not leads:
+                client = Client(leader_url, self.settings)
+                try:
+                    address, leads = self._leader_of(client)
+                except Unreachable as exc:
+                    # OpenBao and Vault keep reporting the old leader after quorum loss.
+                    return _Leaderless(f"{url} reports the leader {leader_url}, which does not respond ({exc})")
+            if leads:
+                return _Leader(client, address)
+            if leader_url:
+                return _Leaderless(f"{url} reports the leader {leader_url}, which is no longer the leader")
+            return _Leaderless(f"{url} knows no leader")
+        except Sealed:
+            return _Sealed(f"{url} is sealed or not initialised")
+        except (ApiError, Unreachable) as exc:
+            return str(exc)
+
+    def _leader_of(self, client: Client) -> tuple[str, bool]:
+        """Return the leader address that the server reports ("" if none), and whether it is the leader itself."""
+        if client.url in self.failed:
+            raise Unreachable(self.failed[client.url])
+        status = client.get("sys/leader").body
+        if status.get("ha_enabled") is False:  # a single server whose storage has no HA support
+            return client.url, True
+        return status.get("leader_address", "").rstrip("/"), bool(status.get("is_self"))
+
+    def forget(self) -> None:
+        """Drop the cached leader, so that the next request looks it up again."""
+        self._leader = None
+
+    def view(self) -> ClusterView:
+        """Read the membership from the leader.
+
+        The cached leader is tried first, because its response shows whether it is still the leader. If that is not
+        confirmed (it has stepped down or is gone, or the token may not read the addresses), the leader is looked up
+        with `sys/leader`.
+        """
+        if self._leader is not None:
+            with contextlib.suppress(RaftError):
+                view = self.view_at(self._leader.client)
+                if self._still_led(view):
+                    return view
+            self.forget()
+        leader = self.leader()
+        try:
+            view = self.view_at(leader)
+        except ApiError as exc:
+            if not self._has_stepped_down(leader, exc):
+                raise
+            self.forget()
+            raise Unreachable(f"the leader has just stepped down; try again after the election: {exc}") from exc
+        if not self._still_led(view):
+            self.forget()
+        return view
+
+    def _has_stepped_down(self, leader: Client, error: ApiError) -> bool:
+        """Return whether a request failed because the leader has changed since it was looked up."""
+        if error.status != 500:
+            return False
+        return error.says(NO_ACTIVE) or self.leader().url != leader.url
+
+    def _still_led(self, view: ClusterView) -> bool:
+        """Return whether the cached leader is still the leader in the membership `view`."""
+        if view.leader is None or self._leader is None:
+            return False
+        address = view.leader.api_address.rstrip("/")
+        return bool(address) and address == self._leader.address
+
+    def view_at(self, client: Client) -> ClusterView:
+        """Read the Raft configuration, autopilot's state and the members' API addresses through `client`."""
+        configuration = client.get(f"{RAFT}/configuration").data
+        errors: list[str] = []
+        health, unread = _optional(client, f"{RAFT}/autopilot/state", errors)
+        addresses, unlisted = _optional(client, "sys/ha-status", errors)
+        view = parse_view(configuration, health, addresses)
+        view = dataclasses.replace(view, unread=unread, unlisted=unlisted, errors=tuple(errors))
+        self._learn(server.api_address for server in view.servers)
+        return view
+
+    def _learn(self, urls: t.Iterable[str]) -> None:
+        usable_urls = [url.rstrip("/") for url in urls if url and not self.settings.refuses(url)]
+        self.urls += [url for url in usable_urls if url not in self.urls]
+
+
+def _no_leader_advice(reasons: t.Sequence[str]) -> str:
+    """Return advice for a cluster without a leader. `reasons` has one entry per server."""
+    if any(isinstance(reason, _Sealed) for reason in reasons):
+        return ". Unseal them first: raft_unseal, or the playbook unseal"
+    leaderless = sum(1 for reason in reasons if isinstance(reason, _Leaderless))
+    if 0 < 2 * leaderless <= len(reasons):
+        return (
+            ". Without a majority no leader can be elected (quorum loss): start the servers that do not respond. If "
+            "they are permanently lost, no member can be removed any more: run the playbook recover_quorum; see "
+            "docs/operate/quorum-loss.md"
+        )
+    return ""
+
+
+def _staggered(ask: t.Callable[[str], T], urls: t.Sequence[str]) -> t.Iterator[T]:
+    """Call `ask` for each URL, staggered, and yield the results as they arrive.
+
+    The next call starts when a result arrives or after HEAD_START seconds. An unresponsive server therefore causes
+    little delay, and usually only one server is contacted. Threads that are still waiting end with the process.
+    """
+    answers: queue.Queue[T | Exception] = queue.Queue()
+
+    def run(url: str) -> None:
+        try:
+            answers.put(ask(url))
+        except Exception as exc:
+            answers.put(exc)
+
+    open_calls = 0
+    remaining_urls = list(urls)
+    while remaining_urls or open_calls:
+        if remaining_urls:
+            threading.Thread(target=run, args=(remaining_urls.pop(0),), daemon=True).start()
+            open_calls += 1
+        try:
+            answer = answers.get(timeout=HEAD_START if remaining_urls else None)
+        except queue.Empty:
+            continue
+        open_calls -= 1
+        if isinstance(answer, Exception):
+            raise answer
+        yield answer
+
+
+def _optional(client: Client, path: str, errors: list[str]) -> tuple[t.Mapping[str, t.Any] | None, str]:
+    """Read an optional endpoint. Return its data or None, and the error message if permission was denied.
+
+    Autopilot has no data right after an election, or if it is disabled. An internal error is added to `errors`.
+    """
+    try:
+        return client.get(path).data, ""
+    except NotFound:
+        return None, ""
+    except ApiError as exc:
+        if exc.status == 500:
+            errors.append(str(exc))
+        if exc.status in (400, 403, 405, 500):
+            return None, str(exc) if exc.status == 403 else ""  # the other errors are transient, or autopilot is off
+        raise
+
+
+def authorised(leader: Client, capability: str, *calls: str, certain: bool) -> None:
+    """Raise Forbidden unless the token has `capability` on each of the paths `calls` below sys/storage/raft.
+
+    A token without the `default` policy cannot query its capabilities. With `certain`, such a token is tested by
+    reading the Raft configuration instead, which fails if the token is invalid.
+    """
+    needs = {f"{RAFT}/{call}": (capability,) for call in calls}
+    is_confirmed = capabilities.check(leader, needs)
+    if certain and not is_confirmed:
+        leader.get(f"{RAFT}/configuration")

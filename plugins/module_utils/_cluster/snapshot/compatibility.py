@@ -1,0 +1,92 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""Checks that a snapshot can be restored into a cluster. Each check raises Refused before anything is sent."""
+
+from __future__ import annotations
+
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import Refused
+from ansible_collections.holdfast.raft.plugins.module_utils._base.products import HOLDFAST, OPENBAO, VAULT, Product
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot.metadata import SnapshotContents
+
+SHAMIR = "shamir"
+OTHER_KEY = (
+    "{} was sealed with another key of {} than {} has, so no server could be unsealed with it, even with force; "
+    "nothing was changed. Restore it into servers whose seal stanza names that cluster's key. If the playbook build "
+    "generated that key, copy it to previous.seal.key in holdfast_secrets_dir, run the playbook build, and restore "
+    "again"
+)
+
+
+def needs_conversion(source: Product | None, target: Product | None) -> bool:
+    """Return whether `target` can read a snapshot of `source` only after a conversion."""
+    if source is None or target is None or source == target:
+        return False
+    return (source, target) != (VAULT, OPENBAO)
+
+
+def check_product(contents: SnapshotContents, url: str, target: Product | None) -> None:
+    """Refuse a snapshot that the target product cannot read. Between products, only Vault to OpenBao works."""
+    source = contents.product
+    if source is None:
+        raise Refused(
+            f"{contents.path} cannot be identified as a snapshot of holdfast, OpenBao or Vault: it has no mount table. "
+            "Nothing was sent; use a snapshot that a running cluster has saved"
+        )
+    if target is None:
+        raise Refused(
+            f"{url} does not say whether it is holdfast, OpenBao or Vault. Nothing was sent; check it with the "
+            "playbook status"
+        )
+    if not needs_conversion(source, target):
+        return
+    if target == HOLDFAST:
+        raise Refused(
+            f"{contents.path} is a snapshot of OpenBao or Vault, and {url} is a holdfast node, which does not read "
+            "their layout: every token would be refused after it, for good. Nothing was sent; restore it into a "
+            "cluster of OpenBao or Vault"
+        )
+    if source == HOLDFAST:
+        raise Refused(
+            f"{contents.path} is a snapshot of holdfast, and {url} is not a holdfast node: it would seal itself for "
+            "good. Nothing was sent; restore it into a cluster of holdfast"
+        )
+    raise Refused(
+        f"{contents.path} is a snapshot of OpenBao, and {url} is Vault, which cannot read its mount tables: every "
+        "secrets engine and auth method would be lost. Nothing was sent; restore it into a cluster of OpenBao"
+    )
+
+
+def check_seal(contents: SnapshotContents, url: str, seal_type: str) -> None:
+    """Refuse a snapshot with a different seal type, which no server could unseal.
+
+    `seal_type` is the server's, or "" if unknown.
+    """
+    if seal_type and seal_type != contents.seal_type:
+        needed = "no seal stanza" if contents.seal_type == SHAMIR else "the seal stanza of that cluster"
+        raise Refused(
+            f"{contents.path} is from a cluster with {_named(contents.seal_type)}, and {url} has {_named(seal_type)}: "
+            "every server would seal itself, and none could be unsealed. Nothing was sent; restore it into new servers "
+            f"whose configuration has {needed}"
+        )
+
+
+def check_place(contents: SnapshotContents, url: str, same_cluster: bool) -> None:
+    """Refuse another OpenBao or Vault cluster's snapshot.
+
+    Restoring it revokes that cluster's leases and rotates its passwords.
+
+    A snapshot that does not identify its cluster is accepted.
+    """
+    if contents.origin and not same_cluster:
+        raise Refused(
+            f"{contents.path} is not known to come from the cluster that {url} belongs to. After the restore, this "
+            "cluster would act as the original: within seconds it revokes the original's leases and changes its "
+            "passwords, in the real databases and clouds. Nothing was sent. If the original cluster is gone, or these "
+            "servers can reach neither it nor those systems, set take_over (in the playbook: holdfast_take_over=true)"
+        )
+
+
+def _named(seal_type: str) -> str:
+    return "unseal keys" if seal_type == SHAMIR else f"the seal {seal_type}"

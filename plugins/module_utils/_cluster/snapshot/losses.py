@@ -1,0 +1,195 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""The revocations, CAs and transit key versions that a restore undoes. This module does no I/O.
+
+The names of records show revocations and new keys. Versions, revoked issuers and the paths of mounts need the unseal
+keys.
+"""
+
+from __future__ import annotations
+
+import collections
+import contextlib
+import dataclasses
+import re
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._base.text import shortened
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot.metadata import SnapshotContents
+
+MOUNT_TABLE = re.compile(rb"core/(local-)?mounts(/.+)?")
+RECORD = re.compile(
+    rb"(?:namespaces/[^/]+/)?logical/(?P<mount>[^/]+)/"
+    rb"(?P<kind>revoked(?=/[0-9a-f:-]+$)|policy|archive|config/issuer|config(?=/ca_private_key$))/(?P<name>[^/]+)"
+)
+MAX_NAMES = 50  # In a message.
+UNKNOWN = (
+    "it is unknown which revocations of certificates and which transit key versions the restore undoes, because {}. If "
+    "you use PKI or transit, repeat the revocations since then, and expect newer ciphertexts not to decrypt"
+)
+
+
+class KeyRecords(SnapshotContents):
+    """The records of PKI, SSH and transit mounts in one state.
+
+    `mounts` has their storage keys by mount UUID, kind and name.
+    """
+
+    folders = (b"core/", b"logical/", b"namespaces/")
+
+    def __init__(self, path: str) -> None:
+        super().__init__(path)
+        self.mounts: dict[str, dict[str, dict[str, bytes]]] = collections.defaultdict(
+            lambda: collections.defaultdict(dict)
+        )
+        self._keyring: dict[bytes, bytes] = {}
+
+    def _keeps(self, key: bytes) -> bool:
+        if key.startswith(b"core/"):
+            return super()._keeps(key) or bool(MOUNT_TABLE.fullmatch(key))
+        match = RECORD.fullmatch(key)
+        return match is not None and match["kind"] in (b"policy", b"config/issuer", b"config")
+
+    def entry(self, key: bytes, value: bytes) -> None:
+        if match := RECORD.fullmatch(key):
+            mount, kind, name = (part.decode("utf-8", "replace") for part in match.groups())
+            self.mounts[mount][kind][name] = key
+        if match or key.startswith(b"core/"):
+            super().entry(key, value)
+
+    def unlock(self, key_sets: t.Iterable[t.Sequence[str]], seal_keys: t.Sequence[bytes]) -> None:
+        """Make the records readable, if one of the sets of unseal keys or a static seal key opens them."""
+        for shares in key_sets:
+            if self._keyring or not self.provable:
+                return
+            with contextlib.suppress(RaftError):
+                self._keyring = self.keyring(shares, seal_keys)
+
+    def read(self, key: bytes) -> dict[str, t.Any]:
+        """Return a record, which is empty if it cannot be read."""
+        return self.document(key, self._keyring)
+
+    def encrypted(self, key: bytes) -> bytes:
+        """Return a record as it is stored, or b"" if it is missing."""
+        return self._values.get(key, b"")
+
+    def table(self) -> dict[str, t.Mapping[str, t.Any]]:
+        """Return the mounts that can be read, by UUID."""
+        records = [self.read(key) for key in self._values if MOUNT_TABLE.fullmatch(key)]
+        mounts = {}
+        for record in records:
+            for entry in record.get("entries") or [record]:
+                if "uuid" in entry:
+                    mounts[entry["uuid"]] = entry
+        return mounts
+
+
+@dataclasses.dataclass
+class Losses:
+    """The warnings about a restore, and all serial numbers that it makes valid again, by mount."""
+
+    warnings: list[str] = dataclasses.field(default_factory=list)
+    revocations: dict[str, list[str]] = dataclasses.field(default_factory=dict)
+
+    @classmethod
+    def unknown(cls, reason: str) -> Losses:
+        """Return the result for states that could not be compared."""
+        return cls([UNKNOWN.format(reason)])
+
+    def add(self, effect: str, items: t.Sequence[str], advice: str) -> None:
+        """Add a warning, unless there are no items."""
+        if items:
+            self.warnings.append(f"the restore {effect}: {shortened(items, MAX_NAMES)}. {advice}")
+
+
+def compare(present: KeyRecords, restored: KeyRecords) -> Losses:
+    """Return what is lost if the state `restored` replaces `present`."""
+    losses = Losses()
+    table = present.table()
+    for uuid, records in sorted(present.mounts.items()):
+        mount = table.get(uuid, {})
+        if mount and mount.get("type") not in ("pki", "ssh", "transit"):
+            continue
+        path = mount.get("path") or f"the mount with the UUID {uuid}"
+        if serials := sorted(_serials(present, uuid) - _serials(restored, uuid)):
+            losses.revocations[path] = serials
+        losses.add(
+            f"undoes revocations in {path}",
+            serials,
+            "Write each serial_number to the mount's path revoke again, or the certificate itself if it is newer than "
+            "the snapshot",
+        )
+        ca_losses: list[str] = []
+        for name, key in {**records["config/issuer"], **records["config"]}.items():
+            ca_losses += _ca(name, key, present, restored)
+        losses.add(
+            f"undoes changes of CAs in {path}",
+            ca_losses,
+            "Revoke such an issuer again. Replace a lost CA, or restore the state from before this restore to get it "
+            "back",
+        )
+        key_losses: list[str] = []
+        for name, key in records["policy"].items():
+            if mount or name in records["archive"]:  # An unknown mount may be KV with a folder named policy.
+                key_losses += _transit_key(name, key, present, restored)
+        losses.add(
+            f"undoes changes of transit keys in {path}",
+            key_losses,
+            "Only the state from before this restore can decrypt what a lost version has encrypted, so keep a "
+            "snapshot of it. A new rotation gives the same number to another key",
+        )
+    return losses
+
+
+def _serials(state: KeyRecords, mount: str) -> set[str]:
+    return {name.replace("-", ":") for name in state.mounts[mount]["revoked"]}
+
+
+def _ca(name: str, key: bytes, present: KeyRecords, restored: KeyRecords) -> t.Iterator[str]:
+    """Describe what a restore does to an issuer or an SSH CA."""
+    current = present.read(key)
+    earlier = restored.read(key)
+    label = "the SSH CA" if name == "ca_private_key" else f"the issuer {current.get('name') or name}"
+    is_replaced = current and earlier and current.get("key") != earlier.get("key")
+    if is_replaced or not restored.encrypted(key):
+        yield f"{label} is lost"
+    elif not (current and earlier) and present.encrypted(key) != restored.encrypted(key):
+        yield f"{label} may have been revoked or replaced (no given key decrypts its record)"
+    elif earlier and current.get("revoked") and not earlier.get("revoked"):
+        yield f"{label} is no longer revoked"
+
+
+def _transit_key(name: str, key: bytes, present: KeyRecords, restored: KeyRecords) -> t.Iterator[str]:
+    """Describe what a restore does to a transit key."""
+    if present.encrypted(key) == restored.encrypted(key):
+        return
+    current = present.read(key)
+    earlier = restored.read(key)
+    if _is_recreated(current, earlier) or not restored.encrypted(key):
+        yield f"{name} loses all versions"
+        return
+    if not current or not earlier:
+        yield f"{name} may lose versions (no given key decrypts its record)"
+        return
+    first_lost = earlier.get("latest_version", 0) + 1
+    last_lost = current.get("latest_version", 0)
+    if first_lost == last_lost:
+        yield f"{name} loses version {last_lost}"
+    elif first_lost < last_lost:
+        yield f"{name} loses versions {first_lost} to {last_lost}"
+    if earlier.get("min_decryption_version", 0) < current.get("min_decryption_version", 0):
+        yield f"{name} loses its min_decryption_version of {current['min_decryption_version']}"
+
+
+def _is_recreated(current: t.Mapping[str, t.Any], earlier: t.Mapping[str, t.Any]) -> bool:
+    """Return whether two records of a transit key show that another key has taken its name."""
+    current_versions = current.get("keys") or {}
+    earlier_versions = earlier.get("keys") or {}
+    for number in current_versions:
+        if number in earlier_versions:
+            if current_versions[number].get("hmac_key") != earlier_versions[number].get("hmac_key"):
+                return True
+    return bool(0 < current.get("latest_version", 0) < earlier.get("latest_version", 0))

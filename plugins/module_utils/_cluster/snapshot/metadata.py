@@ -1,0 +1,449 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""Inspection of a snapshot's state: its product, the number of its unseal keys, and whether given keys decrypt it.
+
+`state.bin` is a sequence of records. Each is a varint length followed by the protobuf `{string key = 1; bytes value =
+2; bool seal_wrap = 3}`. Keys are plaintext. Values are encrypted, except for `core/seal-config`.
+"""
+
+from __future__ import annotations
+
+import base64
+import gzip
+import hashlib
+import json
+import traceback
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import ArchiveError, MissingLibrary, Refused
+from ansible_collections.holdfast.raft.plugins.module_utils._base.products import HOLDFAST, OPENBAO, VAULT, Product
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.key_sources import share_bytes
+
+SEAL_CONFIG = b"core/seal-config"
+ROOT_KEY = b"core/hsm/barrier-unseal-keys"
+# Written once at initialisation, so its ciphertext is the same in all snapshots of a cluster and unique to that
+# cluster.
+ORIGIN = b"core/cluster/local/info"
+RECOVERY_KEY = b"core/recovery-key"  # The secret that the recovery keys are shares of, encrypted by the seal.
+KEYRING = b"core/keyring"
+LEADER_LOCK = b"core/lock"
+AUDIT_TABLES = (b"core/audit", b"core/local-audit")
+KEPT = (SEAL_CONFIG, ROOT_KEY, ORIGIN, RECOVERY_KEY, KEYRING, *AUDIT_TABLES)
+# Field numbers of a protobuf BlobInfo, and of the KeyInfo in it.
+CIPHERTEXT = 1
+IV = 2
+KEY_INFO = 5
+KEY_ID = 3
+KEK_SIZE = 32
+MAX_RECORD = 64 << 20
+# Only Vault, and the first versions of OpenBao, keep a mount table in one record.
+WHOLE_TABLES = (b"core/mounts", b"core/local-mounts", b"core/auth", b"core/local-auth")
+# OpenBao and Vault write these at their first start, and holdfast never does.
+NOT_HOLDFAST = (b"core/versions/", b"core/wrapping/jwtkey", b"core/master")
+
+
+class SnapshotContents:
+    """A streaming parser of `state.bin` that collects the records needed to check a restore."""
+
+    folders: tuple[bytes, ...] = (b"core/",)  # Records elsewhere are skipped.
+
+    def __init__(self, path: str) -> None:
+        self.path = path
+        self._rest = b""
+        self._names: set[bytes] = set()
+        self._values: dict[bytes, bytes] = {}
+        self._legible = True
+
+    def feed(self, piece: bytes) -> None:
+        """Parse the next chunk of `state.bin`, which may have any size.
+
+        Raises ArchiveError if it is not a valid sequence of records.
+        """
+        data = self._rest + piece
+        position = 0
+        while True:
+            head = _varint(data, position)
+            if head is None:
+                break
+            size, start = head
+            if size > MAX_RECORD:
+                raise self._damaged()
+            if start + size > len(data):
+                break
+            self._record(data, start, start + size)
+            position = start + size
+        self._rest = data[position:]
+
+    def glance(self, piece: bytes) -> None:
+        """Parse the next chunk of a snapshot's `state.bin` like `feed`.
+
+        If it is unreadable, discard the collected values instead of raising.
+        """
+        if self._legible:
+            try:
+                self.feed(piece)
+            except ArchiveError:
+                self._legible = False
+                self._values.clear()
+
+    def finish(self) -> None:
+        """Raise ArchiveError if the last record is truncated, or if the seal configuration is missing or invalid."""
+        if self._rest:
+            raise self._damaged()
+        if SEAL_CONFIG not in self._values:
+            raise ArchiveError(f"{self.path} contains no core/seal-config: no server could be unsealed with this state")
+        self._counts()
+
+    @property
+    def product(self) -> Product | None:
+        """Return the product that wrote the snapshot, or None if the names of its storage keys do not show it."""
+        if self._names.intersection(WHOLE_TABLES):
+            return VAULT
+        if not any(name.startswith(b"core/mounts/") for name in self._names):
+            return None
+        if any(name.startswith(NOT_HOLDFAST) for name in self._names):
+            return OPENBAO
+        return HOLDFAST
+
+    @property
+    def origin(self) -> str:
+        """Return a hash that identifies the cluster that the state came from, or "" if it is unknown."""
+        return hashlib.sha256(self._values[ORIGIN]).hexdigest() if ORIGIN in self._values else ""
+
+    @property
+    def has_leader_lock(self) -> bool:
+        """Return whether the state names the server that was its cluster's leader."""
+        return LEADER_LOCK in self._names
+
+    @property
+    def provable(self) -> bool:
+        """Return whether unseal keys can be tested, which needs the seal configuration and the encrypted root key."""
+        return SEAL_CONFIG in self._values and ROOT_KEY in self._values
+
+    @property
+    def seal_type(self) -> str:
+        """Return `shamir`, or the type of the auto-unseal mechanism."""
+        return str(self._config().get("type") or "shamir")
+
+    @property
+    def threshold(self) -> int:
+        """Return the number of unseal keys that are needed to unseal the snapshot's data, or 0 with auto-unseal."""
+        return self._counts()[0]
+
+    @property
+    def shares(self) -> int:
+        """Return the total number of unseal keys, or 0 with auto-unseal."""
+        return self._counts()[1]
+
+    def prove(self, shares: t.Sequence[str]) -> list[str]:
+        """Verify that `shares` decrypt the root key, and return as many as the threshold requires, in base64.
+
+        Raises Refused if they are too few, malformed or from another cluster. They are returned unchanged if they
+        cannot be tested: with auto-unseal, and with very old Vault versions that did not store this key.
+        """
+        if self.seal_type != "shamir" or ROOT_KEY not in self._values:
+            return list(shares)
+        parts = list(dict.fromkeys(self._decoded(number, share) for number, share in enumerate(shares, 1)))
+        if len(parts) < self.threshold:
+            raise Refused(
+                f"{self.path} needs {self.threshold} different unseal keys and {len(parts)} were given; nothing was "
+                f"sent. {KEYS_ADVICE}"
+            )
+        parts = parts[: self.threshold]
+        if _decrypted(self._combined(parts), self._values[ROOT_KEY]) is None:
+            raise Refused(
+                f"the unseal keys given do not open {self.path}: it was saved from another cluster, or before a rekey; "
+                f"nothing was sent. {KEYS_ADVICE}"
+            )
+        return [base64.b64encode(part).decode() for part in parts]
+
+    def _combined(self, parts: t.Sequence[bytes]) -> bytes:
+        """Return the key that the decoded unseal keys are shares of."""
+        if self.threshold == 1:
+            return parts[0]
+        return combine(parts)
+
+    @property
+    def seal_key_id(self) -> str:
+        """Return the ID of the seal key that protects the root key."""
+        return _field(_field(self._values.get(ROOT_KEY, b""), KEY_INFO), KEY_ID).decode("utf-8", "replace")
+
+    def opens_with_seal_key(self, seal_key: bytes) -> bool:
+        """Return True if this static seal key decrypts the root key."""
+        return _decrypted(seal_key, self._values.get(ROOT_KEY, b"")) is not None
+
+    def accepts(self, shares: t.Sequence[str], seal_keys: t.Sequence[bytes]) -> bool | None:
+        """Return whether `shares` are the snapshot's unseal keys or recovery keys, or None if that cannot be tested.
+
+        Recovery keys can be tested only if `seal_keys` includes the snapshot's static seal key.
+        """
+        if self.seal_type == "shamir":
+            if ROOT_KEY not in self._values:
+                return None
+            try:
+                return bool(self.prove(shares))
+            except Refused:
+                return False
+        secret = self._recovery_key(seal_keys)
+        if secret is None:
+            return None
+        parts = _distinct_parts(shares)
+        if parts == [secret]:
+            return True
+        sizes = {len(part) for part in parts}
+        return sizes == {len(secret) + 1} and combine(parts) == secret
+
+    def has_recovery_keys_of(self, other: SnapshotContents, seal_keys: t.Sequence[bytes]) -> bool:
+        """Return True if this snapshot and `other` have the same recovery keys.
+
+        Their records are decrypted with `seal_keys` if possible, because a new seal key changes the ciphertext.
+        """
+        key = self._recovery_key(seal_keys) or self._values.get(RECOVERY_KEY, b"")
+        other_key = other._recovery_key(seal_keys) or other._values.get(RECOVERY_KEY, b"")
+        return key == other_key
+
+    def audit_entries(self, shares: t.Sequence[str], seal_keys: t.Sequence[bytes]) -> list[dict[str, t.Any]] | None:
+        """Return the stored audit devices, or None if neither the unseal keys nor a static seal key decrypts them."""
+        keyring = self.keyring(shares, seal_keys)
+        if not keyring:
+            return None
+        tables = [self.document(name, keyring) for name in AUDIT_TABLES if name in self._values]
+        entries: list[dict[str, t.Any]] = []
+        for table in tables:
+            if "entries" not in table:
+                return None
+            entries += table["entries"] or ()
+        return entries
+
+    def keyring(self, shares: t.Sequence[str], seal_keys: t.Sequence[bytes]) -> dict[bytes, bytes]:
+        """Return the barrier's keys by term, or none if neither the unseal keys nor a static seal key opens them."""
+        keys = list(seal_keys)
+        parts = _distinct_parts(shares)[: self.threshold]
+        sizes = {len(part) for part in parts}
+        if len(sizes) == 1 and parts[0]:
+            keys.append(self._combined(parts))
+        stored = self._decrypt_with_any(ROOT_KEY, keys) or b""
+        try:
+            root_key = base64.b64decode(json.loads(stored)[0])
+            keyring = json.loads(self._opened(KEYRING, root_key))
+            return {key["Term"].to_bytes(4, "big"): base64.b64decode(key["Value"]) for key in keyring["Keys"]}
+        except (LookupError, ValueError):
+            return {}
+
+    def document(self, name: bytes, keyring: t.Mapping[bytes, bytes]) -> dict[str, t.Any]:
+        """Return the JSON object in a collected record, or an empty one if it is missing or cannot be decrypted."""
+        try:
+            term = self._values[name][:4]
+            text = self._opened(name, keyring[term])
+            if text.startswith(b"G"):
+                text = gzip.decompress(text[1:])
+            document = json.loads(text)
+        except (LookupError, ValueError):
+            return {}
+        return document if isinstance(document, dict) else {}
+
+    def _opened(self, name: bytes, key: bytes) -> bytes:
+        """Decrypt a record of the barrier, or return b"".
+
+        It starts with the key's term and a version. Version 2 authenticates the name.
+        """
+        record = self._values[name]
+        associated_data = name if record[4] == 2 else None
+        return _aes_gcm(key, record[5:], associated_data) or b""
+
+    def _recovery_key(self, seal_keys: t.Sequence[bytes]) -> bytes | None:
+        return self._decrypt_with_any(RECOVERY_KEY, seal_keys)
+
+    def _decrypt_with_any(self, name: bytes, keys: t.Sequence[bytes]) -> bytes | None:
+        """Decrypt a record that the seal protects with the first key that fits, or return None."""
+        for key in keys:
+            if plaintext := _decrypted(key, self._values.get(name, b"")):
+                return plaintext
+        return None
+
+    def _decoded(self, number: int, share: str) -> bytes:
+        size = KEK_SIZE if self.threshold == 1 else KEK_SIZE + 1
+        part = share_bytes(share)
+        if part and len(part) == size and (self.threshold == 1 or part[-1]):
+            return part
+        raise Refused(
+            f"number {number} of the unseal keys given is not a share for the snapshot {self.path}: {size} bytes in "
+            f"hexadecimal or base64 are expected (decrypt PGP-encrypted shares first); nothing was sent. {KEYS_ADVICE}"
+        )
+
+    def _record(self, data: bytes, start: int, stop: int) -> None:
+        has_short_key = data[start : start + 1] == b"\x0a" and data[start + 1] < 0x80
+        if has_short_key and not data.startswith(self.folders, start + 2):
+            return  # a short key in another folder, as nearly all are
+        key = value = b""
+        position = start
+        while position < stop:
+            tag, position = self._number(data, position, stop)
+            size, position = self._number(data, position, stop)
+            if tag == 0x18:  # seal_wrap, a varint
+                continue
+            if tag not in (0x0A, 0x12) or position + size > stop:
+                raise self._damaged()
+            if tag == 0x0A:
+                key = data[position : position + size]
+            elif self._keeps(key):
+                value = data[position : position + size]
+            position += size
+        if key.startswith(self.folders):
+            self.entry(key, value)
+
+    def _keeps(self, key: bytes) -> bool:
+        return key in KEPT
+
+    def entry(self, key: bytes, value: bytes) -> None:
+        """Record one key in `folders` with its value.
+
+        Database dumps call this directly, because they have no `state.bin`.
+        """
+        self._names.add(key)
+        if value and self._keeps(key):
+            self._values[key] = value
+
+    def _number(self, data: bytes, position: int, stop: int) -> tuple[int, int]:
+        decoded = _varint(data, position)
+        if decoded is None or decoded[1] > stop:
+            raise self._damaged()
+        return decoded
+
+    def _damaged(self) -> ArchiveError:
+        return ArchiveError(f"{self.path} is not a snapshot of a secret store: state.bin cannot be read")
+
+    def _config(self) -> dict[str, t.Any]:
+        try:
+            config = json.loads(self._values[SEAL_CONFIG])
+        except ValueError:
+            config = None
+        if not isinstance(config, dict):
+            raise ArchiveError(f"{self.path} contains a core/seal-config that cannot be read")
+        return config
+
+    def _counts(self) -> tuple[int, int]:
+        config = self._config()
+        threshold = config.get("secret_threshold", 0)
+        shares = config.get("secret_shares", 0)
+        if self.seal_type != "shamir":
+            return 0, 0
+        are_integers = all(isinstance(number, int) and not isinstance(number, bool) for number in (threshold, shares))
+        if not are_integers or not 1 <= threshold <= shares <= 255:
+            raise ArchiveError(f"{self.path} contains a core/seal-config with impossible numbers of shares")
+        return threshold, shares
+
+
+KEYS_ADVICE = (
+    "Give the unseal keys of the cluster that the snapshot came from, with shares_file (in the playbook restore: "
+    "holdfast_restore_shares_file). Use the file that the build of that cluster wrote, or the one that a later rekey "
+    "saved."
+)
+
+
+def records(state: t.IO[bytes]) -> t.Iterator[tuple[bytes, bytes]]:
+    """Yield the encoded length and the content of each record in a `state.bin` that is known to be valid."""
+    length = b""
+    while byte := state.read(1):
+        length += byte
+        if head := _varint(length, 0):
+            yield length, state.read(head[0])
+            length = b""
+
+
+def _distinct_parts(shares: t.Sequence[str]) -> list[bytes]:
+    """Decode key shares and drop repetitions. An invalid share becomes b""."""
+    return list(dict.fromkeys(share_bytes(share) or b"" for share in shares))
+
+
+def combine(parts: t.Sequence[bytes]) -> bytes:
+    """Reconstruct a secret from Shamir shares, by interpolation at 0 over GF(2^8) with 0x11B.
+
+    The last byte of each share is its x coordinate. Shares that do not belong together give a wrong secret, not an
+    error.
+    """
+    secret = bytearray(len(parts[0]) - 1)
+    for part in parts:
+        weight = 1
+        for other in parts:
+            if other is not part:
+                weight = multiply(weight, multiply(other[-1], _inverse(other[-1] ^ part[-1])))
+        for index in range(len(secret)):
+            secret[index] ^= multiply(part[index], weight)
+    return bytes(secret)
+
+
+def multiply(a: int, b: int) -> int:
+    """Multiply two elements of GF(2^8)."""
+    product = 0
+    while b:
+        if b & 1:
+            product ^= a
+        a = a << 1 ^ (0x11B if a & 0x80 else 0)
+        b >>= 1
+    return product
+
+
+def _inverse(a: int) -> int:
+    """Return the inverse of `a` in GF(2^8), computed as a^254.
+
+    Returns 0 for 0, which occurs if two shares have the same x.
+    """
+    result = 1
+    for _round in range(7):
+        a = multiply(a, a)
+        result = multiply(result, a)
+    return result
+
+
+def _decrypted(key: bytes, blob: bytes) -> bytes | None:
+    """Decrypt a BlobInfo with AES-GCM.
+
+    Return None for a wrong key. The Shamir seal puts the IV before the ciphertext.
+    """
+    return _aes_gcm(key, _field(blob, IV) + _field(blob, CIPHERTEXT), None)
+
+
+def _aes_gcm(key: bytes, sealed: bytes, associated: bytes | None) -> bytes | None:
+    """Decrypt an IV and the ciphertext that follows it. Return None for a wrong key."""
+    try:
+        from cryptography.exceptions import InvalidTag  # pylint: disable=import-outside-toplevel
+        from cryptography.hazmat.primitives.ciphers.aead import AESGCM  # pylint: disable=import-outside-toplevel
+    except ImportError:
+        raise MissingLibrary("cryptography", traceback.format_exc()) from None
+    try:
+        return bytes(AESGCM(key).decrypt(sealed[:12], sealed[12:], associated))
+    except (InvalidTag, ValueError):
+        return None
+
+
+def _field(blob: bytes, wanted: int) -> bytes:
+    """Return the bytes of a protobuf field, or b"" if it is missing."""
+    position = 0
+    while position < len(blob):
+        tag = _varint(blob, position)
+        number = _varint(blob, tag[1]) if tag else None
+        if tag is None or number is None:
+            break
+        field_number, wire_type = divmod(tag[0], 8)
+        size, position = number
+        if wire_type == 2:
+            if field_number == wanted:
+                return blob[position : position + size]
+            position += size
+        elif wire_type != 0:
+            break
+    return b""
+
+
+def _varint(data: bytes, position: int) -> tuple[int, int] | None:
+    """Decode a varint. Return its value and the next position, or None if it is truncated."""
+    value = shift = 0
+    for index in range(position, min(position + 10, len(data))):
+        value |= (data[index] & 0x7F) << shift
+        if data[index] < 0x80:
+            return value, index + 1
+        shift += 7
+    return None

@@ -1,0 +1,193 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""The node during an adoption, and while one is undone. Both use the restart and the rollback of any other node.
+
+The stage of a host follows from its unit file and its process, so an interrupted run can be repeated.
+"""
+
+from __future__ import annotations
+
+import typing as t
+
+from ansible.module_utils.basic import AnsibleModule
+
+from ansible_collections.holdfast.raft.plugins.module_utils._base import hcl
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError, Refused
+from ansible_collections.holdfast.raft.plugins.module_utils._base.results import Adoption, Inspection, Stage
+from ansible_collections.holdfast.raft.plugins.module_utils._features.adopt import comparison
+from ansible_collections.holdfast.raft.plugins.module_utils._features.adopt.old_server import DROP_INS, OldServer
+from ansible_collections.holdfast.raft.plugins.module_utils._features.adopt.setup import Setup
+from ansible_collections.holdfast.raft.plugins.module_utils._host import (
+    changes,
+    config,
+    conflicts,
+    facts,
+    replaced_unit,
+)
+from ansible_collections.holdfast.raft.plugins.module_utils._host.install_binary import CopiedProgram
+from ansible_collections.holdfast.raft.plugins.module_utils._host.installer import Server
+from ansible_collections.holdfast.raft.plugins.module_utils._host.instance import Node
+from ansible_collections.holdfast.raft.plugins.module_utils._host.service import Start
+from ansible_collections.holdfast.raft.plugins.module_utils._host.settings import read_environment
+
+
+class _TransferredNode(Node):
+    """A node that changes between another tool's unit and ours."""
+
+    def __init__(self, module: AnsibleModule, dry: bool) -> None:
+        super().__init__(module, dry)
+        if not self._systemd:
+            raise Refused("only a server that systemd runs can be adopted. Nothing was changed")
+        self._stage = self._find_stage()
+        self._old: OldServer | None = None
+
+    def _find_stage(self) -> Stage:
+        has_our_unit = conflicts.is_managed_unit(facts.text_of(self.paths.unit_file))
+        digest = self._service.running()
+        if not has_our_unit:
+            return "switching" if digest else "old"
+        if not replaced_unit.origin(self.paths):
+            return "managed"
+        return "switching" if digest == "" else "adopted"
+
+    def _installer(self) -> Server:
+        has_release_file = self.options["_given"]["release"][3]
+        return super()._installer() if has_release_file else CopiedProgram(self._module, self.prefix)
+
+    def _setup(self, configuration: str, environment: t.Mapping[str, str]) -> Setup:
+        """Return the settings of a server that our unit runs."""
+        setup = Setup.of(self.kind, hcl.parse(configuration), environment)
+        setup.unit = {name: " ".join(values) for name, values in config.unit_settings(self.options).items()}
+        setup.unit.update(User=self._account, Group=self._group())
+        return setup
+
+    def _read_old(self, report: Adoption, version: str) -> OldServer | None:
+        """Read the old server, whose program must have `version`. Add the obstacles to the report."""
+        try:
+            self._old = OldServer.read(*replaced_unit.read(self.paths, self._service.unit))
+        except RaftError as exc:
+            report["obstacles"].append(str(exc))
+            return None
+        if (self._old.setup.product, self._old.version) != (self.kind, version):
+            report["obstacles"].append(
+                f"its old program {self._old.program} is {self._old.setup.product.name} {self._old.version}, and must "
+                f"be {self.kind.name} {version}"
+            )
+        return self._old
+
+    def _unchanged(self, report: Adoption, change: str = "") -> Inspection:
+        """Return the result for a server that keeps its unit. `change` names the switch that it has completed."""
+        inspection = self.inspect()
+        if not inspection["running"] and not report["obstacles"] and inspection["has_data"]:
+            self.changes.do("start", self._service.again)
+        return {**inspection, "restart": False, "change": change, "adoption": report}
+
+    def _refuse(self, report: Adoption) -> None:
+        """Raise Refused for an obstacle that has appeared since the plan. The plan lists those of all hosts."""
+        if report["obstacles"] and not self.changes.dry:
+            raise Refused(f"this server keeps its unit, because {'; '.join(report['obstacles'])}")
+
+
+class AdoptingNode(_TransferredNode):
+    """A node whose restart replaces another tool's unit. Its rollback always restores that unit."""
+
+    def present(self, switch: bool, always: bool = False, starts: bool = True) -> Inspection:
+        report = Adoption(stage=self._stage, obstacles=[], differences=[], outdated=False)
+        start, texts = self._wanted()
+        if self._stage == "managed":
+            return self._unchanged(report)
+        if self._stage == "adopted":
+            report["outdated"] = self._service.running() not in (None, start.digest)
+            return self._unchanged(report, "adopt")
+        if old := self._read_old(report, self.options["_given"]["version"]):
+            wanted = self._setup(texts[self.paths.configuration], config.variables(self.options))
+            report["differences"] = comparison.differences(old.with_unknown_directives(), wanted)
+            report["obstacles"] += old.obstacles()
+            if self._stage == "old":
+                report["obstacles"] += old.process_obstacles(self._service.pid)
+        if self._service.altered:
+            report["obstacles"].append(DROP_INS)
+        self._refuse(report)
+        try:
+            inspection = super().present(switch, always, starts)
+        except Refused as exc:
+            if not self.changes.dry:
+                raise
+            report["obstacles"].append(str(exc).replace(". Nothing was changed", ""))
+            return self._unchanged(report)
+        return {**inspection, "change": "adopt", "pending_diff": [], "adoption": report}
+
+    def previous(self) -> Inspection:
+        if self._stage in ("adopted", "switching"):
+            self.changes.do("back", self._roll_back)
+        return self.inspect()
+
+    def _conflict(self) -> str:
+        return ""  # The unit, the data and the ports are those of the old server.
+
+    def _installed_texts(self, texts: t.Mapping[str, str]) -> t.Mapping[str, str]:
+        return texts  # The comparison proves that the seal and the audit devices stay the same.
+
+    def _previous_version(self) -> str:
+        return self._server.name
+
+    def _archive(self) -> str:
+        if isinstance(self._server, CopiedProgram) and self._old and self.options["_given"].get("supervisor"):
+            return self._old.program
+        return super()._archive()
+
+    def _back_up(self, texts: t.Mapping[str, str]) -> None:
+        """Do nothing, because writing our unit records the old one."""
+
+    def _prepare_restart(self, start: Start, texts: t.Mapping[str, str]) -> None:
+        self._write_change(texts)
+        self._process.check(start)
+
+    def _switch(self, start: Start, texts: t.Mapping[str, str]) -> None:
+        super()._switch(start, texts)
+        if not self._service.enabled:
+            self._service.start(start)
+
+    def _restore(self) -> bool:
+        has_old_unit = replaced_unit.restore(self.paths)
+        self._remove_logrotate_file()
+        return has_old_unit
+
+
+class ReturningNode(_TransferredNode):
+    """A node whose restart restores the unit from before its adoption. Once that runs, our files are removed."""
+
+    def present(self, switch: bool, always: bool = False, starts: bool = True) -> Inspection:
+        report = Adoption(stage=self._stage, obstacles=[], differences=[], outdated=False)
+        if self._stage == "old" and not replaced_unit.is_foreign(self._service.unit):
+            report["obstacles"].append(f"it has no unit {self.paths.unit}. Take it out of the inventory")
+        elif self._stage == "old":
+            self._check_stopped()
+            self._remove_logrotate_file()
+            self._remove_installation()
+        if self._stage in ("old", "managed"):
+            return self._unchanged(report)
+        version = self._previous_version().partition("-")[2] or self.options["_given"]["version"]
+        if old := self._read_old(report, version):
+            environment = read_environment([self.paths.environment])
+            installed = self._setup(facts.text_of(self.paths.configuration), environment)
+            report["differences"] = comparison.differences(installed, old.setup)
+        self._refuse(report)
+        if not (always or switch):
+            return {**self._unchanged(report, "undo"), "restart": True}
+        inspection = self.inspect()
+        start, _texts = self._wanted()
+        self.changes.do("restart", lambda: self._switch(start, {}))
+        return {**inspection, "restart": False, "change": "undo", "adoption": report}
+
+    def _previous_version(self) -> str:
+        return facts.Installed.below(self.prefix).current
+
+    def _back_up(self, texts: t.Mapping[str, str]) -> None:
+        changes.keep(self.paths.kept, [self.paths.unit_file], self._backup_id)
+
+    def _prepare_restart(self, start: Start, texts: t.Mapping[str, str]) -> None:
+        if not replaced_unit.restore(self.paths):
+            raise RaftError(f"the record of its old unit is missing from {self.paths.before_adoption}")

@@ -1,0 +1,210 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""Reading of the server that another tool has installed, from its unit and its files."""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import glob
+import grp
+import os
+import pwd
+import re
+import shutil
+import subprocess
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._base import hcl
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._base.products import KINDS, Product
+from ansible_collections.holdfast.raft.plugins.module_utils._features.adopt import needs, unit
+from ansible_collections.holdfast.raft.plugins.module_utils._features.adopt.setup import Setup
+from ansible_collections.holdfast.raft.plugins.module_utils._host import facts
+from ansible_collections.holdfast.raft.plugins.module_utils._host.account import switch_to
+from ansible_collections.holdfast.raft.plugins.module_utils._host.next_start.launch import PROGRAM
+from ansible_collections.holdfast.raft.plugins.module_utils._host.settings import Settings, read_environment
+
+VERSION_TIMEOUT_S = 30
+SYSTEMD_PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
+# The flags that override the setting of the same name.
+FLAGS = ("log-file", "log-format", "log-level", "log-rotate-bytes", "log-rotate-duration", "log-rotate-max-files")
+CLOCK_TOLERANCE_S = 1.0
+RESTART_FIRST = "Run the playbook rolling_restart with the old inventory first"
+DROP_INS = "its unit has drop-in files, which would also apply to ours. Merge them into the unit"
+
+
+@dataclasses.dataclass
+class OldServer:
+    """A server as its unit would start it. `files` are all that it reads then, and `command` is its command line."""
+
+    directives: unit.Directives = dataclasses.field(repr=False)
+    command: list[str]
+    files: list[str]
+    environment: dict[str, str] = dataclasses.field(repr=False)
+    version: str
+    setup: Setup
+
+    @classmethod
+    def read(cls, unit_file: str, unit_text: str) -> OldServer:
+        """Read a server. Raise RaftError if its unit or its configuration is not understood."""
+        directives = unit.parse(unit_text)
+        if "ExecStart" not in directives:
+            raise RaftError(f"its unit {unit_file or 'file'} is missing, or starts nothing. Check the unit's name")
+        environment_files = _environment_files(directives)
+        environment = {**unit.variables(directives), **read_environment(environment_files)}
+        program, *arguments = unit.command(directives, environment)
+        program = shutil.which(program, path=SYSTEMD_PATH) or program
+        if not PROGRAM.fullmatch(os.path.basename(program)) or arguments[:1] != ["server"]:
+            raise RaftError(
+                f"its unit starts {program}, and not `vault server` or `bao server`. A container or a wrapper cannot "
+                "be adopted"
+            )
+        user, group = _account(directives)
+        product, version = _identify(program, user)
+        working_directory = unit.last(directives, "WorkingDirectory").lstrip("-")
+        configuration_files, overrides = _read_flags(arguments[1:], working_directory)
+        setup = Setup.of(product, _read_configuration(configuration_files), environment)
+        setup.settings.update(overrides)
+        _complete_storage(setup)
+        own_paths = {program, *configuration_files, *map(os.path.dirname, configuration_files)}
+        directives = unit.without_conditions(directives, own_paths)
+        setup.unit = {**needs.unit_settings(setup, directives), "User": user.pw_name, "Group": group}
+        files = [unit_file, *environment_files, *configuration_files]
+        return cls(directives, [program, *arguments], files, environment, version, setup)
+
+    @property
+    def program(self) -> str:
+        return self.command[0]
+
+    def with_unknown_directives(self) -> Setup:
+        """Return the setup with the directives that no inventory gets automatically."""
+        return dataclasses.replace(self.setup, unit={**self.setup.unit, **unit.unknown(self.directives)})
+
+    def obstacles(self) -> list[str]:
+        """Return the reasons why our unit could not run this server."""
+        errors = [*needs.hidden_paths(self.setup, self.directives), *needs.unsupported_settings(self.setup)]
+        if os.path.islink(self.files[0]):
+            errors.append(f"its unit {self.files[0]} is a symbolic link. Replace it with the file")
+        return errors
+
+    def process_obstacles(self, pid: int) -> list[str]:
+        """Return the reasons why the files may not describe the running process."""
+        if not pid:
+            return ["it is not running. Start and unseal it"]
+        errors = []
+        started = facts.start_time(pid) + CLOCK_TOLERANCE_S
+        for file in self.files:
+            if os.path.exists(file) and os.stat(file).st_mtime > started:
+                errors.append(f"{file} is newer than its process. {RESTART_FIRST}")
+        with contextlib.suppress(PermissionError):
+            if not os.path.samefile(f"/proc/{pid}/exe", self.program):
+                errors.append(f"its process runs another program than {self.program}. {RESTART_FIRST}")
+        if errors:
+            return errors
+        if facts.text_of(f"/proc/{pid}/cmdline").split("\0")[1:-1] != self.command[1:]:
+            errors.append(f"its process has other arguments than ExecStart gives it. {RESTART_FIRST}")
+        running = facts.environment_of_process(pid)
+        if changed := [name for name, value in self.environment.items() if running and running.get(name) != value]:
+            errors.append(
+                f"its process has other values for {', '.join(changed)} than were read from its files. Write each as "
+                'NAME="value" on one line'
+            )
+        return errors
+
+
+def _environment_files(directives: unit.Directives) -> list[str]:
+    files = []
+    for value in directives.get("EnvironmentFile", ()):
+        pattern = value.lstrip("-")
+        matches = sorted(glob.glob(pattern))
+        if "%" in pattern or (not matches and not value.startswith("-")):
+            raise RaftError(f"its environment file {pattern} was not found. Restore it, or correct the unit")
+        if pattern.startswith("/run/"):
+            raise RaftError(f"its environment file {pattern} is generated at each start, so it cannot be copied")
+        files += matches
+    return files
+
+
+def _account(directives: unit.Directives) -> tuple[pwd.struct_passwd, str]:
+    """Return the server's account, and the name of its group."""
+    user = unit.last(directives, "User") or "root"
+    try:
+        account = pwd.getpwuid(int(user)) if user.isdecimal() else pwd.getpwnam(user)
+        group = unit.last(directives, "Group") or str(account.pw_gid)
+        return account, grp.getgrgid(int(group)).gr_name if group.isdecimal() else group
+    except KeyError:
+        raise RaftError(f"its account {user} or its group does not exist permanently. Create it") from None
+
+
+def _identify(program: str, account: pwd.struct_passwd) -> tuple[Product, str]:
+    """Return the product and the version of an executable. The server's account runs it, because it may own it."""
+    try:
+        output = subprocess.run(  # pylint: disable=ansible-bad-function
+            [program, "version"],
+            env={"HOME": "/dev/null"},
+            cwd="/",
+            preexec_fn=switch_to(account.pw_uid, account.pw_gid),
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            timeout=VERSION_TIMEOUT_S,
+            check=False,
+        ).stdout.decode(errors="replace")
+    except (OSError, subprocess.SubprocessError):
+        raise RaftError(f"its program {program} is missing, or does not run. Install the same version again") from None
+    match = re.match(r"(OpenBao|Vault) v(\d[\w.+-]*)", output)
+    if not match:
+        raise RaftError(f"{program} is neither OpenBao nor Vault")
+    if "+" in match[2]:
+        raise RaftError(f"it runs {match[1]} {match[2]}. Enterprise and HSM builds cannot be adopted")
+    return KINDS[match[1]], match[2]
+
+
+def _read_flags(arguments: t.Sequence[str], directory: str) -> tuple[list[str], dict[str, str]]:
+    """Return the configuration files that a command line names, and the settings that it overrides."""
+    files: list[str] = []
+    overrides = {}
+    words = iter(arguments)
+    for word in words:
+        if not word.startswith("-"):  # The server reads no further flags. An empty variable at the end does no harm.
+            if word or any(words):
+                raise RaftError("its command has an argument that is not a flag, or an empty variable. Remove it")
+            break
+        flag, sign, value = word.lstrip("-").partition("=")
+        if flag != "config" and flag not in FLAGS:
+            raise RaftError(f"its command has the flag -{flag}, which our unit cannot pass on. Remove it")
+        if not sign:
+            value = next(words, "")
+        path = os.path.join("/", directory, value)
+        if flag != "config":
+            overrides[flag.replace("-", "_")] = value
+        elif os.path.isdir(path):
+            files += facts.configuration_files_in(path.rstrip("/"))
+        else:
+            files.append(path)
+    return list(dict.fromkeys(files)), overrides
+
+
+def _read_configuration(files: t.Sequence[str]) -> tuple[hcl.Item, ...]:
+    errors = [f"{file} is missing or unreadable" for file in files if not os.access(file, os.R_OK)]
+    settings = Settings.of_files("", files, {})
+    errors += settings.errors
+    if errors:
+        raise RaftError(f"its configuration cannot be read: {'; '.join(errors)}")
+    return settings.items
+
+
+def _complete_storage(setup: Setup) -> None:
+    """Add the node ID that the server has generated. Raise RaftError unless the data is in Raft."""
+    if not setup.raft or "ha_storage" in setup.settings:
+        raise RaftError(
+            "its storage is not Raft. See Move from file storage to Raft in docs/start/existing-cluster.md, which also "
+            "applies to other storage"
+        )
+    path = str(setup.raft.get("path") or "")
+    if not os.path.isabs(path):
+        raise RaftError("the path of its storage is not absolute. Write it out in its configuration")
+    if not setup.raft.get("node_id"):
+        setup.raft["node_id"] = facts.text_of(f"{path}/node-id").strip()

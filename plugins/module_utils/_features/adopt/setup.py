@@ -1,0 +1,152 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""Everything that decides how a server runs: its configuration, its environment and its unit. No I/O."""
+
+from __future__ import annotations
+
+import dataclasses
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._base import hcl
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._base.products import VAULT, Product
+from ansible_collections.holdfast.raft.plugins.module_utils._host import config
+
+Data = t.Dict[str, t.Any]
+
+LABELS = {**config.LABELS, "storage": ("type",), "seal": ("type",), "audit": ("type", "path"), "initialize": ("name",)}
+OLD_NAMES = {"backend": "storage", "ha_backend": "ha_storage"}
+DEFAULT_ADDRESS = "127.0.0.1:8200"
+# The variables that override a setting, without their prefix, in the order of their precedence.
+VARIABLES = {
+    "api_addr": ("API_ADDR", "REDIRECT_ADDR", "ADVERTISE_ADDR"),
+    "cluster_addr": ("CLUSTER_ADDR",),
+    "log_format": ("LOG_FORMAT",),
+    "log_level": ("LOG_LEVEL",),
+}
+RAFT_VARIABLES = {"path": ("RAFT_PATH",), "node_id": ("RAFT_NODE_ID",)}
+# The settings of the storage block that apply if the top level lacks its own, in the order of their precedence.
+STORAGE_ADDRESSES = {"redirect_addr": "api_addr", "advertise_addr": "api_addr", "cluster_addr": "cluster_addr"}
+LOG_LEVELS = {"": "info", "notice": "info", "warning": "warn", "err": "error"}
+
+
+class Block(t.NamedTuple):
+    """A block with labels, such as `listener "tcp"`."""
+
+    name: str
+    labels: tuple[str, ...]
+    body: Data
+
+
+@dataclasses.dataclass
+class Setup:
+    """The effective settings of one server.
+
+    - `settings`, `blocks`: its configuration, with the variables and flags that override it.
+    - `environment`: its other variables.
+    - `unit`: the directives that matter beyond those of our unit.
+    """
+
+    product: Product
+    settings: Data = dataclasses.field(repr=False)
+    blocks: list[Block] = dataclasses.field(repr=False)
+    environment: dict[str, str] = dataclasses.field(repr=False)
+    unit: dict[str, str] = dataclasses.field(default_factory=dict, repr=False)
+
+    @classmethod
+    def of(cls, product: Product, items: t.Iterable[hcl.Item], environment: t.Mapping[str, str]) -> Setup:
+        """Combine a configuration with an environment.
+
+        Raise RaftError if a setting has two values, because the servers merge each one in its own way.
+        """
+        setup = cls(product, {}, [], dict(environment))
+        repeated = []
+        for item in items:
+            name = OLD_NAMES.get(item.name, item.name)
+            blocks = config.labelled(item.data, LABELS[name]) if name in LABELS else None
+            value = _unwrapped(item.data)
+            if blocks is not None:
+                setup.blocks += [Block(name, labels, _unwrapped(body)) for labels, body in blocks]
+            elif setup.settings.setdefault(name, value) != value:
+                repeated.append(name)
+        if len(setup.named("storage")) > 1:
+            repeated.append("storage")
+        if repeated:
+            raise RaftError(f"its configuration sets {', '.join(repeated)} more than once. Keep one value")
+        for storage_name, name in STORAGE_ADDRESSES.items():
+            if address := setup.raft.pop(storage_name, ""):
+                setup.settings[name] = setup.settings.get(name) or address
+        setup._apply_variables(setup.settings, VARIABLES)
+        setup._apply_variables(setup.raft, RAFT_VARIABLES)
+        return setup
+
+    def _apply_variables(self, settings: Data, variables: t.Mapping[str, t.Sequence[str]]) -> None:
+        """Move the variables that override `settings` there."""
+        prefixes = ("VAULT_",) if self.product == VAULT else ("BAO_", "VAULT_")
+        for setting, endings in variables.items():
+            values = [self.environment.pop(prefix + ending, "") for ending in endings for prefix in prefixes]
+            if value := next(filter(None, values), ""):
+                settings[setting] = value
+
+    def named(self, name: str) -> list[Block]:
+        """Return the blocks with this name."""
+        return [block for block in self.blocks if block.name == name]
+
+    @property
+    def raft(self) -> Data:
+        """Return the settings of the Raft storage, or none if the server has another one."""
+        for block in self.named("storage"):
+            if block.labels == ("raft",):
+                return block.body
+        return {}
+
+    @property
+    def log_level(self) -> str:
+        level = str(self.settings.get("log_level") or "").strip().lower()
+        return LOG_LEVELS.get(level, level)
+
+    @property
+    def log_format(self) -> str:
+        return str(self.settings.get("log_format") or "standard").strip().lower()
+
+    @property
+    def locks_memory(self) -> bool:
+        return self.product == VAULT and not is_true(self.settings.get("disable_mlock"))
+
+
+def is_true(value: object) -> bool:
+    """Return whether a value is true, in any spelling that the servers accept."""
+    return str(value).lower() in hcl.TRUE
+
+
+def address_of(listener: Block) -> str:
+    """Return the address on which a listener accepts requests."""
+    return str(listener.body.get("address") or DEFAULT_ADDRESS)
+
+
+def cluster_address_of(listener: Block) -> str:
+    """Return the address on which a TCP listener accepts the other servers."""
+    return str(listener.body.get("cluster_address") or next_port(address_of(listener)))
+
+
+def port_of(address: str) -> int:
+    """Return the port of `HOST:PORT`, or 0. The host may be a template that only the server can resolve."""
+    port = address.rpartition(":")[2]
+    return int(port) if port.isdecimal() else 0
+
+
+def next_port(address: str) -> str:
+    """Return `HOST:PORT` with the next higher port."""
+    return f"{address.rpartition(':')[0]}:{port_of(address) + 1}"
+
+
+def _unwrapped(data: t.Any) -> t.Any:
+    """Return data in which a list of one block is that block. JSON has both forms."""
+    if isinstance(data, dict):
+        return {key: _unwrapped(value) for key, value in data.items()}
+    if not isinstance(data, list):
+        return data
+    elements = [_unwrapped(element) for element in data]
+    return elements[0] if len(hcl.as_blocks(elements)) == 1 else elements

@@ -1,0 +1,99 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""One planned change of a configuration, and its diff."""
+
+from __future__ import annotations
+
+import dataclasses
+import json
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._features.configure import passwords
+from ansible_collections.holdfast.raft.plugins.module_utils._features.configure.entries import Entry, Fields
+
+HIDDEN = "(hidden)"
+HIDDEN_NEW = "(hidden, written)"
+RESET = "(reset)"
+EXCERPT_CHARACTERS = 200
+
+
+@dataclasses.dataclass(frozen=True)
+class Change:
+    """An entry with the state of its object.
+
+    `actual` holds the object's fields, or None if it does not exist. `fields` names the declared fields that differ. If
+    `secret` is true, no value of the object may be shown. `reset` has the earlier values of the undeclared fields that
+    the write does not keep. `fixed` has the actual values that differ, but that only a new key could change.
+    """
+
+    entry: Entry
+    actual: Fields | None = dataclasses.field(repr=False)
+    fields: t.Sequence[str] = ()
+    secret: bool = False
+    reset: Fields = dataclasses.field(default_factory=dict, repr=False)
+    fixed: Fields = dataclasses.field(default_factory=dict, repr=False)
+
+    @property
+    def is_due(self) -> bool:
+        """Return whether the object differs from its entry."""
+        if not self.entry.present:
+            return self.actual is not None
+        return self.actual is None or bool(self.fields)
+
+    def reset_warning(self, verb: str) -> str:
+        """Return the warning that the write "has reset" or "would reset" undeclared fields."""
+        earlier = ", ".join(f"{name} (was {excerpt(value)})" for name, value in self.reset.items())
+        return f"{self.entry.path}: the write {verb} {earlier}. Declare the fields that you want to keep"
+
+    def fixed_differences(self) -> str:
+        """Return the sentence that says in what a generated key differs from its entry."""
+        details = ", ".join(f"{name} (is {excerpt(value)})" for name, value in self.fixed.items())
+        return f"{self.entry.path}: the CA differs from its entry in {details}"
+
+    def diff(self) -> dict[str, str]:
+        """Return the change in Ansible's diff format.
+
+        It shows only the declared fields that differ and those that are reset, and no write-only value.
+        """
+        entry = self.entry
+        actual = self.actual or {}
+        names = list(entry.data) if self.actual is None else self.fields
+        before = {}
+        after = {}
+        for name in names:
+            if name in actual:
+                before[name] = HIDDEN if self.secret else actual[name]
+            if entry.present:
+                after[name] = HIDDEN_NEW if self.secret else entry.data[name]
+        after.update(dict.fromkeys(entry.write_only, HIDDEN_NEW))
+        before.update(self.reset)
+        after.update(dict.fromkeys(self.reset, RESET))
+        old_state = "absent" if self.actual is None else "present"
+        new_state = "present" if entry.present else "absent"
+        return {
+            "before_header": entry.path,
+            "after_header": entry.path,
+            "before": _lines(old_state, before),
+            "after": _lines(new_state, after),
+        }
+
+
+def excerpt(value: t.Any) -> str:
+    """Return the beginning of a value, for a message."""
+    return json.dumps(value)[:EXCERPT_CHARACTERS]
+
+
+def _lines(state: str, fields: Fields) -> str:
+    """Return fields as text, with a line for each line of a policy or certificate."""
+    lines = [f"state: {state}"]
+    for name, value in fields.items():
+        if not isinstance(value, str):
+            lines.append(f"{name}: {json.dumps(value, sort_keys=True)}")
+        elif "\n" in value:
+            lines.append(f"{name}: |")
+            lines += [f"  {line}" for line in value.splitlines()]
+        else:
+            lines.append(f"{name}: {value}")
+    return passwords.replaced("\n".join(lines), HIDDEN) + "\n"

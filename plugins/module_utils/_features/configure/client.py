@@ -1,0 +1,101 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""The client of a configuration run.
+
+It collects the server's warnings, explains a 403, and hides secrets that the server repeats.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import re
+import typing as t
+from urllib.parse import unquote
+
+from ansible_collections.holdfast.raft.plugins.module_utils._base import progress
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import ApiError, Forbidden
+from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client, Response, Settings
+
+# A shorter value is hidden only in quotes. Elsewhere it is likely a part of the message, and would be given away.
+SHORTEST_HIDDEN = 6
+NEEDS_SUDO = ("sys/auth/", "sys/config/", "sys/plugins/catalog/")
+CAPABILITIES = "sys/capabilities-self"
+
+
+class ConfigClient(Client):
+    """A client that adds the warnings about its writes to `warnings`.
+
+    `secrets` has the values to hide, by the path that gets them.
+    """
+
+    def __init__(
+        self, url: str, settings: Settings, warnings: list[str], secrets: t.Mapping[str, t.Collection[str]]
+    ) -> None:
+        super().__init__(url, settings)
+        self.warnings = warnings
+        self._secrets = dict(secrets)
+
+    def hide(self, path: str, secrets: t.Iterable[str]) -> None:
+        """Hide further values in the server's messages about a path."""
+        self._secrets[path] = [*self._secrets.get(path, ()), *secrets]
+
+    def _json(
+        self,
+        method: str,
+        path: str,
+        body: t.Mapping[str, t.Any] | None,
+        ok: t.Sequence[int],
+        timeout: float | None = None,
+    ) -> Response:
+        quoted_name, _separator, query = path.partition("?")
+        name = unquote(quoted_name)
+        try:
+            response = super()._json(method, path, body, ok, timeout)
+        except Forbidden as exc:
+            if name == CAPABILITIES:
+                raise
+            reason = self._missing(method, name, query)
+            raise Forbidden(f"permission denied: {reason}", exc.status, exc.url, exc.errors) from None
+        except ApiError as exc:
+            message = self._hidden(name, str(exc))
+            errors = [self._hidden(name, text) for text in exc.errors]
+            raise type(exc)(message, exc.status, exc.url, errors) from None
+        if method != "GET":
+            for warning in response.body.get("warnings") or ():
+                self.warnings.append(f"{name}: {self._hidden(name, str(warning))}")
+            if name != CAPABILITIES and not name.startswith("identity/lookup/"):  # These only read.
+                verb = "deleted" if method == "DELETE" else "wrote"
+                progress.record(f"{verb} {name}")
+        return response
+
+    def _hidden(self, path: str, text: str) -> str:
+        for secret in sorted(self._secrets.get(path, ()), key=len, reverse=True):
+            if not secret or secret in path:
+                continue
+            if len(secret) < SHORTEST_HIDDEN:
+                text = re.sub(rf"(?<=[\"']){re.escape(secret)}(?=[\"'])", "(hidden)", text)
+            else:
+                text = re.sub(rf"(?<![A-Za-z]){re.escape(secret)}(?![A-Za-z])", "(hidden)", text)
+        return text
+
+    def _missing(self, method: str, path: str, query: str) -> str:
+        """Return which capability a refused request lacks, as far as the server says."""
+        if method == "GET" and "list=" in query:
+            wanted = ["list"]
+            path += "/"
+        elif method == "GET":
+            wanted = ["read"]
+        elif method == "DELETE":
+            wanted = ["delete"]
+        else:
+            wanted = ["create", "update"]
+        with contextlib.suppress(ApiError):
+            held = self.put(CAPABILITIES, {"paths": [path]}).data.get(path) or ()
+            if missing := [name for name in wanted if name not in held]:
+                return f"no policy of this token allows to {' or '.join(missing)} {path}"
+            if "sudo" not in held and path.startswith(NEEDS_SUDO):
+                return f"no policy of this token has sudo on {path}"
+            return f"this token may {wanted[-1]} {path}, but not with these fields, or not without sudo"
+        return f"the token must be valid, and be allowed to {' or '.join(wanted)} {path}"

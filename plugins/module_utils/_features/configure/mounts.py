@@ -1,0 +1,197 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""Secrets engines and auth methods.
+
+Unlike other objects, they are enabled once and changed through `tune` afterwards.
+"""
+
+from __future__ import annotations
+
+import re
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._base import kv
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import Forbidden, RaftError, Refused
+from ansible_collections.holdfast.raft.plugins.module_utils._features.configure import values
+from ansible_collections.holdfast.raft.plugins.module_utils._features.configure.change import Change
+from ansible_collections.holdfast.raft.plugins.module_utils._features.configure.entries import Entry, Fields, suggestion
+from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client
+
+Table = t.Mapping[str, Fields]  # The mounts by the prefix of their paths, such as `apps/` and `auth/userpass/`.
+
+KV_ALIASES = {"kv-v1": "1", "kv-v2": "2"}
+FIXED = ("type", "local", "seal_wrap", "external_entropy_access")  # These cannot be tuned.
+TUNED = ("description", "plugin_version")
+FIELDS = (*FIXED, *TUNED, "config", "options")
+# A lockout setting is read under another name than it is written.
+LOCKOUT = {
+    "user_lockout_threshold": "lockout_threshold",
+    "user_lockout_duration": "lockout_duration",
+    "user_lockout_counter_reset_duration": "lockout_counter_reset_duration",
+    "user_lockout_disable": "lockout_disable",
+}
+NESTED = ("config", "options", "config.user_lockout_config")
+# Servers store any option of a mount, and enforce none of these. Each pattern is followed by the place for such a
+# setting.
+MISPLACED_OPTIONS = (
+    (
+        r"listing[-_]visibility|audit[-_]non[-_]hmac.*|.*[-_]headers|token[-_]type|force[-_]no[-_]cache",
+        "config",
+    ),
+    (r".*lease.?ttl.*|allowed.managed.keys", "config"),
+    (r"seal.wrap|local|description", "data itself"),
+    (r".*lockout.*", "config.user_lockout_config"),
+    (
+        r"max[-_]versions|(metadata[-_])?cas[-_]required|delete[-_]version[-_]after",
+        "an entry for the path config below the mount",
+    ),
+    (
+        r"(.*[-_])?(ttl|period|num_uses|cidrs|policies)(_seconds)?",
+        "its roles, or in config as default_lease_ttl or max_lease_ttl",
+    ),
+)
+
+
+def read_table(client: Client) -> Table:
+    """Return all mounts. A token that may not list them gets those on which it has any permission."""
+    try:
+        engines = client.get("sys/mounts").data
+        methods = client.get("sys/auth").data
+    except Forbidden:
+        visible = client.get("sys/internal/ui/mounts").data
+        engines = visible.get("secret") or {}
+        methods = visible.get("auth") or {}
+    auth_mounts = {f"auth/{path}": mount for path, mount in methods.items()}
+    return {**engines, **auth_mounts}
+
+
+def sees_all(client: Client) -> bool:
+    """Return whether `read_table` returns every mount to this client."""
+    try:
+        client.get("sys/mounts")
+        client.get("sys/auth")
+    except Forbidden:
+        return False
+    return True
+
+
+def prefix_of(entry: Entry) -> str:
+    """Return the prefix of the paths that the mount `entry` serves."""
+    return f"{entry.path.removeprefix('sys/').removeprefix('mounts/')}/"
+
+
+def containing(table: Table, path: str) -> str:
+    """Return the prefix of the mount that serves `path`, or an empty string."""
+    return max((prefix for prefix in table if f"{path}/".startswith(prefix)), key=len, default="")
+
+
+def place_of_option(name: str) -> str:
+    """Return where a setting belongs that has no effect among a mount's options, or "" for any other name."""
+    for pattern, place in MISPLACED_OPTIONS:
+        if re.fullmatch(pattern, str(name).lower()):
+            return place
+    return ""
+
+
+def declared(entry: Entry) -> Fields:
+    """Return the fields of a mount as the server would list them.
+
+    Raise RaftError for a field that mounts do not have.
+    """
+    data = dict(entry.body)
+    for name, value in data.items():
+        if name not in FIELDS:
+            hint = suggestion(name, FIELDS)
+            if not hint:
+                hint = "; settings such as default_lease_ttl belong in config, and version belongs in options"
+            raise RaftError(f"{entry.path}: a mount has no field {name}{hint}")
+        if name in NESTED and not isinstance(value, dict):
+            raise RaftError(f"{entry.path}: {name} must be a dictionary")
+    for name in data.get("options", {}):  # Servers store any option, so the comparison cannot find this typing error.
+        hint = suggestion(str(name).lower(), ["version"])
+        if hint and name != "version":
+            raise RaftError(f"{entry.path}: a mount has no option {name}{hint}")
+    if "config" in data:  # A server lists its own default as 0.
+        config = dict(data["config"])
+        for name, value in data["config"].items():
+            if name.endswith("_ttl") and value == "system":
+                config[name] = 0
+        data["config"] = config
+    if version := KV_ALIASES.get(str(data.get("type"))):
+        data.update(type="kv", options={**data.get("options", {}), "version": version})
+    if "options" in data:  # Servers accept only text here.
+        options = {}
+        for name, value in data["options"].items():
+            options[name] = str(value).lower() if isinstance(value, bool) else str(value)
+        data["options"] = options
+    return data
+
+
+def compare(entry: Entry, table: Table) -> Change:
+    """Compare a mount with its entry. The nested fields of the result have names such as `config.max_lease_ttl`."""
+    mount = table.get(prefix_of(entry))
+    if not entry.present:
+        return Change(entry, mount)
+    wanted = {name: value for name, value in _flat(declared(entry)).items() if name not in _flat(entry.write_only)}
+    flat_entry = Entry(entry.path, wanted, entry.write_only)
+    if mount is None:
+        return Change(flat_entry, None)
+    actual = _flat(mount)
+    if kv.version(mount) == 1:
+        actual["options.version"] = "1"
+    return Change(flat_entry, actual, values.differing(wanted, actual))
+
+
+def check(entry: Entry, table: Table) -> None:
+    """Raise RaftError if the mount could match its entry only by being removed, with all its data."""
+    change = compare(entry, table)
+    if not entry.present:
+        return
+    if change.actual is None:
+        if not entry.data.get("type"):
+            raise RaftError(
+                f"{entry.path} is not mounted, and its entry has no type; add one, such as data: {{type: kv-v2}}"
+            )
+        return
+    fixed_fields = list(FIXED)
+    if kv.version(table[prefix_of(entry)]) == 2:  # KV cannot be downgraded.
+        fixed_fields.append("options.version")
+    for name in change.fields:
+        if name not in fixed_fields:
+            continue
+        raise Refused(
+            f"{entry.path} has {name} {change.actual.get(name)}, not {change.entry.data[name]}, and that cannot be "
+            "changed. Use another path, or remove the mount and its data with state: absent first"
+        )
+
+
+def apply(client: Client, entry: Entry, table: Table) -> None:
+    """Enable a mount if it is missing, and tune the settings that differ."""
+    data = declared(entry)
+    config = {}
+    for name, value in data.get("config", {}).items():
+        config[name] = str(value or 0) if name.endswith("_ttl") else value
+    if prefix_of(entry) not in table:
+        # Only `tune` accepts it.
+        initial = {name: value for name, value in config.items() if name != "user_lockout_config"}
+        client.put(kv.quoted(entry.path), {**data, "config": initial})
+        table = read_table(client)
+    due = {name.split(".")[0] for name in compare(entry, table).fields}
+    body = {name: data[name] for name in (*TUNED, "options") if name in due}
+    if "config" in due:
+        body.update(config)
+    if body:
+        client.put(f"{kv.quoted(entry.path)}/tune", body)
+
+
+def _flat(fields: Fields, prefix: str = "") -> dict[str, t.Any]:
+    flat_fields: dict[str, t.Any] = {}
+    for key, value in fields.items():
+        name = prefix + LOCKOUT.get(key, key)
+        if name in NESTED:
+            flat_fields.update(_flat(value or {}, f"{name}."))
+        else:
+            flat_fields[name] = value
+    return flat_fields

@@ -1,0 +1,183 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""Application of a configuration whose paths may begin with a namespace, such as team/sys/mounts/kv."""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._base import kv
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import Forbidden, NotFound, RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._base.waiter import Waiter
+from ansible_collections.holdfast.raft.plugins.module_utils._features.configure import entries, mounts, pruning
+from ansible_collections.holdfast.raft.plugins.module_utils._features.configure.change import Change
+from ansible_collections.holdfast.raft.plugins.module_utils._features.configure.client import ConfigClient
+from ansible_collections.holdfast.raft.plugins.module_utils._features.configure.entries import Configuration, Entry
+from ansible_collections.holdfast.raft.plugins.module_utils._features.configure.run import Run
+from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client
+
+NAMESPACES = "sys/namespaces/"
+
+
+class Namespace:
+    """The part of a configuration that lies in one namespace, or in the root, with all namespaces below it.
+
+    Call `plan`, and then `write` and `delete` unless in check mode. Changes and warnings have the paths of the whole
+    configuration.
+    """
+
+    def __init__(self, client: Client, waiter: Waiter, wanted: Configuration) -> None:
+        self._leader = client
+        self._waiter = waiter
+        self._wanted = wanted
+        self._warnings: list[str] = []
+        self._run: Run | None = None
+        self._changes: list[Change] = []
+        self._children: dict[str, Namespace] = {}
+
+    @property
+    def warnings(self) -> list[str]:
+        """Return the warnings so far."""
+        warnings = list(self._warnings)
+        for name, child in self._children.items():
+            warnings += [f"in the namespace {name}: {text}" for text in child.warnings]
+        return list(dict.fromkeys(warnings))
+
+    @property
+    def done(self) -> list[Change]:
+        """Return the changes that were made, also after an error."""
+        changes = list(self._run.done) if self._run else []
+        for name, child in self._children.items():
+            changes += [_below(name, change) for change in child.done]
+        return changes
+
+    def plan(self) -> list[Change]:
+        """Return the changes that are due. Raise RaftError if one of them cannot be made."""
+        secrets = {entry.path: entry.secrets for entry in self._wanted.entries}
+        client = ConfigClient(self._leader.url, self._leader.settings, self._warnings, secrets)
+        table = mounts.read_table(client)
+        existing, declared = self._namespaces(client, table)
+        own, parts = _split(self._wanted, existing | set(declared))
+        self._run = Run(client, self._waiter, own, table)
+        self._changes = self._run.plan()
+        changes = list(self._changes)
+        for name, part in parts.items():
+            if not declared.get(name, True):
+                if any(entry.present for entry in part.entries):
+                    raise RaftError(
+                        f"{NAMESPACES}{name} is absent, but other entries are in that namespace; remove them"
+                    )
+                continue
+            parent_path = (client.settings.namespace or "").strip("/")
+            child_path = f"{parent_path}/{name}".lstrip("/")
+            settings = dataclasses.replace(client.settings, namespace=child_path)
+            child = Namespace(Client(client.url, settings), self._waiter, part)
+            self._children[name] = child
+            with _naming(name):
+                child_changes = child.plan() if name in existing else _all_new(part)
+            changes += [_below(name, change) for change in child_changes]
+        return changes
+
+    def write(self) -> None:
+        """Write and verify all entries that are due."""
+        self._planned().write(self._changes)
+        for name, child in self._children.items():
+            with _naming(name):
+                child.write()
+
+    def delete(self) -> None:
+        """Delete the objects that are absent or pruned."""
+        for name, child in self._children.items():
+            with _naming(name):
+                child.delete()
+        self._planned().delete(self._changes)
+
+    def _planned(self) -> Run:
+        """Return the run. Plan it first if the namespace did not exist at the time of the plan."""
+        if self._run is None:
+            self.plan()
+        return t.cast(Run, self._run)
+
+    def _namespaces(self, client: Client, table: mounts.Table) -> tuple[set[str], dict[str, bool]]:
+        """Return the existing namespaces, if a path may be in one, and whether each declared one is present."""
+        wanted = self._wanted
+        declared = {}
+        for entry in wanted.entries:
+            if entry.path.startswith(NAMESPACES):
+                declared[entry.path.removeprefix(NAMESPACES)] = entry.present
+        declared_mounts = [mounts.prefix_of(entry) for entry in wanted.entries if entry.is_mount]
+        served = ("sys/", "auth/", *table, *declared_mounts)
+        paths = [entry.path for entry in wanted.entries]
+        paths += wanted.prune
+        candidates = {path.partition("/")[0] for path in paths if not f"{path}/".startswith(served)}
+        existing = set()
+        for name in candidates:
+            with contextlib.suppress(Forbidden, NotFound):
+                if client.get(kv.quoted(NAMESPACES + name), ok=(200, 204)).body:
+                    existing.add(name)
+        return existing, declared
+
+
+def _split(wanted: Configuration, names: t.Collection[str]) -> tuple[Configuration, dict[str, Configuration]]:
+    """Return the part of a configuration outside these namespaces, and the part in each one that has any."""
+
+    def within(name: str, path: str) -> str:
+        """Return a path relative to the namespace `name`, which is "" for none. Return "" if the path is elsewhere."""
+        first, _slash, rest = path.partition("/")
+        if first in names and rest:
+            return rest if first == name else ""
+        return "" if name else path
+
+    def all_within(name: str, paths: t.Iterable[str]) -> list[str]:
+        relative_paths = [within(name, path) for path in paths]
+        return [path for path in relative_paths if path]
+
+    def part_in(name: str) -> Configuration:
+        own_entries = []
+        for entry in wanted.entries:
+            path = within(name, entry.path)
+            if path:
+                own_entries.append(dataclasses.replace(entry, path=path))
+        prune = all_within(name, wanted.prune)
+        if name:  # Only now are the mounts and policies among them recognised.
+            with _naming(name):
+                own_entries = entries.parse([entry.as_dict() for entry in own_entries])
+                prune = pruning.parse(prune)
+        resend = [entries.api_path(path) for path in all_within(name, wanted.resend)]
+        return dataclasses.replace(wanted, entries=own_entries, prune=prune, resend=resend)
+
+    parts = {}
+    for name in sorted(names):
+        part = part_in(name)
+        if part.entries or part.prune:
+            parts[name] = part
+    return part_in(""), parts
+
+
+def _all_new(wanted: Configuration) -> list[Change]:
+    """Return the changes in a namespace that does not exist yet. Without its mounts, any object may be a secret."""
+    present = [entry for entry in wanted.entries if entry.present]
+    changes = [mounts.compare(entry, {}) for entry in present if entry.is_mount]
+    for entry in present:
+        if not entry.is_mount:
+            may_be_secret = not entry.path.startswith(("sys/", "auth/"))
+            changes.append(Change(entry, None, secret=may_be_secret))
+    return changes
+
+
+def _below(name: str, change: Change) -> Change:
+    entry: Entry = dataclasses.replace(change.entry, path=f"{name}/{change.entry.path}")
+    return dataclasses.replace(change, entry=entry)
+
+
+@contextlib.contextmanager
+def _naming(name: str) -> t.Iterator[None]:
+    try:
+        yield
+    except RaftError as exc:
+        exc.args = (f"in the namespace {name}: {exc}",)
+        raise

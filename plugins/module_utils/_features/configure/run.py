@@ -1,0 +1,436 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""Application of a whole configuration: plan every change, make the changes, and verify the result."""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import functools
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._base import kv
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import OutcomeUnknown, RaftError, Refused
+from ansible_collections.holdfast.raft.plugins.module_utils._base.waiter import Waiter
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster import capabilities
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.workers import for_each
+from ansible_collections.holdfast.raft.plugins.module_utils._features.configure import (
+    accessors,
+    ca,
+    identity,
+    misplaced,
+    mounts,
+    objects,
+    pruning,
+    spelling,
+    writing,
+)
+from ansible_collections.holdfast.raft.plugins.module_utils._features.configure.change import Change, excerpt
+from ansible_collections.holdfast.raft.plugins.module_utils._features.configure.client import ConfigClient
+from ansible_collections.holdfast.raft.plugins.module_utils._features.configure.entries import (
+    POLICIES,
+    Configuration,
+    Entry,
+    suggestion,
+)
+from ansible_collections.holdfast.raft.plugins.module_utils._features.configure.new_ca import NewCa
+from ansible_collections.holdfast.raft.plugins.module_utils._features.configure.record import Record
+from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client
+
+CONNECTIONS = 8  # Objects are read in parallel, so that a distant controller does not wait for each in turn.
+BUILT_IN = ("sys/", "auth/token/")  # Every server has these paths, even if the token cannot see their mounts.
+REPLACE_ADVICE = "To replace the key, name that path in resend (in the playbooks: holdfast_config_resend_only)"
+# The mount types whose names ignore case.
+CASELESS = ("userpass", "approle", "token", "cert", "jwt", "oidc", "kubernetes", "identity")
+
+
+def destroys_data(entry: Entry) -> bool:
+    """Return whether an entry removes a mount or a namespace, and so everything in it."""
+    return not entry.present and (entry.is_mount or entry.path.startswith("sys/namespaces/"))
+
+
+class Run:
+    """One application of a configuration to one namespace, whose mounts are in `table`.
+
+    Call `plan`, and then `write` and `delete` unless in check mode. `done` lists the changes that were made, also after
+    an error.
+    """
+
+    def __init__(self, client: ConfigClient, waiter: Waiter, wanted: Configuration, table: mounts.Table) -> None:
+        self.client = client
+        self.waiter = waiter
+        self.wanted = wanted
+        self._table = table
+        self.entries = wanted.entries
+        self.prune = wanted.prune
+        self.warnings = client.warnings
+        self.done: list[Change] = []
+        self._record = Record(client, table)
+        self._declared = {entry.path: entry for entry in wanted.entries}
+
+    def plan(self) -> list[Change]:
+        """Return the changes that are due, in their order. Raise RaftError if one of them cannot be made."""
+        paths = [entry.path for entry in self._objects if entry.present]
+        if unknown := [path for path in self.wanted.resend if path not in paths]:
+            raise RaftError(
+                f"{unknown[0]} cannot be sent again, because no entry below a mount has that "
+                f"path{suggestion(unknown[0], paths)}"
+            )
+        for entry in self._mounts:
+            self.warnings += misplaced.check_mount(entry, self._table)
+            mounts.check(entry, self._table)
+        future = self._future_table()
+        for entry in self._objects:
+            objects.check(entry, future)
+            self.warnings += accessors.check(entry, future)
+            compare = functools.partial(self._compare, self.client, entry, future)
+            self.warnings += misplaced.check_object(entry, future, compare)
+        self._check_names(future)
+        identity.check(self.client, self._objects, future)
+        self._check_absent()
+        comparisons = [mounts.compare(entry, self._table) for entry in self._mounts]
+        mount_changes = [change for change in comparisons if change.is_due]
+        changes = [change for change in mount_changes if change.entry.present]
+        changes += self._due_objects(future)
+        changes += self._pruned(future)
+        changes += [change for change in mount_changes if not change.entry.present]
+        self._check_spelling(changes, future)
+        self._check_new_cas(changes, future)
+        removed = [change.entry.path for change in changes if destroys_data(change.entry)]
+        if removed and not self.wanted.allow_unmount:
+            raise Refused(
+                f"removing {', '.join(removed)} would delete all data in it; to confirm, set allow_unmount (in the "
+                "playbooks: holdfast_confirm=NAME, with the name of the cluster)"
+            )
+        # Creating an object needs `create` on some paths and `update` on others, so only the server can judge that.
+        needs = {}
+        for change in changes:
+            if change.actual is None:
+                continue
+            if not change.entry.present:
+                needs[change.entry.path] = capabilities.DELETE
+            elif not change.entry.is_mount:
+                needs[change.entry.path] = capabilities.UPDATE
+        capabilities.check(self.client, needs)
+        return [writing.with_predicted_reset(self.client, change, future) for change in changes]
+
+    def write(self, changes: t.Sequence[Change]) -> None:
+        """Make the planned changes, except for the deletions, and verify them."""
+        enabled = {change.entry.path for change in changes if change.entry.is_mount and change.entry.present}
+        for entry in self._mounts:
+            if entry.path not in enabled or not entry.present:
+                continue
+            change = mounts.compare(entry, self._table)
+            if change.is_due:
+                mounts.apply(self.client, entry, self._table)
+                self.done.append(change)
+                self._table = mounts.read_table(self.client)
+        # A new mount may come with objects, such as its default settings.
+        due = changes
+        if enabled:
+            due = self._due_objects(self._table)
+            self._check_spelling(due, self._table)
+            self._check_new_cas(due, self._table)
+        try:
+            for change in due:
+                if ca.mount_of(change.entry, self._table):
+                    self._write_ca(change)
+                elif change.entry.present and not change.entry.is_mount:
+                    self._write(change)
+        except RaftError:
+            with contextlib.suppress(RaftError):
+                self._record.save()
+            raise
+        self._record.save()
+        if self.done:
+            self._verify()
+
+    def delete(self, changes: t.Sequence[Change]) -> None:
+        """Make the planned deletions. Call this only when all other entries are in place."""
+        for change in changes:
+            if not change.entry.present:
+                self._delete(change.entry)
+                self.done.append(change)
+
+    def _delete(self, entry: Entry) -> None:
+        """Delete an object. Wait longer for a mount, because OpenBao deletes each of its keys before it responds."""
+        timeout = max(self.waiter.timeout, self.client.settings.timeout) if entry.is_mount else None
+        try:
+            objects.request(self.waiter, functools.partial(self.client.delete, kv.quoted(entry.path), timeout=timeout))
+        except OutcomeUnknown as exc:
+            if not entry.is_mount:
+                raise
+            raise OutcomeUnknown(
+                f"{exc}. The server may still be deleting the data in {entry.path}. Run this again later, and raise "
+                "wait_timeout (in the playbooks: holdfast_wait_timeout) for large mounts",
+                **exc.details,
+            ) from None
+
+    @property
+    def _mounts(self) -> list[Entry]:
+        return [entry for entry in self.entries if entry.is_mount]
+
+    @property
+    def _objects(self) -> list[Entry]:
+        return [entry for entry in self.entries if not entry.is_mount]
+
+    def _future_table(self) -> mounts.Table:
+        """Return the mounts as they will be after the run."""
+        table = dict(self._table)
+        for entry in self._mounts:
+            prefix = mounts.prefix_of(entry)
+            if entry.present:
+                old = table.get(prefix, {})
+                new = mounts.declared(entry)
+                options = dict(old.get("options") or {})
+                options.update(new.get("options", {}))
+                config = {**(old.get("config") or {}), **new.get("config", {})}
+                table[prefix] = {**old, **new, "options": options, "config": config}
+            else:
+                table.pop(prefix, None)
+        return table
+
+    def _check_absent(self) -> None:
+        """Check the absent entries for which no mount was found.
+
+        Raise RaftError if the token may just be unable to see that mount.
+        """
+        absent = {}
+        for entry in self.entries:
+            if not entry.present:
+                absent[entry.path] = mounts.prefix_of(entry) if entry.is_mount else entry.path
+        unserved = []
+        for path, location in absent.items():
+            if not mounts.containing(self._table, location) and not location.startswith(BUILT_IN):
+                unserved.append(path)
+        if unserved and not mounts.sees_all(self.client):
+            raise RaftError(
+                f"this token cannot tell whether {unserved[0]} exists; give it a policy with read on sys/mounts and "
+                "sys/auth"
+            )
+        declared: mounts.Table = {mounts.prefix_of(entry): {} for entry in self._mounts}
+        for path in unserved:
+            if not mounts.containing(declared, absent[path]):
+                self.warnings.append(
+                    f"no mount serves {path}, so nothing is deleted there; check its spelling, or remove its entry"
+                )
+
+    def _check_names(self, table: mounts.Table) -> None:
+        """Raise RaftError if two entries differ only in case where the server does not distinguish them."""
+        first_spellings: dict[str, str] = {}
+        for entry in self._objects:
+            prefix = mounts.containing(table, entry.path)
+            ignores_case = entry.path.startswith(f"{POLICIES}/") or table.get(prefix, {}).get("type") in CASELESS
+            if not ignores_case:
+                continue
+            first = first_spellings.setdefault(prefix + entry.path.lower(), entry.path)
+            if first != entry.path:
+                raise RaftError(
+                    f"{first} and {entry.path} are the same object, because names are not case-sensitive; merge them"
+                )
+
+    def _check_spelling(self, changes: t.Sequence[Change], table: mounts.Table) -> None:
+        """Raise RaftError for a misspelt field.
+
+        Of the objects in one directory that have the same fields, only one is checked.
+        """
+        written = [self._declared[change.entry.path] for change in changes if change.entry.present]
+        entries = [entry for entry in written if not (entry.is_mount or objects.is_secret(entry, table))]
+        samples = {}
+        for entry in reversed(entries):
+            directory = entry.path.rpartition("/")[0]
+            samples[(directory, *entry.body)] = entry
+        for entry in samples.values():
+            if self._is_served(entry.path, table) and not ca.mount_of(entry, table):
+                objects.check_spelling(self.client, entry)
+
+    def _check_new_cas(self, changes: t.Sequence[Change], table: mounts.Table) -> None:
+        earlier: list[Entry] = []
+        for change in changes:
+            if self._makes_ca(change, table):
+                NewCa(self.client, self.waiter, change.entry, table).check(earlier)
+            if change.entry.present:
+                earlier.append(change.entry)
+
+    def _makes_ca(self, change: Change, table: mounts.Table) -> bool:
+        is_new = change.actual is None or change.entry.path in self.wanted.resend
+        return is_new and bool(ca.mount_of(change.entry, table))
+
+    def _is_served(self, path: str, table: mounts.Table) -> bool:
+        """Return whether the mount of `path` already exists as `table` describes it."""
+        prefix = mounts.containing(table, path)
+        if not prefix:
+            return path.startswith(BUILT_IN)
+        return prefix in self._table and kv.version(self._table[prefix]) == kv.version(table[prefix])
+
+    def _due_objects(self, table: mounts.Table) -> list[Change]:
+        return [change for change in self._compare_objects(table) if self._must_write(change, table)]
+
+    def _must_write(self, change: Change, table: mounts.Table) -> bool:
+        """Return whether an entry is written or deleted.
+
+        Raise Refused if that would replace a generated key without consent.
+        """
+        entry = change.entry
+        resent = self.wanted.resend_all and bool(change.entry.write_only)
+        if entry.path in self.wanted.resend:
+            return True
+        if change.actual is None or not entry.present or not objects.generates_key(entry, table):
+            return change.is_due or resent
+        if ca.lacks_only_name(change):
+            return True
+        if change.fields:
+            raise Refused(
+                f"{entry.path} differs in {', '.join(change.fields)}, and writing it would generate a new key. "
+                f"{REPLACE_ADVICE}"
+            )
+        if change.fixed:
+            self.warnings.append(f"{change.fixed_differences()}. {REPLACE_ADVICE}")
+        if resent:
+            self.warnings.append(
+                f"{entry.path} is not sent again, because that would generate a new key. {REPLACE_ADVICE}"
+            )
+        return False
+
+    def _compare(self, client: Client, entry: Entry, table: mounts.Table) -> Change:
+        """Compare an object with its entry, regardless of the record."""
+        entry = accessors.resolved(entry, table)
+        if not self._is_served(entry.path, table):
+            return Change(entry, None, secret=objects.is_secret(entry, table))
+        return objects.compare(client, self.waiter, entry, table)
+
+    def _settled(self, change: Change, table: mounts.Table) -> Change:
+        """Return a comparison without the fields that only seem to differ."""
+        if change.actual and not self._record.knows(change.entry.path) and objects.generates_key(change.entry, table):
+            # Its instructions are never returned, and nothing tells with which ones the key was made.
+            return dataclasses.replace(change, fields=[name for name in change.fields if name in change.actual])
+        return self._record.applied(change)
+
+    def _compare_objects(self, table: mounts.Table) -> list[Change]:
+        """Compare every object that is not a mount with its entry.
+
+        Those in mounts that do not exist yet count as missing.
+        """
+        entries = self._objects
+
+        def compare_share(first: int) -> list[Change]:
+            client = ConfigClient(self.client.url, self.client.settings, [], {}) if first else self.client
+            return [self._settled(self._compare(client, entry, table), table) for entry in entries[first::count]]
+
+        count = min(CONNECTIONS, len(entries) // CONNECTIONS + 1)
+        changes_by_path = {}
+        for share in for_each(range(count), compare_share):
+            for change in share:
+                changes_by_path[change.entry.path] = change
+        return [changes_by_path[entry.path] for entry in entries]
+
+    def _pruned(self, table: mounts.Table) -> list[Change]:
+        """Return the deletions of undeclared objects."""
+        paths: list[str] = []
+        for directory in self.prune:
+            if not mounts.containing(table, directory) and not directory.startswith(BUILT_IN):
+                raise RaftError(f"{directory} cannot be pruned, because no mount serves it; check its spelling")
+            if self._is_served(directory, table):
+                paths += pruning.undeclared(self.client, self.waiter, directory, self.entries, table)
+            elif mounts.containing(table, directory) in self._table:
+                raise RaftError(
+                    f"{directory} cannot be pruned in the run that upgrades its mount; upgrade first, and then prune"
+                )
+        own_policies = pruning.own_policies(self.client) if POLICIES in self.prune else set()
+        for path in paths:
+            if path in own_policies:
+                self.warnings.append(f"{path} is not pruned, because the token of this run has that policy")
+        return [Change(Entry(path, present=False), {}) for path in dict.fromkeys(paths) if path not in own_policies]
+
+    def _write_ca(self, change: Change) -> None:
+        """Make a CA, or complete it. Raise RaftError if the server has made another one than declared."""
+        entry = change.entry
+        is_new = self._makes_ca(change, self._table)
+        new_ca = NewCa(self.client, self.waiter, entry, self._table)
+        issuer_id = new_ca.make() if is_new else (change.actual or {})["issuer_id"]
+        self.done.append(change)
+        new_ca.name_issuer(issuer_id)
+        after = self._compare(self.client, entry, self._table)
+        if after.fixed and is_new:
+            raise RaftError(
+                f"{after.fixed_differences()}, although it was just made. Check the server's warnings and the mount's "
+                f"max_lease_ttl. {REPLACE_ADVICE}"
+            )
+
+    def _write(self, change: Change) -> None:
+        """Write an object, and record the fields that the server has accepted in a form of its own."""
+        entry = accessors.resolved(self._declared[change.entry.path], self._table)
+        write = writing.Write(self.client, self.waiter, change, entry, self._table)
+        write.send()
+        self.done.append(change)
+        if objects.is_secret(entry, self._table):
+            return
+        after = write.finish()
+        self.done[-1] = dataclasses.replace(change, reset=after.reset)
+        if after.reset:
+            self.warnings.append(after.reset_warning("has reset"))
+        actual = after.actual or {}
+        accepted = self._accepted_fields(change, after)
+        for name in accepted:
+            if name not in actual or after.secret or self._record.has(after, name):
+                continue
+            if not spelling.resembles(after.entry.data[name], actual[name]):
+                self.warnings.append(f"{entry.path}: the server has stored {name} as {excerpt(actual[name])}")
+        self._record.keep(after, accepted)
+
+    def _accepted_fields(self, before: Change, after: Change) -> list[str]:
+        """Return the fields that the server has accepted, although they still differ after the write."""
+        listed = functools.partial(objects.listed_fields, self.client, before.entry.path)
+
+        def is_accepted(name: str) -> bool:
+            if name == objects.SENT_TO or self._record.has(after, name):
+                return True
+            return name not in identity.NAMED and spelling.is_accepted(name, before.actual, after, listed)
+
+        accepted = [name for name in after.fields if is_accepted(name)]
+        if after.actual and objects.SENT_TO in after.actual:
+            # Nothing can be read back, so only the help can tell a mistyped field.
+            accepted += [name for name in after.fields if name in listed()]
+        return accepted
+
+    def _verify(self) -> None:
+        """Read everything again.
+
+        Raise RaftError if an object still differs, since it would otherwise change on every run.
+        """
+        changes = [mounts.compare(entry, self._table) for entry in self._mounts]
+        changes += self._compare_objects(self._table)
+        errors = []
+        for change in changes:
+            if change.entry.present and change.is_due:
+                errors += mismatches(change)
+        if errors:
+            details = " ".join(error if error.endswith("?") else f"{error}." for error in errors)
+            raise RaftError(f"the server accepted the configuration, but did not store it as written. {details}")
+
+
+def mismatches(change: Change) -> list[str]:
+    """Explain each field that differs although it was just written."""
+    path = change.entry.path
+    actual = change.actual
+    if actual is None:
+        return [f"{path} does not exist after it was written, so it may be an action and not an object"]
+    messages = []
+    for name in change.fields:
+        if objects.SENT_TO in actual:
+            messages.append(f"{path} has no field {name}; check its spelling")
+        elif change.secret:
+            messages.append(f"{path}: {name} differs, so another entry or client may write it too")
+        elif name in actual and "min_decryption_version" in actual and path.split("/")[-2] == "keys":
+            remedy = "a key keeps its type" if name == "type" else f"declare it at {path}/config"
+            messages.append(f"{path}: {name} is {excerpt(actual[name])} in the existing transit key; {remedy}")
+        elif name in actual:
+            messages.append(f"{path}: {name} is {excerpt(actual[name])} on the server; write it that way")
+        else:
+            hint = suggestion(name, actual)
+            if not hint:
+                hint = "; check its spelling, or move it to write_only if the server never returns it"
+            messages.append(f"{path} has no field {name}{hint}")
+    return messages

@@ -1,0 +1,162 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""The program that runs in the sandbox. It restores the snapshot, reads the data, and rehearses the upgrade.
+
+It reads an Order from standard input and prints its findings as JSON. It is the sandbox's first process, so its end
+stops the server.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import os
+import pathlib
+import re
+import socket
+import subprocess
+import sys
+import tarfile
+import threading
+import time
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import NotFound, RaftError, Refused
+from ansible_collections.holdfast.raft.plugins.module_utils._base.products import HOLDFAST
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup import record
+from ansible_collections.holdfast.raft.plugins.module_utils._features.drill.contents import Contents, Reader
+from ansible_collections.holdfast.raft.plugins.module_utils._host import release
+from ansible_collections.holdfast.raft.plugins.module_utils._host.plugins import PluginSetup
+from ansible_collections.holdfast.raft.plugins.module_utils._host.sandbox import limits, relay
+from ansible_collections.holdfast.raft.plugins.module_utils._host.sandbox.isolation import PLUGINS, SERVER, SNAPSHOT
+from ansible_collections.holdfast.raft.plugins.module_utils._host.sandbox.order import Order
+from ansible_collections.holdfast.raft.plugins.module_utils._host.sandbox.server import LOG, Server
+from ansible_collections.holdfast.raft.plugins.module_utils._http.bulk import meter
+
+# Vault logs only a stack trace if it cannot audit the request for a root token.
+AUDIT_FAILURE = re.compile("failed to audit|handleAuditNonLogical")
+GRACE_S = 10  # The program outside normally enforces the time limit, and reports it.
+
+
+@contextlib.contextmanager
+def restored(order: Order, findings: dict[str, t.Any]) -> t.Iterator[Server]:
+    """Provide a server that has the snapshot's data, and add its version and the time of the restore to `findings`."""
+    began = time.monotonic()
+    server = Server(order, SNAPSHOT)
+    try:
+        server.restore()
+        findings.update(restore_seconds=time.monotonic() - began, version=server.status["version"])
+        yield server
+    except RaftError:
+        if AUDIT_FAILURE.search(pathlib.Path(LOG).read_text(encoding="utf-8", errors="replace")):
+            raise Refused(
+                "the restored server answers no request, because none of its audit devices works without a network. "
+                "Enable a file audit device beside the socket device, and save a new snapshot"
+            ) from None
+        raise
+
+
+def drill(order: Order, findings: dict[str, t.Any]) -> None:
+    """Run the drill, and add each result to `findings` as soon as it is known. Raise RaftError if it fails."""
+    with restored(order, findings) as server:
+        contents = Reader(server.api).read()
+    findings.update(counts=contents.counts, sealed=contents.sealed)
+    with contextlib.suppress(NotFound):
+        findings["begun"] = record.Record.parse(server.api.request("GET", record.PATH).get("data") or {}).begun
+    if not order.package:
+        contents.check_serving()
+    else:
+        try:
+            upgraded = _rehearse(order, server, contents)
+        except Refused as exc:
+            contents.check_serving()
+            raise Refused(
+                f"the snapshot is good, but the upgrade to {order.package} could not be rehearsed: {exc}"
+            ) from None
+        except RaftError as exc:
+            _check_downloaded(order, exc)
+            raise RaftError(
+                f"the snapshot is good, but the upgrade to {order.package} failed on it: {exc}. Do not upgrade"
+            ) from None
+        upgraded.check_serving()  # A mount that the upgrade repairs must not stop that upgrade.
+        findings["upgrade"] = {"version": server.status["version"], "added": upgraded.missing_in(contents)}
+        findings["repaired"] = sorted(contents.broken)
+
+
+def _check_downloaded(order: Order, error: RaftError) -> None:
+    """Raise RaftError if the rehearsal may have failed only because the sandbox cannot download a plugin."""
+    plugins = PluginSetup.load(order.new_plugins)
+    if names := [plugin.name for plugin in plugins.declarations if plugins.awaits_download(plugin)]:
+        raise RaftError(
+            f"the upgrade to {order.package} failed without the plugins {', '.join(names)}, which this host has not "
+            f"downloaded yet: {error}. First run build with these plugins and the old version"
+        )
+
+
+def _rehearse(order: Order, server: Server, before: Contents) -> Contents:
+    """Start the new version on the restored data, and return its contents.
+
+    Raise RaftError if it loses anything.
+    """
+    server.reopen(_install(order))
+    after = Reader(server.api).read()
+    before.check_kept_in(after)
+    for proof in before.proofs:
+        proof.check(server.api)
+    return after
+
+
+def _install(order: Order) -> str:
+    """Install the new version in the sandbox, and return its executable."""
+    home = os.path.abspath("new")
+    if order.product == HOLDFAST.name:
+        with tarfile.open(order.package) as tar:
+            pathlib.Path("install.py").write_bytes(t.cast(t.BinaryIO, tar.extractfile("install.py")).read())
+        command = [order.python, "-I", "install.py", home, "new", "--archive", order.package]
+        process = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
+        if process.returncode:
+            raise limits.error_for(" ".join(process.stderr.split())[-300:])
+        program = f"{home}/current/bin/{HOLDFAST.program}"
+    else:
+        release.read(order.package, home)
+        os.chmod(home, 0o700)
+        program = home
+    os.unlink(order.package)
+    return program
+
+
+def _discard_syslog() -> None:
+    """Accept and discard messages at /dev/log, so that a syslog audit device in the snapshot works."""
+    sink = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
+    sink.bind("/dev/log")
+
+    def discard() -> None:
+        while True:
+            sink.recv(1)
+
+    threading.Thread(target=discard, daemon=True).start()
+
+
+def main(work: t.Callable[[Order, dict[str, t.Any]], None] = drill) -> None:
+    order = Order.read(sys.stdin.buffer)
+    limit = threading.Timer(order.timeout + GRACE_S, os._exit, [1])
+    limit.daemon = True
+    limit.start()
+    _discard_syslog()
+    if os.path.exists(SERVER):
+        os.chmod(SERVER, 0o700)
+    for plugin in pathlib.Path(PLUGINS).glob("*/*"):
+        if not os.access(plugin, os.X_OK):
+            plugin.chmod(0o700)
+    if order.progress:
+        meter.serve(order.progress)
+    if order.relay:
+        relay.listen(order.relay)
+    findings: dict[str, t.Any] = {}
+    try:
+        work(order, findings)
+    except RaftError as exc:
+        findings.update(error=str(exc), refused=isinstance(exc, Refused))
+    json.dump(findings, sys.stdout)

@@ -1,0 +1,113 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""The rules for which stored snapshot a drill takes, and for when that is not the backup that the operator needs.
+
+No I/O.
+"""
+
+from __future__ import annotations
+
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError, Refused
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup import choice, names
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup.names import SnapshotName
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup.record import OVERDUE_INTERVALS
+from ansible_collections.holdfast.raft.plugins.module_utils._features.drill.report import duration
+
+VARIABLE = "holdfast_drill_from"
+
+
+class Selection(t.NamedTuple):
+    """A snapshot and its size.
+
+    `others` has the size of the newest snapshot of each other cluster with this name, by file name.
+    """
+
+    name: SnapshotName
+    size: int
+    others: t.Mapping[str, int]
+    is_named: bool = False  # The operator asked for this very file.
+    older: t.Sequence[str] = ()  # Otherwise the earlier snapshots of the same cluster, newest first.
+
+    @classmethod
+    def of(
+        cls,
+        files: t.Mapping[str, int],
+        place: str,
+        cluster: str,
+        wanted: str,
+        running: str,
+        now: float,
+        before: int = 0,
+    ) -> Selection:
+        """Choose among `files`, which maps names to sizes.
+
+        Unless `wanted` says otherwise, take the running cluster's newest.
+
+        With `before`, take the newest from before that Unix time. Raise RaftError if there is no such snapshot, or
+        several clusters come into question.
+        """
+        is_latest = wanted in ("", choice.LATEST)
+        stored = names.complete(files, cluster, now)
+        try:
+            default = running or choice.LATEST
+            request = default if is_latest else wanted
+            name = choice.choose(files, cluster, request, now, running)
+        except Refused as exc:
+            advice = f"Name a cluster ID or a file in {VARIABLE}" if stored else "Store a snapshot first"
+            raise RaftError(f"in {place}, {exc}. {advice}") from None
+        is_named = wanted == name.file
+        history = []  # The snapshots of the chosen cluster, newest first.
+        if not is_named:
+            history = [snapshot for snapshot in reversed(stored) if snapshot.cluster_id == name.cluster_id]
+        if before and history:
+            if history[-1].time >= before:
+                raise RaftError(f"{place} has no snapshot from before that time. The oldest is {history[-1].file}")
+            name = next(snapshot for snapshot in history if snapshot.time < before)
+        older = [snapshot.file for snapshot in history if snapshot.time < name.time]
+        newest_of_others = {}
+        if is_latest:
+            for snapshot in stored:
+                if snapshot.cluster_id != name.cluster_id and not snapshot.is_replaced(files):
+                    newest_of_others[snapshot.cluster_id] = snapshot.file
+        other_sizes = {file: files[file] for file in newest_of_others.values()}
+        return cls(name, files[name.file], other_sizes, is_named, older)
+
+    @property
+    def warnings(self) -> list[str]:
+        return [f"{file} is from another cluster with the same name, and was not tried" for file in self.others]
+
+    def check_not_rebuilt(self, secrets: int | None) -> None:
+        """Raise RaftError if the snapshot seems to be of a rebuilt cluster that still lacks the lost one's data.
+
+        `secrets` is the number of its KV secrets, if that is known.
+        """
+        size_limit = self.size if secrets == 0 else 2 * self.size
+        for file, size in self.others.items():
+            if size > size_limit:
+                raise RaftError(
+                    f"{self.name.file} seems to be from a rebuilt, empty cluster, because {file} of another cluster "
+                    "with this name has more data. Restore that one. If the running cluster is the right one, set "
+                    f"{VARIABLE} to {self.name.cluster_id}"
+                )
+
+    def check_schedule(self, every: int, begun: int | None, now: float) -> None:
+        """Raise RaftError if a scheduled snapshot is overdue, or has older data than its name says.
+
+        `every` is the schedule's interval. `begun` is the time in the job's record inside the snapshot, if that could
+        be read.
+        """
+        if not self.is_named and now - self.name.time > OVERDUE_INTERVALS * every:
+            raise RaftError(
+                f"the newest snapshot is overdue: it is {duration(int(now) - self.name.time)} old, and one is due "
+                f"every {duration(every)}. Run the playbook status for the cause"
+            )
+        if begun not in (None, self.name.time):
+            raise RaftError(
+                f"{self.name.file} lacks the record that the job writes just before a snapshot, so its data may be "
+                "older than its name says. Either the file was renamed, or the cluster refused writes at that time. "
+                "Run the playbook status"
+            )

@@ -1,0 +1,334 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""Reading of a cluster's mounts, policies, roles and groups as the entries of a configuration. No secret is read."""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import functools
+import json
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._base import kv
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup import record as snapshots
+from ansible_collections.holdfast.raft.plugins.module_utils._features.configure import (
+    accessors,
+    mounts,
+    objects,
+    passwords,
+    path_help,
+    pruning,
+    record,
+    values,
+)
+from ansible_collections.holdfast.raft.plugins.module_utils._features.configure.entries import (
+    POLICIES,
+    Entry,
+    Fields,
+    texts_in,
+)
+from ansible_collections.holdfast.raft.plugins.module_utils._features.export_config import (
+    principals,
+    references,
+    tables,
+)
+from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate import inventory, schema
+from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate import tables as migration
+from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.reader import Reader
+from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.source import Unreadable
+
+ALWAYS_MOUNTED = ("system", "identity", "cubbyhole", "token", *migration.OWN_MOUNTS)
+GROUP_ID = "identity.groups.ids."
+UI_HEADERS = "sys/config/ui/headers/"
+POLICY_SETTINGS = ("cas_required", "allow_slashes_in_identity_templates", "allow_wildcards_in_identity_templates")
+
+
+@dataclasses.dataclass
+class Export:
+    """A cluster's configuration.
+
+    `incomplete` has the entries that need a secret, whose field is in `write_only` without a value, and
+    those that an empty cluster would refuse.
+    """
+
+    entries: list[Entry] = dataclasses.field(default_factory=list)
+    incomplete: list[Entry] = dataclasses.field(default_factory=list)
+    left_out: dict[str, str] = dataclasses.field(default_factory=dict)  # The reasons, by path.
+
+
+class Reading:
+    """One reading of a cluster.
+
+    It fails if the token may not read something, because the export would look complete.
+    """
+
+    def __init__(self, reader: Reader) -> None:
+        self._reader = reader
+        self._export = Export()
+        self._table = inventory.mounts_of(reader)
+        self._targets = references.Targets()
+        self._schemas: dict[str, schema.Schema] = {}  # By the type of mount.
+        self._writable: dict[str, Fields] = {}  # The default of each field that can be written, by route.
+
+    def take(self) -> Export:
+        """Return the configuration, in an order in which an empty cluster accepts it."""
+        export = self._export
+        own_mounts = [record.MOUNT]
+        if self._holds_only_snapshot_record():
+            own_mounts.append(f"{snapshots.MOUNT}/")
+        table = {prefix: mount for prefix, mount in sorted(self._table.items()) if prefix not in own_mounts}
+        for prefix, mount in table.items():
+            self._targets.add(prefix, mount)
+            if mount.get("running_sha256"):  # Built-in plugins have none.
+                self._targets.plugin_mounts.append(prefix)
+            if entry := _mount(prefix, mount, export.left_out):
+                export.entries.append(entry)
+        self._policies()
+        for prefix, mount in table.items():
+            self._contents(prefix, mount)
+        export.entries += principals.read(self._reader, self._table, export.left_out, self._targets)
+        self._beside_mounts()
+        self._system_settings()
+        self._resolve_references()
+        for entry in export.entries:
+            if not principals.is_path(entry.path):
+                export.left_out[entry.path] = "no entry can have such a path"
+            elif any(GROUP_ID in text for text in texts_in(entry.data)):
+                export.left_out[f"{entry.path} (the group IDs in its templates)"] = (
+                    "they differ in another cluster; use identity.groups.names"
+                )
+        export.entries = [entry for entry in export.entries if principals.is_path(entry.path)]
+        return export
+
+    def _resolve_references(self) -> None:
+        export = self._export
+        entries = [self._targets.with_issuer_name(entry) for entry in export.entries]
+        export.entries = []
+        for entry in entries:
+            if obstacle := self._targets.obstacle(entry):
+                export.incomplete.append(entry)
+                export.left_out[entry.path] = f"it needs {obstacle}, and the file has it as a comment"
+            else:
+                export.entries.append(entry)
+            export.left_out.update(self._targets.notes(entry))
+
+    def _system_settings(self) -> None:
+        """Export the settings that not every cluster has, and that not every token may read."""
+        for path, defaults in tables.SYSTEM_SETTINGS.items():
+            try:
+                actual = self._reader.get(path)
+            except Unreadable as exc:
+                if exc.status not in (400, 404, 405):
+                    self._export.left_out[path] = f"it {exc.reason}"
+                continue
+            if data := settings(actual, defaults, path, is_named=True):
+                self._export.entries.append(Entry(path, data))
+        with contextlib.suppress(Unreadable):
+            for name in self._reader.keys(UI_HEADERS):
+                self._export.left_out[UI_HEADERS + name] = "the headers of the web UI are not exported"
+
+    def _holds_only_snapshot_record(self) -> bool:
+        prefix = f"{snapshots.MOUNT}/"
+        if kv.version(self._table.get(prefix, {})) != 1:
+            return False
+        paths = [prefix + key for key in self._reader.keys(prefix)]
+        return paths == [snapshots.PATH]
+
+    def _policies(self) -> None:
+        all_names = inventory.policy_names(self._reader)
+        names = [name for name in all_names if name == "default" or name not in pruning.BUILT_IN_POLICIES]
+        paths = [f"{POLICIES}/{name}" for name in names]
+        policies = self._reader.each(self._reader.get, paths)
+        for name, path, policy in zip(names, paths, policies):
+            if name.startswith(pruning.OWN_PREFIX):
+                self._export.left_out[path] = "the playbooks write it"
+            elif not str(policy.get("expiration") or "0001").startswith("0001"):
+                self._export.left_out[path] = "it expires"
+            else:
+                text = accessors.by_path(policy["policy"].replace("\r\n", "\n"), self._table)
+                flags = {field: True for field in POLICY_SETTINGS if policy.get(field)}
+                self._export.entries.append(Entry(path, {"policy": text, **flags}))
+
+    def _contents(self, prefix: str, mount: Fields) -> None:
+        kind = mount["type"]
+        family = schema.type_of(prefix, mount)
+        listings_by_type = migration.AUTH_METHODS if prefix.startswith("auth/") else migration.ENGINES
+        known = listings_by_type.get(kind)
+        if kind in kv.ENGINES:
+            self._export.left_out[prefix] = "its secrets and their metadata are not exported"
+            known = [migration.Listing(migration.CONFIGURATION, "", "config")] if kv.version(mount) == 2 else []
+        elif known is None:
+            if kind not in ALWAYS_MOUNTED:
+                self._export.left_out[prefix] = f"the contents of a mount of the type {kind} are not exported"
+            return
+        if known or kind not in kv.ENGINES:
+            self._objects(prefix, family, known)
+        if kind in tables.UNREADABLE:
+            self._export.left_out[prefix + tables.UNREADABLE[kind]] = "it cannot be read"
+
+    def _objects(self, prefix: str, family: str, known: t.Sequence[migration.Listing]) -> None:
+        if family not in self._schemas:
+            self._schemas[family] = schema.Schema.of(self._reader, prefix)
+        declared = [] if family in ("system", "identity", *kv.ENGINES) else self._schemas[family].listings()
+        listings = {listing.entry: listing for listing in (*declared, *known, *tables.EXTRA_LISTINGS.get(family, ()))}
+        skipped_kinds = [*migration.LACKS_KINDS[self._reader.product], "entity"]
+        if family == "identity":
+            skipped_kinds.append("group")
+        for entry in sorted(listings, key=functools.partial(self._write_order, family)):
+            listing = listings[entry]
+            if not entry or listing.kind in skipped_kinds or prefix + entry == objects.HEADERS.rstrip("/"):
+                continue
+            if prefix + entry in tables.SYSTEM_SETTINGS:
+                continue
+            names = self._reader.walk(prefix + listing.folder, self._reader.keys) if listing.folder else [""]
+            all_paths = [prefix + entry.format(name) for name in sorted(names)]
+            paths = [path for path in all_paths if path not in tables.BUILT_IN]
+            read = functools.partial(self._read, single=not listing.folder)
+            for path, actual in zip(paths, self._reader.each(read, paths)):
+                self._add(family, entry, path, actual)
+
+    def _write_order(self, family: str, route: str) -> tuple[bool, bool, str]:
+        """Return a sort key that puts settings first unless they can list roles, and keys before their roles."""
+        is_setting = route.startswith("config")
+        fields = self._schemas[family].fields.get(route, ())
+        lists_roles = is_setting and not route.endswith("{}") and any(name.endswith("roles") for name in fields)
+        return lists_roles, not is_setting, route
+
+    def _read(self, path: str, single: bool) -> Fields:
+        try:
+            actual = self._reader.get(path)
+        except Unreadable as exc:
+            if exc.status == 404 or (single and exc.says(*inventory.NOT_CONFIGURED)):
+                return {}
+            raise
+        return {**(actual.get("connection_details") or {}), **actual}
+
+    def _add(self, family: str, relative_route: str, path: str, actual: Fields) -> None:
+        route = f"{family}/{relative_route}"
+        export = self._export
+        if route == tables.LOGIN_CRL:
+            actual = actual.get("cdp") or {}
+            if not actual:
+                export.left_out[path] = "the server keeps only its serial numbers; declare the CRL, or they can log in"
+        if not actual:
+            return
+        if route in tables.LEFT_OUT:
+            export.left_out[path] = tables.LEFT_OUT[route]
+            self._targets.add(path, actual)
+            return
+        if route not in self._writable:
+            declared = self._schemas[family].fields.get(relative_route)
+            self._writable[route] = declared or self._fields_in_help(route, path)
+        details = actual.get("connection_details") or {}
+        writable = {**self._writable[route], **dict.fromkeys(details)}
+        is_named = route.endswith("{}")
+        fields = settings(actual, writable, path, is_named)
+        implied = migration.IMPLIED.get(route, {})
+        data = {name: value for name, value in fields.items() if implied.get(name) != value}
+
+        hidden = [name for name, value in data.items() if _may_be_secret(name, value, name in details)]
+        secret, indicator = tables.SECRETS.get(route, ("", ""))
+        if secret and (not indicator or actual.get(indicator)):
+            hidden.append(secret)
+        visible = {name: data[name] for name in data if name not in hidden}
+        entry = Entry(path, accessors.by_path(visible, self._table), dict.fromkeys(hidden))
+        if not (is_named or data):
+            return
+        if hidden:
+            export.incomplete.append(entry)
+            export.left_out[path] = (
+                f"it needs its {' and '.join(hidden)}, and the file has its other fields as a comment"
+            )
+            return
+        export.entries.append(entry)
+        if route in tables.MAY_HAVE:
+            export.left_out[f"{path} ({tables.MAY_HAVE[route]})"] = "secrets are not exported"
+
+    def _fields_in_help(self, route: str, path: str) -> Fields:
+        """Return the default of each field that the help of a path lists."""
+        names = path_help.read(self._reader.leader, path).types
+        return {name: path_help.known_default(route, name) for name in names}
+
+    def _beside_mounts(self) -> None:
+        export = self._export
+        headers = self._reader.find(objects.HEADERS.rstrip("/")).get("headers") or {}
+        for name, header in sorted(headers.items()):
+            export.entries.append(Entry(objects.HEADERS + name, header))
+        for name in self._reader.get("sys/audit"):
+            export.left_out[f"sys/audit/{name}"] = "declare it in holdfast_audit"
+        if self._reader.product == "openbao" or "+ent" in self._reader.version:
+            for name in self._reader.keys("sys/namespaces/"):
+                export.left_out[f"sys/namespaces/{name}"] = "namespaces are not exported"
+                self._targets.namespaces.append(name)
+
+
+def settings(actual: Fields, writable: Fields, path: str, is_named: bool) -> dict[str, t.Any]:
+    """Return an object's writable fields that are no secrets, and differ from their defaults in `writable`."""
+    fields = {}
+    for name, value in sorted(actual.items()):
+        is_secret = isinstance(value, str) and passwords.SECRET_FIELD.fullmatch(name)
+        is_own_name = name in ("name", "role_name") and str(value).lower() == path.rpartition("/")[2].lower()
+        if name in writable and not (is_secret or is_own_name or _is_default(name, value, writable[name])):
+            fields[name] = json.dumps(value) if name in tables.JSON_TEXT else value
+    # Settings that were never written are all empty, whatever their defaults. Otherwise an empty value is a choice.
+    if not is_named and all(values.is_empty(value) and not isinstance(value, bool) for value in fields.values()):
+        return {}
+    # A value that was written under an older name is returned under both. Writing that name gives the same.
+    distinct_fields = {}
+    for name, value in fields.items():
+        has_older_name = name.startswith("token_") and fields.get(name.removeprefix("token_")) == value
+        if not has_older_name:
+            distinct_fields[name] = value
+    return distinct_fields
+
+
+def _is_default(name: str, value: t.Any, default: t.Any) -> bool:
+    if name == "token_type":
+        return value in ("default", "default-service")
+    if name == "allowed_headers":  # Servers add their own to those that are written.
+        return all(map(tables.STANDARD_HEADER.fullmatch, value or ()))
+    if name in tables.UNSET_IF_ZERO and not value:
+        return True
+    if default is None:
+        return values.is_empty(value)
+    return value is None or values.same(name, default, value)
+
+
+def _may_be_secret(name: str, value: t.Any, of_connection: bool) -> bool:
+    """Return whether a field that a server returns has a password or a private key, or is not known to have none."""
+    if of_connection and isinstance(value, (str, list, dict)) and name not in tables.CONNECTION_TEXTS:
+        return True
+    is_address = name.endswith(("url", "uri", "host"))
+    for text in texts_in(value):
+        if "PRIVATE KEY" in text or (is_address and passwords.found_in(text)):
+            return True
+    return False
+
+
+def _mount(prefix: str, mount: Fields, left_out: dict[str, str]) -> Entry | None:
+    """Return the entry for a mount. One that every cluster has gets an entry only for its tuned settings."""
+    parent = "sys/" if prefix.startswith("auth/") else "sys/mounts/"
+    path = parent + prefix.rstrip("/")
+    config = {name: value for name, value in (mount.get("config") or {}).items() if not _is_default(name, value, None)}
+    if config.get("listing_visibility") == "hidden":
+        del config["listing_visibility"]
+    if lockout := config.get("user_lockout_config"):
+        lockout_settings = {}
+        for name, value in lockout.items():
+            if value:
+                written_name = mounts.LOCKOUT.get(name, name)
+                lockout_settings[written_name] = value if isinstance(value, bool) else str(value)
+        config["user_lockout_config"] = lockout_settings
+    if mount["type"] in ALWAYS_MOUNTED:
+        tuned = {name: value for name, value in config.items() if not name.endswith("_headers")}
+        return Entry(f"{path}/tune", tuned) if tuned else None
+    options = dict(mount.get("options") or {})
+    for name in list(filter(mounts.place_of_option, options)):
+        left_out[f"{path} (options.{name})"] = "it has no effect there"
+        del options[name]
+    data = {name: mount.get(name) for name in mounts.FIELDS}
+    data.update(config=config, options=options)
+    return Entry(path, {name: value for name, value in data.items() if value})

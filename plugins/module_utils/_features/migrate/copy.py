@@ -1,0 +1,59 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""The program that restores the old cluster's snapshot in a sandbox on a new host, and takes its inventory."""
+
+from __future__ import annotations
+
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._features.drill import inside
+from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate import tables
+from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.inventory import Survey
+from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.record import Hasher, pack
+from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.source import Source, Unreadable
+from ansible_collections.holdfast.raft.plugins.module_utils._host.sandbox.browser import Browser
+from ansible_collections.holdfast.raft.plugins.module_utils._host.sandbox.order import Order
+from ansible_collections.holdfast.raft.plugins.module_utils._http.bulk.connection import Connection
+from ansible_collections.holdfast.raft.plugins.module_utils._http.host_client import Api
+
+
+class Copy(Source):
+    """The server in the sandbox."""
+
+    def __init__(self, api: Api, product: str, version: str) -> None:
+        super().__init__(api.url, product, version)
+        self._api = api
+
+    def _connect(self, after_outage: bool) -> Connection:
+        return self._api.bulk_connection()
+
+
+def survey(order: Order, report: dict[str, t.Any]) -> None:
+    """Add the copy's inventory to `report`, with the paths that it cannot serve.
+
+    `order.task` has the arguments of the Survey.
+    """
+    with inside.restored(order, report) as server:
+        copy = Copy(server.api, order.product, report["version"])
+        Browser(server.api).disable_audit()
+        task = order.task
+        reading = Survey(copy, Hasher(task["key"]), task["products"], task["left_behind"], task["samples"])
+        inventory = reading.take()
+        for item in inventory.items:
+            if probe := tables.PROBES.get(item.route):
+                folder, _separator, name = item.name.rsplit("/", 2)
+                try:
+                    copy.ask(f"{folder}/{probe.format(name)}", {})
+                except Unreadable as exc:
+                    if not exc.says(*tables.NO_CONNECTION):
+                        reading.unreadable[item.name] = f"cannot be used (status {exc.status})"
+        for mount in inventory.settings_only:  # No request has reached these, so their plugins may be missing.
+            if Browser(server.api).is_broken(mount):
+                reading.unreadable[mount] = "cannot be used, because its plugin does not run"
+        report["result"] = {"inventory": pack(inventory), "unreadable": reading.unreadable}
+
+
+def main() -> None:
+    inside.main(survey)

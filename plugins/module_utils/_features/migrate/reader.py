@@ -1,0 +1,36 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""Reading of a running cluster from the controller."""
+
+from __future__ import annotations
+
+import contextlib
+
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import Unreachable
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.session import Cluster, read_node
+from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.source import Source
+from ansible_collections.holdfast.raft.plugins.module_utils._http.bulk.connection import Connection
+from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client
+
+
+class Reader(Source):
+    """A context manager that reads from the leader."""
+
+    def __init__(self, leader: Client) -> None:
+        node = read_node(leader)
+        super().__init__(leader.url, node.product, node.version, node.clock_offset or 0)
+        self.leader = leader
+
+    def __enter__(self) -> Reader:
+        return self
+
+    def __exit__(self, *_error: object) -> None:
+        self.close()
+
+    def _connect(self, after_outage: bool) -> Connection:
+        if after_outage:
+            with contextlib.suppress(Unreachable):  # The request then reports its own error.
+                self.leader = Cluster([self.leader.url], self.leader.settings).leader()
+        return self.leader.bulk_connection()

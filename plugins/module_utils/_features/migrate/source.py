@@ -1,0 +1,68 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""The bulk reader of a move, whose errors never quote the server. It needs only the standard library."""
+
+from __future__ import annotations
+
+import decimal
+import json
+import time
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import ApiError
+from ansible_collections.holdfast.raft.plugins.module_utils._base.products import version_numbers
+from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.tables import HOLDFAST_WITH_IDENTITY
+from ansible_collections.holdfast.raft.plugins.module_utils._http.bulk.reader import BulkReader
+
+Json = t.Mapping[str, t.Any]
+# A float would hide a change in the last digits of a long number.
+_DECODER = json.JSONDecoder(parse_float=decimal.Decimal)
+
+
+class Unreadable(ApiError):
+    """The server answered a request with an error.
+
+    The message omits the server's own text, which could quote stored data.
+    """
+
+    def __init__(self, path: str, status: int, errors: t.Sequence[str] = ()) -> None:
+        self.path = path
+        if status == 403:
+            self.reason = f"cannot be read (status {status}: permission denied)"
+            advice = "Use a root token"
+        else:
+            self.reason = f"cannot be read (status {status})"
+            advice = "The server's log has the reason"
+        super().__init__(f"{path} {self.reason}. {advice}", status, path, errors)
+        self.details = {}
+
+    def says(self, text: str, *others: str) -> bool:
+        """Return whether one of the server's messages contains one of the texts."""
+        return any(map(super().says, (text, *others)))
+
+
+class Source(BulkReader):
+    """A server at `url` that is read. `product` is `holdfast`, `openbao` or `vault`."""
+
+    def __init__(self, url: str, product: str, version: str, clock_offset: float = 0) -> None:
+        super().__init__(url, _DECODER.decode)
+        self.product = product.lower()
+        self.version = version
+        self._clock_offset = clock_offset
+
+    @property
+    def is_earlier_holdfast(self) -> bool:
+        """Return whether the server is a holdfast without identity and token roles."""
+        return self.product == "holdfast" and version_numbers(self.version) < version_numbers(HOLDFAST_WITH_IDENTITY)
+
+    def now(self) -> float:
+        return time.time() + self._clock_offset
+
+    def help(self, mount: str) -> Json:
+        """Return the OpenAPI document in which a mount declares its paths and fields. holdfast has none."""
+        return {} if self.product == "holdfast" else self._read(mount, "?help=1", None, "openapi")
+
+    def _unreadable(self, path: str, error: ApiError) -> ApiError:
+        return Unreadable(path, error.status, error.errors)

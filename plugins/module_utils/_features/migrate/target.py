@@ -1,0 +1,136 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""The requests that a migration sends to the new cluster."""
+
+from __future__ import annotations
+
+import re
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import ApiError, Forbidden, NotFound
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster import plugin_catalog
+from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate import schema
+from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.inventory import GONE, mounts_of
+from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.reader import Reader
+from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.source import Json, Unreadable
+
+PROBE = "holdfast-probe"  # The path of a temporary mount.
+BUILT_IN_MOUNTS = (
+    "sys/",
+    "cubbyhole/",
+    "identity/",
+    "agent-registry/",
+    "auth/token/",
+    "holdfast/",
+    f"{PROBE}/",
+    f"auth/{PROBE}/",
+)
+BUILT_IN_POLICIES = ("root", "default", "default-ceiling", "response-wrapping")
+SNAPSHOT_POLICY = "holdfast-snapshot"
+STATIC_ROLES = {"database": "static-roles/", "ldap": "static-role/"}
+
+
+def contents(reader: Reader, without: t.Collection[str]) -> list[str]:
+    """Return the mounts and policies that neither the server nor the playbooks have created for their own use."""
+    policies = []
+    for name in reader.keys("sys/policies/acl"):
+        if name not in BUILT_IN_POLICIES and not name.startswith("holdfast-"):
+            policies.append(f"policy {name}")
+    mounts = [path for path in mounts_of(reader) if path not in (*BUILT_IN_MOUNTS, *without)]
+    return mounts + policies
+
+
+def plugin_types(reader: Reader) -> dict[str, list[str]]:
+    """Return the plugins that serve a mount without a pinned version, by kind, or nothing without the permission."""
+    try:
+        catalog = reader.leader.get(plugin_catalog.PATH).data
+    except (Forbidden, NotFound):  # holdfast has no catalog.
+        return {}
+    return {kind: plugin_catalog.names(catalog, kind) for kind in ("auth", "secret", "database")}
+
+
+def missing_settings(reader: Reader, settings: t.Sequence[Json]) -> list[Json]:
+    """Return those of a report's `changed_settings` that must still be written. The converter's have no value."""
+    wanted = [setting for setting in settings if "value" in setting]
+    stored = reader.each(lambda setting: reader.find(setting["name"]), wanted)
+    missing = []
+    for setting, fields in zip(wanted, stored):
+        if fields and fields.get(setting["field"]) != setting["value"]:
+            missing.append(setting)
+    return missing
+
+
+def table_entry(mount: str) -> str:
+    """Return the path at which a mount is enabled and disabled."""
+    path = f"sys/{mount}" if mount.startswith("auth/") else f"sys/mounts/{mount}"
+    return path.rstrip("/")
+
+
+def declared(reader: Reader, types: t.Iterable[str]) -> dict[str, list[str]]:
+    """Return the fields that the product declares for these types of mounts, by route. It may lack a type.
+
+    Only a mount declares its fields, so each type is mounted for a moment.
+    """
+    mounted = {schema.type_of(path, mount): path for path, mount in mounts_of(reader).items() if PROBE not in path}
+    fields_by_route = {}
+    for name in types:
+        if name in mounted:
+            mount_schema = schema.Schema.of(reader, mounted[name])
+        else:
+            mount_schema = _schema_of_a_new_mount(reader, name)
+        for path, fields in mount_schema.fields.items():
+            fields_by_route[f"{name}/{path}"] = sorted(fields)
+    return fields_by_route
+
+
+def _schema_of_a_new_mount(reader: Reader, name: str) -> schema.Schema:
+    family, separator, kind = name.rpartition("/")
+    path = f"{family}{separator}{PROBE}/"
+    reader.leader.delete(table_entry(path))  # An interrupted run may have left one.
+    try:
+        reader.leader.put(table_entry(path), {"type": kind})
+    except ApiError as exc:
+        if exc.says("plugin not found"):
+            return schema.Schema({}, ())
+        raise
+    try:
+        return schema.Schema.of(reader, path)
+    finally:
+        reader.leader.delete(table_entry(path))
+
+
+def snapshot_tokens(reader: Reader, hosts: t.Iterable[str]) -> list[str]:
+    """Return the accessors of the tokens that the snapshot jobs of these hosts have."""
+    names = {_letters(f"token-snapshot-{host}") for host in hosts}
+
+    def is_of_a_job(accessor: str) -> bool:
+        try:
+            token = reader.ask("auth/token/lookup-accessor", {"accessor": accessor})
+        except Unreadable as exc:
+            if exc.says(*GONE):
+                return False
+            raise
+        return token.get("policies") == [SNAPSHOT_POLICY] and _letters(token["display_name"]) in names
+
+    if not reader.find(f"sys/policies/acl/{SNAPSHOT_POLICY}"):
+        return []
+    accessors = reader.keys("auth/token/accessors/")
+    matches = reader.each(is_of_a_job, accessors)
+    return [accessor for accessor, is_match in zip(accessors, matches) if is_match]
+
+
+def _letters(name: str) -> str:
+    """Return a display name without the characters that a server replaces."""
+    return re.sub(r"[^A-Za-z0-9]", "", name)
+
+
+def rotations(reader: Reader) -> dict[str, str]:
+    """Return the time at which the password of each static role was last changed, by the role's path."""
+    paths = []
+    for path, mount in mounts_of(reader).items():
+        if folder := STATIC_ROLES.get(schema.type_of(path, mount)):
+            paths += [path + folder + name for name in reader.walk(path + folder, reader.keys)]
+    roles = reader.each(reader.get, paths)
+    return {path: str(role.get("last_vault_rotation")) for path, role in zip(paths, roles)}

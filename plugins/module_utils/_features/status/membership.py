@@ -1,0 +1,288 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""Rules that compare the servers with the cluster's membership. No I/O."""
+
+from __future__ import annotations
+
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._base.address import endpoint
+from ansible_collections.holdfast.raft.plugins.module_utils._base.products import HOLDFAST
+from ansible_collections.holdfast.raft.plugins.module_utils._features.status import remedies
+from ansible_collections.holdfast.raft.plugins.module_utils._features.status.evidence import Evidence, ServerFacts
+from ansible_collections.holdfast.raft.plugins.module_utils._features.status.finding import (
+    Command,
+    Diagnosis,
+    module,
+    only_if,
+    playbook,
+)
+
+SAFE_VOTERS = 3  # the fewest voters that survive a failure
+BELONGS = "it belongs in this cluster"
+REJOIN = "Move its data aside, and let it join again"
+
+
+def _rejoin(evidence: Evidence, server: ServerFacts) -> list[Command]:
+    """Return the commands for joining again, or none while there is no leader to join."""
+    return remedies.rejoin(evidence, server) if evidence.observed.leader else []
+
+
+def other_cluster(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
+    """Find a server that was initialised on its own, or that belongs to another cluster."""
+    if not evidence.is_foreign(server):
+        return None
+    return Diagnosis(
+        server.name,
+        f"{server.label} belongs to another cluster: its cluster ID is {server.node.cluster_id}, not "
+        f"{evidence.observed.cluster_id}",
+        "If it is in the inventory by mistake, take it out. Otherwise move its data aside, and let it join this "
+        "cluster",
+        only_if(BELONGS, _rejoin(evidence, server)),
+    )
+
+
+def removed(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
+    """Find a server that still runs after its removal.
+
+    OpenBao does not notice the removal, and keeps serving old data.
+    """
+    is_unlisted = server.unsealed and not server.node.outside and evidence.is_no_member(server)
+    if not (server.node.removed or is_unlisted):
+        return None
+    return Diagnosis(
+        server.name,
+        f"{server.label} has been removed from its cluster, and is still running",
+        "If it should be gone, stop it and take it out of the inventory. Otherwise move its data aside, and let it "
+        "join again",
+        only_if(BELONGS, _rejoin(evidence, server)),
+    )
+
+
+def empty_member(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
+    """Find a member that has lost its data."""
+    if not server.empty or server.member is None:
+        return None
+    remedy = "Remove the old member, and let the server join again"
+    return Diagnosis(
+        server.name,
+        f"{server.label} is a member, but it has no data: it is not initialised",
+        remedy,
+        _rejoin(evidence, server),
+    )
+
+
+def not_joined(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
+    """Find a server of the inventory that has yet to join, or that has left."""
+    node = server.node
+    has_leader = bool(evidence.observed.leader)
+    if (node.reachable and node.outside) or (server.empty and not has_leader):
+        if node.initialized:
+            state = "has not joined the cluster"
+        elif node.reachable:
+            state = "is not initialised"
+        else:
+            state = "is stopped and has no data"
+        cause = f"{server.label} {state}"
+        if has_leader:
+            return Diagnosis(server.name, cause, "Let it join", remedies.join(evidence, server))
+        remedy = "Let it join once the cluster has a leader. Run status again when the others are unsealed"
+        return Diagnosis(server.name, cause, remedy, [])
+    if node.reachable or not evidence.is_no_member(server):
+        return None
+    commands = []
+    if server.stopped and server.report.has_data:
+        commands = remedies.rejoin(evidence, server)
+    elif server.stopped:
+        commands = remedies.join(evidence, server)
+    return Diagnosis(
+        server.name,
+        f"{server.label} is not a member, and does not respond ({node.error})",
+        "If it has left the cluster, take it out of the inventory. Otherwise start its host, and let it join",
+        commands,
+    )
+
+
+def membership_unreadable(evidence: Evidence) -> t.Iterator[Diagnosis]:
+    """Find a token that cannot read the membership. That could hide any fault of a member."""
+    observed = evidence.observed
+    if observed.leader and observed.view is None:
+        if observed.membership_status == 403:
+            remedy = "Use a token with the policy holdfast-status"
+        else:
+            remedy = "Check the leader's address, and read its log"
+        yield Diagnosis("", f"the membership cannot be read: {observed.membership_error}", remedy)
+
+
+def _is_failing(server: ServerFacts) -> bool:
+    """Return whether a member runs, but does not keep up with the leader."""
+    return server.unsealed and server.member is not None and server.member.healthy is False
+
+
+def locked_out(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
+    """Find a member of OpenBao or Vault that missed a restore, and so lacks the current keys of the cluster port."""
+    if not _is_failing(server) or not server.report.logged("unrecognized name"):
+        return None
+    cause = (
+        f"{server.label} is locked out: the other members reject its cluster certificate, as happens if it misses a "
+        "restore"
+    )
+    return Diagnosis(server.name, cause, REJOIN, _rejoin(evidence, server))
+
+
+def old_address(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
+    """Find a failing member that the leader looks for at an address that it no longer has."""
+    member = server.member
+    expected = server.expected
+    if member is None or not _is_failing(server) or not expected.cluster_addr:
+        return None
+    is_same = endpoint(member.address) == endpoint(expected.cluster_addr)
+    # The inventory need not give an unmanaged server's cluster address. A member that advertises another one has no API
+    # address here.
+    if is_same or (server.service and member.api_address):
+        return None
+    cause = f"{server.label} has moved: the cluster still knows it at {member.address}"
+    if evidence.product == HOLDFAST.name and not server.service:
+        return Diagnosis(server.name, cause, "Restart it with the inventory's address", [playbook("build")])
+    return Diagnosis(server.name, cause, REJOIN, _rejoin(evidence, server))
+
+
+def no_log(_evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
+    """Find a member that responds, but that the leader's log does not reach."""
+    is_behind = server.member.behind if server.member else server.probe.behind
+    if not is_behind:
+        return None
+    address = f", {server.member.address}" if server.member else ""
+    remedy = f"Let the leader reach its cluster address{address}: open that port in the firewall"
+    return Diagnosis(server.name, f"{server.label} responds, but does not receive the Raft log", remedy)
+
+
+def unhealthy(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
+    """Find a member that autopilot calls unhealthy for no reason that is visible here."""
+    if server.member is None or not _is_failing(server):
+        return None
+    return Diagnosis(
+        server.name,
+        f"the server {server.member.node_id} is not healthy",
+        "After a restart, that ends within a few seconds. Otherwise check that it and the leader reach each other's "
+        f"cluster port ({server.member.address}). {remedies.show_log(server)}",
+    )
+
+
+def _may_be_unmatched(evidence: Evidence) -> list[str]:
+    """Return the servers that match no member, but may be one under another node ID and address."""
+    names = []
+    for server in evidence.servers:
+        is_outside = server.node.reachable and server.node.outside
+        if server.member is None and not is_outside and not server.node.removed:
+            names.append(server.name)
+    return names
+
+
+def dead_member(evidence: Evidence) -> t.Iterator[Diagnosis]:
+    """Find unhealthy members that match no server. They count against the quorum."""
+    candidates = _may_be_unmatched(evidence)
+    for member in evidence.unmatched:
+        if member.healthy is not False:
+            continue
+        if evidence.has_inventory and not candidates:
+            cause = f"the member {member.node_id} ({member.address}) is dead, and is not in the inventory"
+            yield Diagnosis(
+                member.node_id, cause, "Remove it", [module("raft_peer", node_ids=[member.node_id], state="absent")]
+            )
+        elif not any(server.name in candidates and not server.unsealed for server in evidence.servers):
+            # Otherwise that one is the cause.
+            remedy = (
+                "If it is one of the inventory's hosts, set that host's holdfast_node_id. If it is gone, remove it "
+                "with shrink"
+            )
+            yield Diagnosis(member.node_id, f"the server {member.node_id} is not healthy", remedy)
+
+
+def unknown_member(evidence: Evidence) -> t.Iterator[Diagnosis]:
+    """Find members that the inventory does not name, and that are not known to be dead."""
+    names = [member.node_id for member in evidence.unmatched if member.healthy is not False]
+    candidates = _may_be_unmatched(evidence)
+    if names and evidence.has_inventory:
+        if candidates:
+            remedy = f"Set holdfast_node_id for {', '.join(candidates)}"
+        else:
+            remedy = "Add them, or remove them with the playbook shrink"
+        yield Diagnosis("", f"members that the inventory does not name: {', '.join(names)}", remedy)
+
+
+def health_unknown(evidence: Evidence) -> t.Iterator[Diagnosis]:
+    """Find members whose health neither autopilot nor their own API reveals. One of them could be dead."""
+    view = evidence.observed.view
+    names = [member.node_id for member in evidence.unmatched if member.healthy is None]
+    if view and names:
+        remedy = "Give the API address of every member, or let autopilot report their health"
+        yield Diagnosis("", f"it is not known whether {', '.join(names)} are healthy: {view.silence}", remedy)
+
+
+def _lacks_vote(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
+    member = server.member
+    if member is None or server.expected.non_voter or not server.unsealed:
+        return None
+    if member.voter and not member.permanent_non_voter:
+        return None
+    if not member.permanent_non_voter:
+        return Diagnosis(
+            server.name, f"{server.label} has no vote yet", "Autopilot promotes it once it has caught up and is stable"
+        )
+    command = module("raft_peer", node_ids=[member.node_id], role="voter") if server.service else playbook("build")
+    state = "is marked as a non-voter, and will lose its vote" if member.voter else "has no vote"
+    remedy = "Promote it" if evidence.controller.active_zone else "Promote it, or set holdfast_node_non_voter for it"
+    return Diagnosis(server.name, f"{server.label} {state}", remedy, [command])
+
+
+def _surplus_voters(evidence: Evidence) -> list[ServerFacts]:
+    """Return the servers that vote, although the inventory makes them non-voters."""
+    return [
+        server for server in evidence.servers if server.expected.non_voter and server.member and server.member.voter
+    ]
+
+
+def unwanted_vote(evidence: Evidence) -> t.Iterator[Diagnosis]:
+    """Find voters that should be non-voters. Either a change of roles is due, or the inventory is outdated."""
+    surplus = _surplus_voters(evidence)
+    if not surplus:
+        return
+    controller = evidence.controller
+    cause = f"the inventory gives no vote to {', '.join(server.name for server in surplus)}, and the cluster does"
+    if controller.active_zone:
+        correction = f"set holdfast_active_zone to {surplus[0].expected.zone}"
+    else:
+        correction = "remove holdfast_node_non_voter from the hosts that should vote"
+    voter_ids = [server.member.node_id for server in evidence.voters if server.member]
+    if not voter_ids:
+        yield Diagnosis("", cause, f"None of the inventory's voters is a member, so {correction}, and run status again")
+        return
+    if not evidence.managed:
+        command = module("raft_peer", node_ids=voter_ids, non_voters=[server.node_id for server in surplus])
+    elif controller.active_zone:
+        command = playbook("build", confirm=controller.cluster_name)
+    else:
+        command = playbook("build")
+    remedy = f"If the inventory is outdated, {correction}. Otherwise apply its roles"
+    yield Diagnosis("", cause, remedy, only_if("the inventory is right", [command]))
+
+
+def needed_vote(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
+    """Find a member without a vote in a cluster that would survive a failure only with it."""
+    view = evidence.observed.view
+    needed = view is not None and len(view.voters) < SAFE_VOTERS <= len(evidence.voters) and evidence.has_inventory
+    return _lacks_vote(evidence, server) if needed else None
+
+
+def no_vote(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
+    """Find a member that should vote according to the inventory, and does not."""
+    return _lacks_vote(evidence, server) if evidence.has_inventory else None
+
+
+def two_voters(evidence: Evidence) -> t.Iterator[Diagnosis]:
+    """Find a cluster of two voters, which is less available than a single server."""
+    if evidence.observed.view and len(evidence.observed.view.voters) == 2:
+        yield Diagnosis("", "the cluster has two voters, so it stops if either of them fails", "Add a third voter")

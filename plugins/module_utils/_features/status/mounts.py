@@ -1,0 +1,163 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""A test that each secrets engine and auth method serves requests.
+
+It asks each mount for the help of a path. Every token may do that, and only a loaded plugin can answer.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import http
+import time
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._base import kv
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import (
+    ApiError,
+    Forbidden,
+    NotFound,
+    NotPossible,
+    Sealed,
+    Unreachable,
+)
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster import plugin_catalog
+from ansible_collections.holdfast.raft.plugins.module_utils._features.status.evidence import DeadMount
+from ansible_collections.holdfast.raft.plugins.module_utils._host.probing import RATE_LIMITED, Probes, is_rate_limit
+from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client
+
+TABLES = (("the secrets engines", "sys/mounts", ""), ("the auth methods", "sys/auth", "auth/"))
+PART_OF_THE_SERVER = ("system", "identity", "cubbyhole", "token", "agent_registry")  # with `ns_` in a namespace
+UNKNOWN_PATH = "unsupported path"
+PLUGIN_RESPONSES = (UNKNOWN_PATH, "unsupported operation")  # Only a loaded plugin gives these errors.
+JUST_REMOVED = ("route entry not found", "tainted")
+QUOTAS = "sys/quotas/rate-limit"
+MAX_PAUSE_S = 1.0
+RATE_LIMIT_WAIT_S = 2.5  # for each mount, whose own quota may last for hours
+
+
+class MountProbe:
+    """The results for the mounts at the leader.
+
+    - `plugins`: the checksum of each working mount's external plugin, by path.
+    - `serving`: the type of each working mount, by namespace and path.
+    - `pause`: the seconds between two requests.
+    """
+
+    def __init__(self, probes: Probes) -> None:
+        self.dead: list[DeadMount] = []
+        self.plugins: dict[str, str] = {}
+        self.serving: dict[str, dict[str, str]] = {}
+        self.pause = 0.0
+        self._probes = probes
+
+    def respect_quotas(self, leader: Client) -> None:
+        """Use at most a quarter of the global rate limit, which may block this client when it is exceeded."""
+        with contextlib.suppress(Forbidden):  # The policy is from an earlier release.
+            for name in _read(leader, f"{QUOTAS}?list=true").get("keys") or ():
+                quota = _read(leader, f"{QUOTAS}/{kv.quoted(name)}")
+                if quota and not quota["path"].strip("/"):
+                    self.pause = min(4 * quota["interval"] / quota["rate"], MAX_PAUSE_S)
+                    return
+
+    def read_types(self, leader: Client) -> dict[str, str]:
+        """Return the type of each mount in the client's namespace, by path."""
+        namespace = leader.settings.namespace or ""
+        types = {}
+        for subject, table, prefix in TABLES:
+            with self._probes.attempt(f"{subject} of {namespace}" if namespace else subject):
+                for path, mount in _read(leader, table).items():
+                    if not path.endswith("/"):
+                        continue
+                    types[prefix + path] = str(mount["type"])
+                    if mount.get("running_sha256"):
+                        self.plugins[namespace + prefix + path] = mount["running_sha256"]
+        return types
+
+    def try_mounts(self, leader: Client, types: t.Mapping[str, str]) -> None:
+        """Record the mounts that serve nothing."""
+        namespace = leader.settings.namespace or ""
+        serving = dict(types)
+        for path in suspects(leader, types, self.pause):
+            error = _error(leader, help_request(path))
+            if not error:
+                continue
+            del serving[path]
+            if error == RATE_LIMITED:
+                self._probes.not_checked.append(f"the mount {namespace}{path}: {error}")
+            else:
+                self.dead.append(DeadMount(namespace + path, types[path], error))
+                self.plugins.pop(namespace + path, None)
+        if types:
+            self.serving[namespace] = serving
+
+    def try_namespaces(self, parent: Client) -> None:
+        """Try the mounts of all namespaces below that of the client."""
+        parent_path = parent.settings.namespace or ""
+        names: list[str] = []
+        subject = f"the namespaces in {parent_path}" if parent_path else "the namespaces"
+        with self._probes.attempt(subject):
+            names = _read(parent, "sys/namespaces?list=true").get("keys") or []
+        for name in names:
+            child = in_namespace(parent, parent_path + name)
+            if types := self.read_types(child):
+                self.try_mounts(child, types)
+                self.try_namespaces(child)
+
+
+def in_namespace(client: Client, namespace: str) -> Client:
+    return Client(client.url, dataclasses.replace(client.settings, namespace=namespace))
+
+
+def impatient(client: Client) -> Client:
+    """Return a client that waits only briefly for a rate limit."""
+    deadline = min(client.settings.deadline, time.monotonic() + RATE_LIMIT_WAIT_S)
+    return Client(client.url, dataclasses.replace(client.settings, deadline=deadline))
+
+
+def help_request(path: str) -> str:
+    return kv.quoted(path) + plugin_catalog.HELP
+
+
+def suspects(server: Client, types: t.Mapping[str, str], pause: float) -> t.Iterator[str]:
+    """Send one quick request to each mount, and yield the paths of those whose plugin does not respond to it."""
+    with contextlib.closing(server.bulk_connection()) as connection:
+        for path, mount_type in sorted(types.items()):
+            if mount_type in PART_OF_THE_SERVER or mount_type.startswith("ns_"):
+                continue
+            time.sleep(pause)
+            with contextlib.suppress(OSError, Unreachable):  # The caller's request reports it.
+                response = connection.request("GET", help_request(path), None)
+                if response.status == http.HTTPStatus.OK or UNKNOWN_PATH.encode() in response.content:
+                    continue
+            yield path
+
+
+def _read(client: Client, path: str) -> t.Mapping[str, t.Any]:
+    try:
+        return client.get(path).data
+    except NotFound:
+        return {}  # It has no namespaces, or it is a version of holdfast without auth methods.
+    except Sealed:
+        if client.settings.namespace:
+            raise NotPossible("the namespace is sealed or locked") from None
+        raise
+
+
+def _error(leader: Client, request: str) -> str:
+    """Return why a mount does not answer a request for help, or ""."""
+    try:
+        impatient(leader).get(request)
+    except (Forbidden, Sealed):
+        raise
+    except ApiError as exc:
+        if is_rate_limit(exc):
+            return RATE_LIMITED
+        if exc.says(plugin_catalog.NO_BACKEND):
+            return "its plugin is not loaded"
+        if not any(exc.says(text) for text in (*PLUGIN_RESPONSES, *JUST_REMOVED)):
+            return str(exc)
+    return ""

@@ -1,0 +1,225 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""The checks that a diagnosis needs beyond each server's status and the membership. None of them changes anything."""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import ssl
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._base.address import endpoint
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import (
+    Forbidden,
+    NotFound,
+    ProxyError,
+    RaftError,
+)
+from ansible_collections.holdfast.raft.plugins.module_utils._base.products import HOLDFAST, OPENBAO
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup import record
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import ClusterView, Node, Server
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft import replication
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal import health as seal_health
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.session import Cluster, read_nodes, try_node
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.workers import for_each
+from ansible_collections.holdfast.raft.plugins.module_utils._features.status import issuers, metrics, mounts, standbys
+from ansible_collections.holdfast.raft.plugins.module_utils._features.status.evidence import Observation, Probe, lagging
+from ansible_collections.holdfast.raft.plugins.module_utils._host.pki import x509
+from ansible_collections.holdfast.raft.plugins.module_utils._host.probing import Probes
+from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client, Settings
+from ansible_collections.holdfast.raft.plugins.module_utils._http.proxy.connect import connect
+from ansible_collections.holdfast.raft.plugins.module_utils._http.tls import unverified_context
+
+LISTENER_TIMEOUT_S = 5.0
+NO_MEMBERSHIP = "the membership is unknown"
+NO_RECORD = f"the token may not read {record.PATH}"
+
+
+def listener(url: str, settings: Settings) -> Probe:
+    """Connect to an API address and read its certificate. Nothing is sent, so the certificate need not be trusted."""
+    host, port = endpoint(url, 443 if url.startswith("https:") else 80)
+    try:
+        connection = connect(host, port, min(settings.timeout, LISTENER_TIMEOUT_S), settings.proxy)
+    except (OSError, ProxyError, ValueError) as exc:
+        return Probe("refused" if isinstance(exc, ConnectionRefusedError) else "silent")
+    context = unverified_context()
+    with connection, contextlib.suppress(OSError, ValueError):
+        if url.startswith("https:"):
+            with context.wrap_socket(connection, server_hostname=settings.tls_server_name or host) as stream:
+                pem = ssl.DER_cert_to_PEM_cert(stream.getpeercert(True) or b"")
+                return Probe("open", *describe_certificate(pem))
+    return Probe("open")
+
+
+def describe_certificate(pem: str) -> tuple[float | None, list[str], float | None]:
+    """Return the expiry, the names and the lifetime of the first certificate in `pem`.
+
+    The times are None if it cannot be read.
+    """
+    try:
+        x509.require_library()
+        certificate = x509.load_all(pem.encode())[0]
+        expiry = x509.not_after(certificate).timestamp()
+        return expiry, x509.host_names(certificate), expiry - x509.not_before(certificate).timestamp()
+    except (RaftError, ValueError):
+        return None, [], None
+
+
+def unread_certificates(nodes: t.Sequence[Node], listeners: t.Mapping[str, Probe]) -> list[str]:
+    """Describe the certificates that `listener` has not read, although their servers respond."""
+    reason = "reading it needs the library cryptography, and a handshake without a client certificate"
+    urls = [node.url for node in nodes if node.reachable and node.url.startswith("https:")]
+    return [f"the certificate of {url}: {reason}" for url in urls if listeners[url].certificate_expiry is None]
+
+
+def from_status(node: Node) -> Probe:
+    """Return what a failed status request reveals about a port, for when the port is not probed."""
+    if node.reachable or not node.error.startswith("no connection"):
+        return Probe("open")
+    return Probe("refused" if "refused" in node.error else "silent")
+
+
+def examine(
+    observed: Observation, cluster: Cluster, nodes: t.Sequence[Node], timeout: float, read_metrics: bool, probes: Probes
+) -> Observation:
+    """Add the results of the checks that need the leader or a token.
+
+    `timeout` limits each wait for a server, in seconds.
+    """
+    view = observed.view
+    subjects = "the log, the seal, the mounts, the standbys"
+    if read_metrics:
+        subjects = f"the metrics, the scheduled snapshots, the CAs, {subjects}"
+    if view is None:
+        probes.not_checked.append(f"{subjects}: {NO_MEMBERSHIP}")
+        return observed
+    short = dataclasses.replace(cluster.settings, timeout=timeout)
+    if not cluster.settings.use_proxy:
+        member_urls = {member.api_address.rstrip("/") for member in view.servers}
+        new_urls = sorted(url for url in member_urls if url and url not in observed.probes)
+        listeners = for_each(new_urls, lambda url: listener(url, short))
+        advertised = {url: Probe(probe.port) for url, probe in zip(new_urls, listeners)}
+        observed = dataclasses.replace(observed, probes={**observed.probes, **advertised})
+
+    unsealed = [node for node in nodes if not node.sealed and node.cluster_id in ("", observed.cluster_id)]
+    leader = _leader(observed, unsealed, cluster.settings, timeout)
+    if leader is None:
+        probes.not_checked.append(f"{subjects}: the leader cannot be reached from here")
+        return observed
+    if leader not in unsealed:
+        unsealed.append(leader)
+        observed = dataclasses.replace(observed, probes={leader.url: Probe(), **observed.probes})
+    client = Client(leader.url, cluster.settings)
+    with probes.attempt("the replication of the log"):
+        observed = _with_replication(observed, view, cluster, nodes, timeout)
+    with probes.attempt("the seal"):
+        observed = _with_seal(observed, unsealed, cluster.settings)
+    mount_probe = mounts.MountProbe(probes)
+    mount_types = mount_probe.read_types(client)
+    with probes.attempt("the mounts"):
+        if leader.product != HOLDFAST.name:
+            mount_probe.respect_quotas(client)
+        mount_probe.try_mounts(client, mount_types)
+        if leader.product != HOLDFAST.name:
+            mount_probe.try_namespaces(client)
+    observed = dataclasses.replace(observed, dead_mounts=mount_probe.dead, plugins=mount_probe.plugins)
+    unlisted = _unlisted_standbys(observed, view, nodes, short, probes)
+    standby_nodes = _standbys(observed, [*unsealed, *unlisted], probes)
+    object_reads = []
+    if standby_nodes and read_metrics and leader.product == OPENBAO.name:
+        object_reads = standbys.cached_objects(client, mount_probe, probes)
+    observed = standbys.examine(observed, client, standby_nodes, mount_probe, object_reads, probes)
+    if not read_metrics:
+        return observed
+
+    with probes.attempt("the scheduled snapshots"):
+        observed = _with_snapshots(observed, client)
+    with probes.attempt("the metrics"):
+        members = [node for node in unsealed if not node.removed and node.leader_address]
+        observed = metrics.examine(observed, cluster.settings, members, leader)
+    for namespace, types in mount_probe.serving.items():
+        if namespace and "pki" in types.values():
+            probes.not_checked.append(f"the CAs and CRLs of {namespace}: only those of the root namespace are read")
+    pki_mounts = sorted(path for path, mount_type in mount_types.items() if mount_type == "pki")
+    return dataclasses.replace(observed, validities=issuers.examine(client, pki_mounts, probes))
+
+
+def _leader(observed: Observation, unsealed: t.Sequence[Node], settings: Settings, timeout: float) -> Node | None:
+    """Return the leader's status. Its address may not be among the given ones, or it may have just been elected."""
+    for node in unsealed:
+        if node.is_leader:
+            return node
+    if settings.refuses(observed.leader) or observed.probes.get(observed.leader, Probe()).port != "open":
+        return None
+    leader = try_node(Client(observed.leader, dataclasses.replace(settings, timeout=timeout)))
+    return leader if leader.is_leader else None
+
+
+def _unlisted_standbys(
+    observed: Observation, view: ClusterView, nodes: t.Sequence[Node], settings: Settings, probes: Probes
+) -> list[Node]:
+    """Return the unsealed standbys whose addresses were not given, and record those that cannot be asked."""
+    if len(nodes) >= len(view.servers):  # The given addresses may be other names of the advertised ones.
+        return []
+    advertised_urls = {member.api_address.rstrip("/") for member in view.servers if not member.leader}
+    urls = sorted(advertised_urls - {"", *(node.url for node in nodes)})
+    open_urls = [url for url in urls if url in observed.probes and observed.probes[url].port == "open"]
+    statuses = read_nodes([url for url in open_urls if not settings.refuses(url)], settings)
+    unsealed = {node.url: node for node in statuses if not node.sealed and node.cluster_id == observed.cluster_id}
+    for url in urls:
+        if url not in unsealed:
+            probes.not_checked.append(f"the responses of {url}: it is sealed, or cannot be asked from here")
+    return list(unsealed.values())
+
+
+def _standbys(observed: Observation, unsealed: t.Sequence[Node], probes: Probes) -> list[Node]:
+    """Return the standbys to compare with the leader. One that is cut off would only cause a wait."""
+    nodes = []
+    for node in unsealed:
+        if observed.probes[node.url].behind:
+            probes.not_checked.append(f"the responses of {node.url}: it lacks the latest log entry")
+        elif not node.is_leader and not node.removed:
+            nodes.append(node)
+    return nodes
+
+
+def _with_seal(observed: Observation, unsealed: t.Sequence[Node], settings: Settings) -> Observation:
+    for url, error in seal_health.run_test(unsealed, settings).items():
+        observed = observed.with_probe(url, seal_error=error)
+    return observed
+
+
+def _with_replication(
+    observed: Observation, view: ClusterView, cluster: Cluster, nodes: t.Sequence[Node], timeout: float
+) -> Observation:
+    """Mark the servers that respond and have not applied the leader's latest entry.
+
+    They are checked by API address, because a member whose cluster address has changed is listed without one.
+    """
+    unsealed = [node for node in nodes if node.reachable and not node.sealed]
+    urls = {node.url for node in unsealed if node.cluster_id in ("", observed.cluster_id)}
+    open_urls = {url for url, probe in observed.probes.items() if probe.port == "open"}
+    queried_urls = {node.url for node in nodes}
+    urls.update(open_urls - queried_urls)
+    addresses = ClusterView(tuple(Server(url, "", voter=True, api_address=url) for url in urls))
+    tested = replication.proven(cluster, addresses, write=False, timeout=timeout)
+
+    behind = {server.api_address for server in tested.servers if server.behind}
+    for member in view.servers:
+        if member.api_address.rstrip("/") in behind:
+            view = view.having(lagging(member))
+    probes = {url: dataclasses.replace(probe, behind=url in behind) for url, probe in observed.probes.items()}
+    return dataclasses.replace(observed, view=view, probes=probes)
+
+
+def _with_snapshots(observed: Observation, leader: Client) -> Observation:
+    """Add the record of the scheduled snapshots, or note that the token may not read it."""
+    try:
+        return dataclasses.replace(observed, snapshots=record.Record.parse(leader.get(record.PATH).data))
+    except NotFound:
+        return dataclasses.replace(observed, snapshots=record.Record())
+    except Forbidden:
+        return dataclasses.replace(observed, snapshots_error=NO_RECORD)

@@ -1,0 +1,163 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""Sequences of commands that several rules need. They differ between managed and unmanaged servers. No I/O."""
+
+from __future__ import annotations
+
+import shlex
+import time
+
+from ansible_collections.holdfast.raft.plugins.module_utils._features.status.evidence import Evidence, ServerFacts
+from ansible_collections.holdfast.raft.plugins.module_utils._features.status.finding import (
+    Command,
+    module,
+    on_host,
+    only_if,
+    playbook,
+)
+
+REPLACE_TUNNEL = (
+    "The inventory has the local end of a tunnel: put the server's own address there, and set holdfast_proxy: ssh"
+)
+
+
+def systemctl(server: ServerFacts, verb: str) -> Command:
+    """Return the command that starts, restarts, stops or reloads a server on its host."""
+    return on_host(server.name, server.report.commands.get(verb) or f"systemctl {verb} {shlex.quote(server.unit)}")
+
+
+def show_log(server: ServerFacts) -> str:
+    """Return a sentence that says how to read the server's log."""
+    command = server.report.commands.get("log") or f"journalctl -u {server.unit}"
+    return f"Read its log on {server.name}: {command}"
+
+
+def _reached(evidence: Evidence) -> list[ServerFacts]:
+    """Return the servers whose hosts are up, without those that a recovery has left out. These must not start."""
+    servers = [server for server in evidence.servers if server.probe.port != "silent"]
+    return [server for server in servers if not evidence.is_former_member(server)]
+
+
+def _limited(evidence: Evidence, name: str) -> str:
+    """Return a playbook's name, with a --limit that leaves out the lost and the empty servers.
+
+    It would fail on those.
+    """
+    hosts = [server.name for server in _reached(evidence) if not server.empty]
+    partial = evidence.has_inventory and 0 < len(hosts) < len(evidence.servers)
+    return f"{name} --limit {shlex.quote(','.join(hosts))}" if partial else name
+
+
+def unseal(evidence: Evidence) -> list[Command]:
+    """Return the commands that unseal the servers."""
+    name = _limited(evidence, "unseal")
+    if evidence.controller.key_holders:
+        return [playbook(name, "each key holder, with their own key", partial="true", shares_file="FILE")]
+    return [playbook(name)]
+
+
+def build(evidence: Evidence) -> Command:
+    """Return the command that restores the files of managed servers, and starts them."""
+    return playbook(_limited(evidence, "build"))
+
+
+def start(evidence: Evidence, server: ServerFacts, verb: str = "start") -> list[Command]:
+    """Return the commands that bring a stopped server back into service."""
+    if server.service:
+        return [systemctl(server, verb), *unseal(evidence)]
+    commands = [build(evidence)]
+    if evidence.controller.key_holders:
+        commands += unseal(evidence)
+    return commands
+
+
+def restart(evidence: Evidence, server: ServerFacts) -> list[Command]:
+    """Return the commands that restart a server that serves no requests.
+
+    It may still vote. So while there is a leader, only the first such server gets commands, and only if the others have
+    a quorum.
+    """
+    listening = [other for other in evidence.servers if other.probe.port == "open"]
+    failing = [other for other in listening if not other.unsealed and not other.empty]
+    voting = [other for other in evidence.voters if other != server and (other.unsealed or other.sealed_voter)]
+    if evidence.observed.leader and (failing[0] != server or len(voting) < evidence.quorum):
+        return []
+    if server.service:
+        return start(evidence, server, "restart")
+    return [systemctl(server, "stop"), *start(evidence, server)]
+
+
+def rolling_restart(evidence: Evidence, servers: list[ServerFacts]) -> Command:
+    """Return the command that restarts running servers one at a time, each only if the quorum allows it."""
+    if not evidence.has_inventory:
+        return playbook("rolling_restart")
+    hosts = ",".join(server.name for server in servers)
+    return playbook(f"rolling_restart --limit {shlex.quote(hosts)}")
+
+
+def recover_quorum(evidence: Evidence, condition: str, **variables: str) -> list[Command]:
+    """Return the command that recovers a lost quorum, or none if the data is not in Raft."""
+    if evidence.controller.in_database or any(node.shared for node in evidence.nodes):
+        return []
+    return only_if(condition, [playbook("recover_quorum", confirm=evidence.controller.cluster_name, **variables)])
+
+
+def join(evidence: Evidence, server: ServerFacts) -> list[Command]:
+    """Return the commands that make an empty server a member, starting it if necessary."""
+    if not server.service:
+        reached = [other.name for other in _reached(evidence)]
+        if evidence.has_inventory and len(reached) < len(evidence.servers):
+            return [playbook(f"build --limit {shlex.quote(','.join(reached))}")]
+        return [playbook("build")]
+    leader = evidence.observed.leader
+    assumed_id = server.member.node_id if server.member else server.expected.node_id
+    node_id = server.report.node_id or assumed_id or "NODE_ID"
+    join_command = module(
+        "raft_join",
+        url=server.node.url,
+        node_id=node_id,
+        leader_api_addr=leader,
+        cluster_url=[leader],
+        non_voter=server.expected.non_voter,
+    )
+    if server.node.reachable and server.empty:
+        return [join_command]
+    return [systemctl(server, "start"), join_command]
+
+
+def rejoin(evidence: Evidence, server: ServerFacts) -> list[Command]:
+    """Return the commands that remove a server from the cluster, move its data aside, and let it join again."""
+    commands = []
+    # Once it is down, the playbook shrink may not recognise an unmanaged server's host.
+    if server.member and server.service:
+        commands.append(module("raft_peer", node_ids=[server.member.node_id], state="absent"))
+    elif server.member:
+        commands.append(playbook("shrink", remove=server.name, wipe="false"))
+    if not server.empty:
+        commands += [systemctl(server, "stop"), _move_data_aside(evidence, server)]
+    return [*commands, *join(evidence, server)]
+
+
+def _move_data_aside(evidence: Evidence, server: ServerFacts) -> Command:
+    """Return the command that moves a server's data into a subdirectory.
+
+    The data directory itself may be a mount point.
+    """
+    name = time.strftime("before-rejoin-%Y%m%dT%H%M%SZ", time.gmtime(evidence.observed.time))
+    move = f"find . -mindepth 1 -maxdepth 1 ! -name 'before-*' ! -name lost+found -exec mv -t {name} {{}} +"
+    return on_host(server.name, f"(cd {shlex.quote(server.report.data_dir or 'DATA_DIR')} && mkdir {name} && {move})")
+
+
+def renew_certificate(evidence: Evidence, server: ServerFacts) -> tuple[str, list[Command]]:
+    """Return the advice and the commands that give a server a new certificate."""
+    if server.service:
+        return "Replace the certificate file on its host, and reload the server", [systemctl(server, "reload")]
+    if evidence.controller.issues_certificates:
+        if server.expected.certificate_expiry in (None, server.probe.certificate_expiry):
+            return "Issue and install a new certificate", [playbook("build")]
+        # The playbook build refuses to replace a certificate that is newer than the controller's.
+        rotation = playbook("rotate_certificates", force="true")
+        return "It is not the one on this controller. Give all servers new certificates", [rotation]
+    return "Replace its certificate on the controller (holdfast_tls_cert), and install it", [playbook("build")]

@@ -1,0 +1,103 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""Reading of the plugins that a running cluster's mounts need."""
+
+from __future__ import annotations
+
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._base import kv
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import ApiError, Forbidden, NotFound, Sealed
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster import plugin_catalog
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.plugin_catalog import Json
+
+
+class Mount(t.NamedTuple):
+    """A mount or a database connection, with the kind, name and pinned version of its plugin.
+
+    `sha256` is the checksum of the external plugin that the cluster has registered for it, if there is one.
+    """
+
+    path: str
+    kind: str
+    name: str
+    version: str = ""
+    sha256: str = ""
+
+
+class MountSurvey:
+    """One reading of all namespaces. `get` returns the data at a path.
+
+    `unchecked` names what a missing permission or a namespace's own seal hides. Any other error is raised.
+    """
+
+    def __init__(self, get: t.Callable[[str], Json]) -> None:
+        self._get = get
+        self.mounts: list[Mount] = []
+        self.dead: list[str] = []
+        self.unchecked: list[str] = []
+        self._catalog: Json = {}
+
+    def take(self) -> None:
+        """Read the mounts."""
+        self._catalog = self._read_optional(plugin_catalog.PATH)
+        self._namespace("")
+
+    def _namespace(self, prefix: str) -> None:
+        for path, mount in self._read(f"{prefix}sys/mounts").items():
+            self._mount(prefix + path, "secret", mount)
+        for path, mount in self._read(f"{prefix}sys/auth").items():
+            self._mount(f"{prefix}auth/{path}", "auth", mount)
+        for child in self._keys(f"{prefix}sys/namespaces"):
+            try:
+                self._namespace(prefix + child)
+            except Sealed:
+                self._read(f"{prefix}sys/mounts")  # This fails if more than the child is sealed.
+                self.unchecked.append(f"{prefix}{child} (sealed)")
+
+    def _mount(self, path: str, kind: str, mount: Json) -> None:
+        name = plugin_catalog.plugin_name(mount)
+        if not name:
+            return
+        if self._is_dead(path):
+            self.dead.append(path)
+            return
+        self._add(path, kind, name, mount)
+        if name == "database":
+            for key in self._keys(f"{path}config"):
+                if connection := self._read(f"{path}config/{key}"):
+                    self._add(f"{path}config/{key}", "database", connection["plugin_name"], connection)
+
+    def _add(self, path: str, kind: str, name: str, mount: Json) -> None:
+        version = plugin_catalog.pinned_version(mount)
+        sha256 = mount.get("running_sha256", "")
+        for plugin in self._catalog.get("detailed") or ():
+            if (plugin["type"], plugin["name"], plugin.get("version", "")) == (kind, name, version):
+                sha256 = plugin.get("sha256") or sha256
+        self.mounts.append(Mount(path, kind, name, version, sha256))
+
+    def _is_dead(self, path: str) -> bool:
+        """Return whether a mount is known to lack its plugin. After any other error, it still has to be checked."""
+        try:
+            self._get(kv.quoted(path) + plugin_catalog.HELP)
+        except ApiError as exc:
+            return exc.says(plugin_catalog.NO_BACKEND)
+        return False
+
+    def _keys(self, path: str) -> list[str]:
+        return list(self._read_optional(path, "?list=true").get("keys") or ())
+
+    def _read_optional(self, path: str, query: str = "") -> Json:
+        try:
+            return self._read(path, query)
+        except NotFound:  # The list is empty, or the product lacks the feature.
+            return {}
+
+    def _read(self, path: str, query: str = "") -> Json:
+        try:
+            return self._get(kv.quoted(path) + query)
+        except Forbidden:
+            self.unchecked.append(f"{path} (permission denied)")
+            return {}

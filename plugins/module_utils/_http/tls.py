@@ -1,0 +1,107 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""Loading and validation of a client's TLS files.
+
+A bad file raises a RaftError that names the option and the file. OpenSSL's own errors name neither, and retrying cannot
+help.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+import ssl
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._base.secret_files import plaintext_path
+
+PARTIAL_CHAIN = getattr(ssl, "VERIFY_X509_PARTIAL_CHAIN", 0x80000)  # OpenSSL's flag, which has a name since Python 3.10
+# the file names from `openssl rehash`; OpenSSL ignores others in a CA directory
+HASHED = re.compile(r"[0-9a-f]{8}\.\d+")
+
+
+def check_files(**files: str | None) -> None:
+    """Raise RaftError if one of the files is missing or unreadable. The keywords are the option names."""
+    for name, path in files.items():
+        if path and not os.path.exists(path):
+            raise RaftError(f"{name}: {path} does not exist on the host where the module runs")
+        if path and not os.access(path, os.R_OK):
+            raise RaftError(f"{name}: {path} cannot be read by the user that the module runs as")
+
+
+def trust(context: ssl.SSLContext, ca_cert: str | None, ca_path: str | None, otherwise: t.Callable[[], str]) -> None:
+    """Load the trusted CAs into `context` from `ca_cert`, or else `ca_path`, or else the system. Raises RaftError.
+
+    `otherwise` returns the file to use if the system has no CAs.
+    """
+    name, path = ("ca_cert", ca_cert) if ca_cert else ("ca_path", ca_path)
+    if path and os.path.isdir(path):
+        if not any(HASHED.fullmatch(file) for file in os.listdir(path)):
+            raise RaftError(
+                f"{name}: {path} has no certificates under the names that OpenSSL looks for; run: openssl rehash {path}"
+            )
+        context.load_verify_locations(capath=path)
+    elif path:
+        if not _has_certificates(context, path):
+            raise RaftError(
+                f"{name}: {path} holds no CA certificates in PEM (text that begins with -----BEGIN CERTIFICATE-----)"
+            )
+    else:
+        context.load_default_certs()
+        if not _system_has_authorities():
+            context.load_verify_locations(cafile=otherwise())
+
+
+def identify(context: ssl.SSLContext, certificate: str, key: str | None) -> None:
+    """Load a client certificate into `context`. Without `key`, the private key must be in the certificate's file.
+
+    Raises RaftError for unusable files. That includes an encrypted key, because OpenSSL would block on a passphrase
+    prompt.
+    """
+    place = f"client_key: {key}" if key else f"client_cert: {certificate}"
+
+    def refuse() -> str:
+        raise RaftError(f"{place} holds an encrypted key; give it without a passphrase: openssl pkey -in FILE -out NEW")
+
+    try:
+        with plaintext_path(certificate) as certificate_path, plaintext_path(key or certificate) as key_path:
+            context.load_cert_chain(certificate_path, key_path, refuse)
+    except ssl.SSLError as exc:
+        if not _has_certificates(ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT), certificate):
+            reason = (
+                f"client_cert: {certificate} holds no certificate in PEM (text that begins with -----BEGIN "
+                "CERTIFICATE-----)"
+            )
+        elif exc.reason == "KEY_VALUES_MISMATCH":
+            reason = f"{place} holds the key of another certificate than that in {certificate}"
+        elif key:
+            reason = f"{place} holds no private key in PEM"
+        else:
+            reason = f"{place} holds no private key in PEM; name the key's file with client_key"
+        raise RaftError(reason) from None
+
+
+def unverified_context() -> ssl.SSLContext:
+    """Return a client context that accepts any certificate. Never send a secret through it."""
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.check_hostname = False
+    context.verify_mode = ssl.CERT_NONE
+    return context
+
+
+def _has_certificates(context: ssl.SSLContext, path: str) -> bool:
+    """Load the certificates in `path` into `context` as trusted, and return whether there were any."""
+    try:
+        context.load_verify_locations(cafile=path)
+    except ssl.SSLError:
+        return False
+    return True
+
+
+def _system_has_authorities() -> bool:
+    """Return whether OpenSSL's default locations contain any CAs. A minimal container may have none."""
+    paths = ssl.get_default_verify_paths()
+    return bool(paths.cafile or (paths.capath and os.listdir(paths.capath)))

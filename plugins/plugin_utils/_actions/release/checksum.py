@@ -1,0 +1,102 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Verification of a release file against holdfast_release_checksum, which is written like get_url's `checksum`."""
+
+from __future__ import annotations
+
+import hashlib
+import http.client
+import os
+import re
+
+from ansible.module_utils import urls
+
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.release.retry import retrying
+
+FORMS = (
+    "write it as ALGORITHM:CHECKSUM or ALGORITHM:URL, such as sha256:9f86d081… or "
+    "sha256:https://example.com/checksums.txt"
+)
+SCHEMES = ("http://", "https://", "ftp://", "file://")
+
+
+def parse(checksum: str) -> tuple[str, str]:
+    """Return the algorithm, and the hexadecimal digits or the URL of a list. Raise RaftError if it is malformed."""
+    algorithm, _colon, value = checksum.strip().partition(":")
+    algorithm = algorithm.lower()
+    if algorithm not in hashlib.algorithms_available or algorithm.startswith("shake"):
+        raise _error(f"the checksum names no known algorithm; {FORMS}")
+    if value.startswith(SCHEMES):
+        return algorithm, value
+    return algorithm, _digits(algorithm, value)
+
+
+def _digits(algorithm: str, value: str) -> str:
+    digits = re.sub(r"\W+", "", value).lower()
+    length = 2 * hashlib.new(algorithm).digest_size
+    if not re.fullmatch(f"[0-9a-f]{{{length}}}", digits):
+        raise _error(f"a checksum of {algorithm} must have {length} hexadecimal digits; {FORMS}")
+    return digits
+
+
+def verify(path: str, checksum: str) -> None:
+    """Raise RaftError unless the file has this checksum."""
+    algorithm, expected = parse(checksum)
+    if expected.startswith(SCHEMES):
+        expected = _digits(algorithm, _listed(expected, os.path.basename(path)))
+    digest = hashlib.new(algorithm)
+    try:
+        with open(path, "rb") as stream:
+            while piece := stream.read(1 << 20):
+                digest.update(piece)
+    except OSError as exc:
+        raise _error(f"{path} cannot be read: {exc.strerror}") from None
+    if digest.hexdigest() != expected:
+        raise _error(
+            f"the {algorithm} checksum of {path} is {digest.hexdigest()}, not {expected}. Download the file again"
+        )
+
+
+def _listed(url: str, name: str) -> str:
+    """Download the list of checksums at `url`, and return the checksum of the file `name`.
+
+    Errors do not show the URL, since it may contain a password.
+    """
+
+    def attempt() -> bytes:
+        with urls.open_url(url, timeout=30) as response:
+            return bytes(response.read())
+
+    try:
+        listing = retrying(attempt)
+    except (OSError, ValueError, http.client.HTTPException, urls.ConnectionError) as exc:
+        reason = getattr(exc, "reason", None) or type(exc).__name__
+        raise _error(
+            f"the checksum file cannot be downloaded ({reason}). Correct the URL, or give the checksum itself"
+        ) from None
+    words = listing.decode("utf-8-sig", "replace").split()
+    if len(words) == 1:
+        return words[0]
+    if checksum := in_list(listing, name):
+        return checksum
+    raise _error(
+        f"the checksum file at the given URL has no checksum for {name}. Keep the file's published name, or give the "
+        "checksum itself"
+    )
+
+
+def in_list(listing: bytes, name: str) -> str:
+    """Return the checksum of the file `name` in a list of checksums, or an empty string."""
+    for line in map(str.strip, listing.decode("utf-8-sig", "replace").splitlines()):
+        match = re.fullmatch(r"(?P<sum>\w+)\s+\*?(?P<name>.+)", line)
+        match = re.fullmatch(r"[\w-]+ \((?P<name>.+)\) = (?P<sum>\w+)", line) or match  # BSD format
+        if match and os.path.normpath(match["name"]) == name:
+            return match["sum"]
+    return ""
+
+
+def _error(reason: str) -> RaftError:
+    return RaftError(f"holdfast_release_checksum: {reason}. Nothing was changed")

@@ -1,0 +1,223 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The steps with which the playbook adopt replaces the units of another tool, or restores them. See decision 60."""
+
+from __future__ import annotations
+
+import dataclasses
+import os
+import re
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._base.products import version_numbers
+from ansible_collections.holdfast.raft.plugins.module_utils._base.results import Adoption, ClusterInfo, Difference
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster import audit
+from ansible_collections.holdfast.raft.plugins.module_utils._features.status.rules import diagnose
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers import build, restarts
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.snapshot import steps
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status import summary
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status.evidence import gather
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import command_line
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule, raft_info
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, PlanResult
+
+# With another value, a server would lose its data, its keys or its place in the cluster. Nobody can accept these.
+IDENTITY = re.compile(r"cluster_addr|seal\..*|storage\.raft\.(path|node_id)|unit\.(User|Group)")
+ADDRESS = re.compile(r"api_addr|listener\..*\.(address|cluster_address|tls_disable)")
+QUORUM_WITHOUT_PAUSE = 3
+
+
+def read(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> PlanResult:
+    """Choose the task: writing the inventory, adopting the servers, or undoing that."""
+    if plan.service:
+        return {"adoption": ""}
+    return {"adoption": _direction(plan)}
+
+
+def _direction(plan: Plan) -> str:
+    return "undo" if plan.variables.flag("holdfast_undo_adoption") else "adopt"
+
+
+def adopt(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
+    """Plan a build that switches the units. Raise RaftError with every reason against it."""
+    direction = _direction(plan)
+    reports = {host: plan.registered(host).inspection["adoption"] for host in plan.wanted}
+    switching = [host for host in plan.wanted if plan.registered(host).inspection["restart"]]
+    is_finished = all(report["stage"] in ("adopted", "managed") for report in reports.values())
+    has_begun = any(report["stage"] in ("adopted", "switching") for report in reports.values())
+    accepted = plan.variables.names("holdfast_accept_differences")
+    info = raft_info(run_module)
+
+    errors = []
+    notes = []
+    for host, report in reports.items():
+        host_errors, host_notes = judge(report, direction, accepted)
+        errors += [(host, error) for error in host_errors]
+        notes += [(host, note) for note in host_notes]
+        if report["outdated"] and not is_finished:
+            errors.append((host, "it was adopted with other settings. Restore the inventory, or undo the adoption"))
+    reasons = _grouped(errors)
+    if direction == "adopt" and not is_finished:
+        reasons += _cluster_errors(plan, run_module, info, has_begun)
+    if reasons:
+        raise RaftError("\n".join(["Nothing was changed, because of:", *reasons]))
+
+    build_plan = build.grow(plan, run_module, earlier)
+    if build_plan["waiting"]:
+        raise RaftError("An adoption restarts the servers, and holdfast_restart is false. Nothing was changed")
+    build_plan["dead_mounts"] = restarts.dead_mounts(info)
+    warnings = [*build_plan["warnings"], *_grouped(notes)]
+    if switching and sum(member["voter"] for member in info["members"]) < QUORUM_WITHOUT_PAUSE:
+        warnings.append("The cluster has fewer than three voters, so it serves no requests during a restart")
+    if direction == "undo":
+        returned = [host for host, report in reports.items() if report["stage"] != "managed"]
+        return {
+            **build_plan,
+            "adoption": direction,
+            "returned": returned,
+            "audited": False,
+            "serves": False,
+            "warnings": warnings,
+        }
+    if switching and any(member.url.startswith("http:") for member in plan.members.values()):
+        warnings.append("The servers' API has no TLS, so tokens and unseal keys cross the network unencrypted")
+    if switching and not has_begun:
+        path = steps.rollback_path(plan, run_module, "adoption")
+        build_plan["rollback_snapshot"] = {"path": path, "versions": "", "obstacle": ""}
+        build_plan["saving_first"] = switching[:1]
+    return {**build_plan, "adoption": direction, "warnings": warnings}
+
+
+def judge(report: Adoption, direction: str, accepted: t.Collection[str]) -> tuple[list[str], list[str]]:
+    """Return the reasons against switching one server, and the changes that are allowed."""
+    errors = list(report["obstacles"])
+    notes = []
+    for difference in report["differences"]:
+        name = difference["name"]
+        text = _describe(difference)
+        is_accepted = any(name == other or name.startswith(f"{other}.") for other in accepted)
+        if IDENTITY.fullmatch(name) or (direction == "adopt" and name.startswith("audit.")):
+            errors.append(f"{text}, and it must stay")
+        elif is_accepted or (direction == "undo" and not ADDRESS.fullmatch(name)):
+            notes.append(text)
+        else:
+            errors.append(f"{text}. Keep it in the inventory, or name it in holdfast_accept_differences")
+    return errors, notes
+
+
+def _describe(difference: Difference) -> str:
+    if difference["old"] == difference["new"]:  # Neither value is shown.
+        return f"{difference['name']} would change"
+    return f"{difference['name']} would change from {difference['old']} to {difference['new']}"
+
+
+def _grouped(messages: t.Iterable[tuple[str, str]]) -> list[str]:
+    """Return one line for each message, with all the hosts that it applies to."""
+    hosts_by_message: dict[str, list[str]] = {}
+    for host, message in messages:
+        hosts_by_message.setdefault(message, []).append(host)
+    return [f"{', '.join(hosts)}: {message}" for message, hosts in hosts_by_message.items()]
+
+
+def _cluster_errors(plan: Plan, run_module: RunModule, info: ClusterInfo, has_begun: bool) -> list[str]:
+    """Return the reasons against an adoption that the API shows. One that has begun may have left a server sealed."""
+    if not info["members"]:
+        reason = info["membership_error"] or "no server is active"
+        return [] if has_begun else [f"the members cannot be read: {reason}. Run the playbook status"]
+    errors = []
+    node_ids = {member.node_id for member in plan.members.values()}
+    if missing := [member["node_id"] for member in info["members"] if member["node_id"] not in node_ids]:
+        errors.append(f"the inventory lacks the members {', '.join(missing)}. Add their hosts, or remove them")
+    versions = {node["version"] for node in info["nodes"] if node["version"]}
+    wanted = {plan.registered(host).inspection["server"].partition(" ")[2] for host in plan.wanted}
+    if len({version_numbers(version) for version in versions | wanted}) > 1:
+        errors.append(
+            f"the servers run {', '.join(sorted(versions))}, and holdfast_release is {', '.join(sorted(wanted))}. An "
+            "adoption keeps the version"
+        )
+    errors += _audit_errors(plan, run_module("audit_devices", devices=[])["present"])
+    if not has_begun:
+        errors += _key_errors(plan, run_module) + _status_errors(plan, info)
+    return errors
+
+
+def _audit_errors(plan: Plan, enabled_devices: audit.Table) -> list[str]:
+    """Return an error for each audit log that our unit would not let a leader write."""
+    errors = []
+    for host in plan.wanted:
+        wanted_devices = audit.devices_in(plan.hostvars[host].get("holdfast_audit") or [])
+        directories = {device.directory for device in wanted_devices}
+        for path, listing in enabled_devices.items():
+            device = audit.Device.listed(path, listing)
+            if device.file and not os.path.isabs(device.file):
+                errors.append((host, f"the audit device {path} has a relative path. Replace that device"))
+            elif device.directory and device.directory not in directories:
+                entry = audit.entry(path, listing, declare=False)
+                errors.append((host, f"holdfast_audit lacks the audit device {path}. Add {entry}"))
+    return _grouped(errors)
+
+
+def _key_errors(plan: Plan, run_module: RunModule) -> list[str]:
+    """Return an error unless the stored keys are proven, or the servers need none from this controller."""
+    if plan.leave_sealed:
+        return []
+    proofs = run_module("raft_keys_info")
+    shares = proofs["shares"]
+    if shares["status"] == "wrong":
+        return [f"the keys in {plan.paths.keys.place} are not this cluster's. Put the valid ones there"]
+    if shares["status"] != "proven" and proofs["seal_type"] == "shamir":
+        return [f"the unseal keys are not proven: {shares['reason']}. Check holdfast_shares_file"]
+    return []
+
+
+def _status_errors(plan: Plan, info: ClusterInfo) -> list[str]:
+    """Return the problems that the playbook status would report for the old servers."""
+    if plan.variables.flag("holdfast_force"):
+        return []
+    diagnosing = dataclasses.replace(plan, playbook=dataclasses.replace(plan.playbook, diagnoses=True))
+    problems = summary.problems(diagnose(gather(diagnosing, info, plan.described())))
+    causes = [problem.cause for problem in problems if problem.rule != "adoption_unfinished"]
+    return [f"{cause}. The playbook status, with the old inventory, has the remedy" for cause in causes]
+
+
+def require_snapshot(plan: Plan, _run_module: RunModule, earlier: PlanResult) -> ModuleResult:
+    """Return a line that names the snapshot from before the adoption. Raise RaftError if it was not saved."""
+    path = earlier["rollback_snapshot"]["path"]
+    if plan.check_mode:
+        return {"line": "a snapshot would be saved first"}
+    if not os.path.isfile(path):
+        reason = str(plan.result.get("msg") or "no file was written").rstrip(".")
+        raise RaftError(f"No server was adopted, because the snapshot was not saved: {reason}")
+    return {"line": f"this snapshot was saved first: {path}"}
+
+
+def report_adoption(plan: Plan, _run_module: RunModule, earlier: PlanResult) -> ModuleResult:
+    """Return the result, and what the operator still has to do."""
+    hosts = ", ".join(earlier["restarting"])
+    if earlier["adoption"] == "undo":
+        lines = [f"{'would restore' if plan.check_mode else 'restored'} the old unit of: {hosts or 'no server'}"]
+        if managed := [host for host in plan.wanted if host not in earlier["returned"]]:
+            lines.append(f"added after the adoption, and still managed: {', '.join(managed)}")
+        if not plan.check_mode:
+            lines.append("use the old inventory again, with holdfast_service")
+        return {"summary": lines}
+    if not hosts:
+        return {"summary": ["all servers are adopted already. The playbook build applies changes of the inventory"]}
+    if plan.check_mode:
+        has_differences = any(plan.registered(host).inspection["adoption"]["differences"] for host in plan.wanted)
+        verdict = "only the accepted settings change" if has_differences else "no setting changes"
+        sources = list(map(str, plan.variables.value("ansible_inventory_sources") or ()))
+        words = f"adopt -e holdfast_confirm={plan.name}"
+        command = command_line.command(words, plan.variables.text("playbook_dir"), sources)
+        return {"summary": [f"would adopt {hosts}: {verdict}", "next:", command]}
+    return {
+        "summary": [
+            f"adopted {hosts}",
+            "stop running the role or script that installed these servers. Their old configuration is no longer read",
+            "do not purge their package: that can delete the account, the certificates and the data",
+        ]
+    }

@@ -1,0 +1,172 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The plan for removing a cluster.
+
+Another group may use the same directories on the controller. Keys and certificates are therefore deleted only if they
+are known to belong to this cluster.
+"""
+
+from __future__ import annotations
+
+import glob
+import os
+
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers import firewall
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.cache import JOB_CACHE
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.lock import LOCK_FILE
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule, raft_info
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import RETIRED, Plan
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, Options, PlanResult
+
+
+def all_hosts(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> PlanResult:
+    """List the cluster's hosts, including retired ones."""
+    retired = [host for host in plan.leavers if host in plan.groups.get(RETIRED, ())]
+    return {"all_hosts": list(dict.fromkeys([*plan.groups[plan.group], *retired]))}
+
+
+def clean(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
+    """Find out whether the key file on the controller belongs to the cluster, while its servers still respond."""
+    path = plan.paths.keys.shares_file
+    addresses = [member.url.rstrip("/") for member in plan.servers(plan.groups[plan.group]).values()]
+    owners = plan.paths.keys.owners
+    has_key_file = bool(path) and os.path.isfile(path)
+    is_recorded_owner = bool(set(owners) & set(addresses))
+    owns_keys = is_recorded_owner
+    if has_key_file and not is_recorded_owner and plan.paths.certificates.known:
+        # Keys from another controller or from a restore have no recorded owner. The file may hold no token.
+        info = raft_info(run_module, probe=False, tolerate=True, url=addresses, token_file=path)
+        owns_keys = bool(info.get("members"))
+    key_user_urls = [*addresses, *owners] if is_recorded_owner else addresses
+    return {
+        "all_hosts": earlier["all_hosts"],
+        "firewall": firewall.removal(plan, earlier["all_hosts"]),
+        "key_user_urls": list(dict.fromkeys(key_user_urls)),
+        "shares_file": path if has_key_file else "",
+        "keeps": has_key_file and not owns_keys,
+        "owners": owners,
+    }
+
+
+def list_controller_files(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
+    """List the files to delete from the controller after the servers are removed.
+
+    Raise RaftError if a server that needs the keys is still running, for example one from another group or directory.
+    """
+    # No secret is sent, so the certificates need not be verified.
+    nodes = []
+    if not plan.check_mode:
+        nodes = raft_info(
+            run_module,
+            probe=False,
+            url=earlier["key_user_urls"],
+            ca_cert="",
+            validate_certs=False,
+            token="",
+            token_file="",
+        ).get("nodes", [])
+    running = [node["url"] for node in nodes if node["initialized"]]
+    if running:
+        raise RaftError(
+            f"{', '.join(running)}: an initialised server still responds there, though the servers of the group "
+            f"{plan.group} were removed. Keys and certificates stay on the controller. Correct the inventory "
+            "(holdfast_node_instance, directories, the group), and run it again"
+        )
+    paths = plan.paths
+    if earlier["keeps"]:
+        return {
+            "kept": (
+                f"{paths.keys.shares_file} holds the unseal keys of "
+                f"{', '.join(earlier['owners']) or 'a cluster that is not known'}, not known to be those of the "
+                f"cluster {plan.name}. They were left there, and so were the certificates in "
+                f"{paths.certificates.directory}. If their cluster is gone, remove them by hand"
+            )
+        }
+    shares = paths.keys.shares_file
+    files = []
+    if shares and not _is_from_before_adoption(plan, shares):
+        files = [shares, f"{shares}.pending", f"{shares}.lock"]
+    files += [
+        paths.shares,
+        paths.seal_key,
+        paths.previous_seal_key,
+        paths.environment,
+        paths.migration,
+        paths.out_of_service,
+    ]
+    files += [paths.mark, f"{paths.home}/{LOCK_FILE}", f"{paths.home}/{JOB_CACHE}"]
+    if paths.state and not _has_other_servers(paths.state):
+        files.append(paths.state)
+    removed_hosts = [host for host in plan.play_hosts if plan.registered(host).inspection.get("kept") == ""]
+    certified = []
+    if paths.certificates.issued_by_us:
+        certified = [vars(member) for member in plan.servers(removed_hosts).values()]
+    return {
+        "saved": _keys_of_snapshots(plan),
+        "files": [path for path in files if os.path.lexists(path)],
+        "directories": [paths.secrets, paths.home],
+        "certified": certified,
+    }
+
+
+def _is_from_before_adoption(plan: Plan, key_file: str) -> bool:
+    """Return whether a key file is the operator's own. Backups that this collection does not know may need it."""
+    is_adopted = any(plan.hostvars[host].get("holdfast_node_storage_path") for host in plan.wanted)
+    return is_adopted and not plan.paths.keys.owners and not key_file.startswith(f"{plan.paths.secrets}/")
+
+
+def list_snapshot_keys(plan: Plan, _run_module: RunModule, earlier: PlanResult) -> ModuleResult:
+    """List the key files to save for the last snapshot of a decommissioned cluster.
+
+    Raise RaftError if its seal key is missing.
+    """
+    if plan.seal_key and not os.path.isfile(plan.seal_key):
+        raise RaftError(
+            f"The seal key {plan.seal_key} is not on this controller, and without it the cluster's last snapshot could "
+            "not be restored. Nothing was removed. Copy it from the controller that built the cluster, or set "
+            "holdfast_backup=false"
+        )
+    stem = f"{plan.paths.old_keys}/{os.path.basename(earlier['snapshot_file'])}"
+    saved = []
+    notes = []
+    if plan.seal_key:
+        saved.append({"src": plan.seal_key, "dest": f"{stem}.seal.key"})
+        notes.append(
+            f"the last snapshot opens only with the key in {stem}.seal.key (mode 0600): copy it to secrets/seal.key "
+            "before you build the new cluster"
+        )
+    if os.path.isfile(plan.paths.keys.shares_file):  # Otherwise a command stores the keys, and continues to do so.
+        saved.append({"src": plan.paths.keys.shares_file, "dest": f"{stem}.keys.json"})
+        notes.append(
+            f"the unseal keys and the token that open the last snapshot are in {stem}.keys.json (mode 0600). To "
+            "restore it into a new cluster, give this file as holdfast_restore_shares_file"
+        )
+    return {"saved": saved, "notes": notes}
+
+
+def _keys_of_snapshots(plan: Plan) -> list[Options]:
+    """Return source and destination of each key file that the remaining snapshots need, and that is not saved yet.
+
+    These are the snapshots on this controller, and those that a scheduled job has stored elsewhere.
+    """
+    paths = plan.paths
+    if not _has_snapshots(plan):
+        return []
+    return paths.unsaved("clean", [paths.keys.shares_file, paths.seal_key, paths.previous_seal_key])
+
+
+def _has_snapshots(plan: Plan) -> bool:
+    if plan.schedule_state:
+        return True
+    if any(plan.registered(host).removed_schedule.get("changed") for host in plan.play_hosts):
+        return True
+    directory = glob.escape(plan.paths.snapshots)
+    return any(glob.glob(f"{directory}/**/*.{ending}", recursive=True) for ending in ("snap", "dump"))
+
+
+def _has_other_servers(state: str) -> bool:
+    """Return whether holdfast_state_dir still holds processes or data of another group's servers."""
+    return any(glob.glob(f"{glob.escape(state)}/{place}") for place in ("run/*/state.json", "lib/*/*"))

@@ -1,0 +1,86 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The decisions of raft_drill's action."""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import os
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError, Refused
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup.schedule import Schedule
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot.archive import as_saved
+from ansible_collections.holdfast.raft.plugins.module_utils._features.drill.report import FAILED, REFUSED, Report
+from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.controller import Values
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.drill import inputs
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.drill.sandbox_host import SandboxHost
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.values import RunVariables
+
+
+def run_drill(
+    options: Values,
+    host_name: str,
+    connect: t.Callable[[], SandboxHost],
+    variables: RunVariables,
+    loader: t.Any,
+    check_mode: bool,
+) -> Values:
+    """Run a drill, and return the task's result. Every failure comes with a report."""
+    result: Values = {"changed": False}
+    report = Report(host=host_name)
+    try:
+        host = connect()
+        packages = host.lacks("bwrap")
+        if options["schedule"]:
+            packages += host.lacks("rclone")
+        result["changed"] = bool(packages)
+        if check_mode:
+            return {**result, "skipped": True, "msg": "no snapshot is restored in check mode"}
+        for package in packages:
+            host.install(package)
+        _drill(options, host, report, variables, loader)
+    except (RaftError, OSError) as exc:
+        report.verdict = REFUSED if isinstance(exc, Refused) else FAILED
+        report.reason = str(exc)
+    return {
+        **result,
+        "failed": not report.is_good,
+        "msg": report.summary,
+        "report": dataclasses.asdict(report),
+        "lines": report.lines(),
+    }
+
+
+def _drill(options: Values, host: SandboxHost, report: Report, variables: RunVariables, loader: t.Any) -> None:
+    """Run the drill's program on the host, and complete `report` with its result."""
+    schedule = Schedule.parse(options["schedule"]) if options["schedule"] else None
+    path = ""
+    selection = None
+    if not schedule:
+        path, selection = inputs.local_snapshot(options)
+    package, warnings = inputs.new_version(options, host.server, variables)
+    saved_file = as_saved(path) if path else contextlib.nullcontext("")
+    with saved_file as snapshot:
+        host_report = host.run(
+            snapshot,
+            package,
+            cluster=options["cluster_name"],
+            snapshot=os.path.basename(path) or options["snapshot"],
+            timeout=options["timeout"],
+            running=options["cluster_id"],
+            package=os.path.basename(package),
+            new_plugins=inputs.new_plugins(variables) if package else {},
+            schedule=dataclasses.asdict(schedule) if schedule else None,
+            seal={kind: block for kind, block in options["seal"].items() if kind != "static"},
+            **inputs.keys(loader, options),
+        )
+    vars(report).update(host_report, host=report.host, source=host_report["source"] or os.path.dirname(path))
+    report.warnings += warnings
+    if selection:
+        report.warnings += selection.warnings
+    if selection and report.is_good:
+        selection.check_not_rebuilt(report.counts.get("secrets"))

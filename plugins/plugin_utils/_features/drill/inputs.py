@@ -1,0 +1,146 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""A drill's inputs from the controller: a saved snapshot, the keys, and the version to rehearse an upgrade with."""
+
+from __future__ import annotations
+
+import contextlib
+import hashlib
+import os
+import time
+import typing as t
+
+from ansible.utils.display import Display
+
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import KeyStoreError, RaftError, Refused
+from ansible_collections.holdfast.raft.plugins.module_utils._base.products import HOLDFAST, KINDS
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup.names import CHECKSUM
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.module_base import read_shares
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.key_sources import seal_key_in, share_bytes
+from ansible_collections.holdfast.raft.plugins.module_utils._features.drill.selection import Selection
+from ansible_collections.holdfast.raft.plugins.module_utils._host import config
+from ansible_collections.holdfast.raft.plugins.module_utils._host.plugins import PluginSetup
+from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.controller import Values
+from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.release import download, installations
+from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.release.checksum import verify
+from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.release.package import Packages
+from ansible_collections.holdfast.raft.plugins.plugin_utils._ansible import vault_files
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.cache import prepare_cache
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.values import RunVariables
+
+
+def local_snapshot(options: Values, before: int = 0) -> tuple[str, Selection | None]:
+    """Return the snapshot that the option `path` means, and how it was chosen if that is a directory.
+
+    Raise RaftError if there is none.
+    """
+    path = options["path"]
+    if os.path.isfile(path):
+        return path, None
+    if not os.path.isdir(path):
+        raise RaftError(
+            f"there is no {path} on the controller. Save a snapshot with the playbook snapshot, or set "
+            "holdfast_snapshot_file"
+        )
+    sizes = {entry.name: entry.stat().st_size for entry in os.scandir(path) if entry.is_file()}
+    # The playbook snapshot gives a file its name only when it is complete.
+    files = {**{name + CHECKSUM: 0 for name in sizes}, **sizes}
+    selection = Selection.of(
+        files, path, options["cluster_name"], options["snapshot"], options["cluster_id"], time.time(), before
+    )
+    return os.path.join(path, selection.name.file), selection
+
+
+def keys(loader: t.Any, options: Values) -> Values:
+    """Return the fields of an Order that hold keys.
+
+    A failure is returned as `key_error`, because not every snapshot needs them.
+    """
+    try:
+        file = options["shares_file"]
+        vault_files.use_passwords(loader)
+        sources = {"shares": None, "shares_file": file, "shares_command": options["shares_command"]}
+        shares = read_shares(sources, Display().warning)
+        return {
+            "shares": list({share_bytes(share): share for share in shares}.values()),
+            "seal_keys": _seal_keys(loader, options),
+        }
+    except KeyStoreError as exc:
+        return {"key_error": str(exc)}
+
+
+def _seal_keys(loader: t.Any, options: Values) -> dict[str, str]:
+    """Return the current and the previous static seal key by their IDs.
+
+    The default ID is the one that the playbook build uses.
+    """
+    seal = options["static_seal"]
+    keys_by_id = {}
+    for name, path in zip(("current_key", "previous_key"), [*options["seal_key_files"], "", ""]):
+        key = str(seal.get(name) or "")
+        if (not key or key.startswith("env://")) and os.path.isfile(path):
+            content = vault_files.read(loader, path)
+            key = seal_key_in(content).hex()
+            if key:
+                with contextlib.suppress(UnicodeDecodeError):
+                    key = content.decode("utf-8-sig").strip()
+            if not key:
+                raise KeyStoreError(f"{path} has no seal key: expected 32 bytes, in hexadecimal or in base64")
+        if key and not key.startswith("env://"):
+            key_id = seal.get(f"{name}_id") or hashlib.sha256(key.encode()).hexdigest()[:8]
+            keys_by_id[str(key_id)] = key
+    return keys_by_id
+
+
+def new_version(options: Values, server: Values, variables: RunVariables) -> tuple[str, list[str]]:
+    """Return the file to rehearse an upgrade with, or an empty string if the host runs that version, and warnings.
+
+    `server` is the result of the module raft_drill.
+    """
+    if not options["package"]:
+        return "", []
+    path = options["package"]
+    _product, installed_version = installations.identify(server["installation"])
+    for version in filter(None, (server["version"], installed_version)):
+        if not os.path.isfile(path) and installations.is_named(path, KINDS[server["product"]], version):
+            return "", []  # The routine drill needs no download.
+    cache = prepare_cache(variables, options["archive_cache"])
+    if download.is_download(path):
+        source = download.Source(
+            release=path,
+            checksum=options["package_checksum"],
+            mirror=variables.text("holdfast_release_mirror"),
+            key=variables.text("holdfast_release_key"),
+        )
+        path = download.fetch(source, server["processor"], cache)
+    packages = Packages(path, options["extras"], cache)
+    wanted = packages.described()
+    product = wanted.release.server if wanted.release else HOLDFAST.name
+    if product != server["product"]:
+        return "", [
+            f"no upgrade was rehearsed, because the inventory names {product} and the host runs {server['product']}"
+        ]
+    if wanted.version in (server["version"], installed_version):
+        return "", []
+    if wanted.release and wanted.release.processor != server["processor"]:
+        raise Refused(
+            f"holdfast_release is for the processor {wanted.release.processor}, and this host has "
+            f"{server['processor']}. Set it to the file for this host, as a host variable"
+        )
+    if options["package_checksum"] and path != "auto" and not download.is_download(options["package"]):
+        verify(path, options["package_checksum"])
+    try:
+        return packages.built(server["target"]).path, []
+    except RaftError as exc:
+        if path != "auto":
+            raise
+        return "", [f"no upgrade was rehearsed, because {exc}"]
+
+
+def new_plugins(variables: RunVariables) -> Values:
+    """Return the fields of the inventory's PluginSetup, or nothing if it has no plugin directory."""
+    options = {"settings": variables.value("holdfast_node_settings") or {}, "hcl": variables.text("holdfast_node_hcl")}
+    plugins = PluginSetup.of(config.added_items(options))
+    return vars(plugins) if plugins.directory else {}

@@ -1,0 +1,127 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The plan for a drill: the host that runs it, and where its snapshot and keys come from."""
+
+from __future__ import annotations
+
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._base.results import NodeStatus
+from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.release.download import is_download
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.values import RunVariables, absolute
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule, raft_info
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import Options, PlanResult
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import snapshot_given
+
+
+def read_drill(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> PlanResult:
+    """List the hosts that could run the drill. Raise RaftError if this kind of cluster allows none.
+
+    In a workflow, only say so, because that must not prevent its upgrades.
+    """
+    reason = _obstacle(plan, verdict="No drill is possible", verb="Test")
+    if not reason:
+        return {"no_drill": "", "inspecting": _candidates(plan)}
+    if plan.variables.text("holdfast_result_snapshot"):
+        return {"no_drill": reason}
+    raise RaftError(reason)
+
+
+def read_recovery(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> PlanResult:
+    """List the hosts that could open a snapshot. Raise RaftError if this kind of cluster does not allow that."""
+    if reason := _obstacle(plan, verdict="No snapshot can be opened", verb="Use"):
+        raise RaftError(reason)
+    return {"inspecting": _candidates(plan)}
+
+
+def plan_drill(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
+    """Plan the drill. In an AWX workflow, it tries the snapshot that an earlier job has saved."""
+    return _plan_sandbox(plan, run_module, earlier, plan.variables.path("holdfast_result_snapshot"))
+
+
+def plan_recovery(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
+    """Plan the recovery of items. A snapshot that the workflow has just saved would lack a deleted secret."""
+    return _plan_sandbox(plan, run_module, earlier, workflow_snapshot="")
+
+
+def _candidates(plan: Plan) -> list[str]:
+    if chosen_host := plan.variables.text("holdfast_drill_host"):
+        return [chosen_host]
+    return [host for host in plan.play_hosts if host in plan.wanted]
+
+
+def _obstacle(plan: Plan, verdict: str, verb: str) -> str:
+    """Return the reason why the inventory allows no drill, or an empty string."""
+    if plan.in_database:
+        return f"{verdict}, because the data is in PostgreSQL. {verb} the database's own backups instead"
+    if plan.leave_sealed and not plan.variables.text("holdfast_restore_shares_file"):
+        return (
+            f"{verdict}, because the key holders have the unseal keys. Give enough of them in "
+            "holdfast_restore_shares_file"
+        )
+    return ""
+
+
+def _plan_sandbox(plan: Plan, run_module: RunModule, earlier: PlanResult, workflow_snapshot: str) -> PlanResult:
+    """Choose the host, and the options of raft_drill that hold no secret.
+
+    The cluster need not respond, and no token is needed.
+    """
+    errors = {host: plan.registered(host).host_info.get("error") for host in earlier["inspecting"]}
+    info = raft_info(run_module, probe=False, tolerate=True, timeout=5, token="", token_file="", token_command=[])
+    nodes = dict(zip(plan.wanted, info.get("nodes", ())))
+    usable = [host for host, error in errors.items() if not error]
+    if not usable:
+        reasons = "; ".join(f"{host}: {error}" for host, error in errors.items())
+        raise RaftError(f"no host can run the drill: {reasons}")
+    host = min(usable, key=lambda name: _rank(nodes.get(name)))
+    cluster_ids = {node["cluster_id"] for node in nodes.values() if node["cluster_id"]}
+    cluster_id = cluster_ids.pop() if len(cluster_ids) == 1 else ""
+    return {"drilling": host, "drill": {"cluster_id": cluster_id, **_options(plan, host, workflow_snapshot)}}
+
+
+def _rank(node: NodeStatus | None) -> int:
+    """Return how unsuitable a server's host is. A standby is best, and the leader is worst."""
+    if node and node["is_leader"]:
+        return 2
+    if node and node["reachable"]:
+        return 0
+    return 1
+
+
+def _options(plan: Plan, host: str, workflow_snapshot: str) -> Options:
+    variables = plan.variables
+    host_variables = RunVariables(plan.hostvars[host])
+    other_shares = variables.path("holdfast_restore_shares_file")
+    stored_snapshot = variables.text("holdfast_drill_from")
+    path = snapshot_given(plan)
+    if not path and not plan.schedule:
+        path = plan.paths.snapshots
+        if workflow_snapshot and not stored_snapshot:
+            path = workflow_snapshot
+    extras_variable = "holdfast_node_extras" if host_variables.has("holdfast_node_extras") else "holdfast_extras"
+    extras = list(host_variables.names(extras_variable))
+    if plan.pgp_keys:
+        extras.append("pgp")
+    return {
+        "path": path,
+        "snapshot": stored_snapshot,
+        "shares_file": other_shares or plan.paths.keys.shares_file,
+        "shares_command": [] if other_shares else plan.paths.keys.shares_command,
+        "seal_key_files": [plan.paths.seal_key, plan.paths.previous_seal_key],
+        "package": _package(plan, host_variables),
+        "extras": extras,
+        "archive_cache": host_variables.text("holdfast_node_archive_cache"),
+        "python": host_variables.text("holdfast_node_python"),
+    }
+
+
+def _package(plan: Plan, host_variables: RunVariables) -> str:
+    """Return the archive or release that the inventory names, so that the drill can rehearse the upgrade to it."""
+    for name in ("holdfast_node_archive", "holdfast_release"):
+        package = host_variables.text(name)
+        if package not in ("", "auto"):
+            return package if is_download(package) else absolute(package)
+    return "" if plan.service else "auto"

@@ -1,0 +1,155 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The two clusters of a migration, each with the variables of its own group, and the way to run modules on them."""
+
+from __future__ import annotations
+
+import dataclasses
+import functools
+import json
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._base.results import NodeStatus
+from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate import findings
+from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.controller import with_api_defaults
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.migrate import converter
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.values import RunVariables
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule, raft_info
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, Options
+
+
+def old_plan(new: Plan) -> Plan:
+    """Return the plan of the group holdfast_migrate_from. Raise RaftError if there is no such group."""
+    group = new.variables.text("holdfast_migrate_from")
+    hosts = new.groups.get(group)
+    if not hosts:
+        others = ", ".join(sorted(set(new.groups) - {"all", "ungrouped", new.group})) or "none"
+        raise RaftError(
+            f"Name the old cluster's inventory group with -e holdfast_migrate_from=GROUP (groups: {others}). Nothing "
+            "was changed"
+        )
+    variables = RunVariables(new.hostvars[hosts[0]]).overridden(holdfast_group=group)
+    return dataclasses.replace(new, variables=variables, play_hosts=hosts, initial_hosts=hosts)
+
+
+def as_restore(new: Plan, old: Plan) -> Plan:
+    """Return the new cluster's plan with the variables that restore the old cluster's snapshot.
+
+    An empty cluster needs no backup.
+    """
+    keys = new.variables.path("holdfast_restore_shares_file") or old.paths.keys.shares_file
+    variables = new.variables.overridden(
+        holdfast_restore_shares_file=keys, holdfast_backup=False, holdfast_restore_from=""
+    )
+    return dataclasses.replace(new, variables=variables)
+
+
+def token_of(plan: Plan) -> Options:
+    """Return the options that supply a cluster's token."""
+    keys = plan.paths.keys
+    return {
+        "token": plan.variables.text("holdfast_token") or None,
+        "token_file": keys.token_file,
+        "token_command": keys.token_command,
+    }
+
+
+class Clusters:
+    """The old and the new cluster.
+
+    `keys` is the file with the old cluster's unseal or recovery keys. `filled` has those servers of the new cluster
+    that get the snapshot.
+    """
+
+    def __init__(self, plan: Plan, run_module: RunModule) -> None:
+        self.old = old_plan(plan)
+        self.new = self.filled = as_restore(plan, self.old)
+        self.keys = self.new.variables.path("holdfast_restore_shares_file")
+        self.leave_behind = plan.variables.names("holdfast_leave_behind")
+        self._run_module = run_module
+
+    def fill_only(self, host: str) -> None:
+        """Leave out all servers of the new cluster but the one on `host`."""
+        others = [other for other in self.new.wanted if other != host]
+        self.filled = dataclasses.replace(self.new, variables=self.new.variables.overridden(holdfast_remove=others))
+
+    def _run(self, plan: Plan, module: str, tolerate: bool = False, **options: t.Any) -> ModuleResult:
+        api = {**plan.api(), "token": plan.variables.text("holdfast_token")}
+        return self._run_module(module, tolerate, **with_api_defaults(module, options, api))
+
+    @property
+    def on_old(self) -> RunModule:
+        return functools.partial(self._run, self.old)
+
+    @property
+    def on_new(self) -> RunModule:
+        return functools.partial(self._run, self.filled)
+
+    @property
+    def on_copy(self) -> RunModule:
+        """Return a runner for the new cluster after the restore, when it accepts the old cluster's token."""
+        return functools.partial(self._run, self.filled, **token_of(self.old))
+
+    def nodes(self, plan: Plan) -> dict[str, NodeStatus]:
+        """Return the status of each host's server. No token is sent."""
+        info = raft_info(
+            functools.partial(self._run, plan),
+            tolerate=True,
+            probe=False,
+            timeout=5,
+            token="",
+            token_file="",
+            token_command=[],
+        )
+        if "nodes" not in info:
+            raise RaftError(f"the cluster {plan.name} cannot be queried: {info.get('msg')}")
+        return dict(zip(plan.wanted, info["nodes"]))
+
+    @functools.cached_property
+    def _new_version(self) -> str:
+        """Return the version of the first new server that responds, or ""."""
+        versions = [node.get("version") for node in self.nodes(self.filled).values()]
+        return next(filter(None, versions), "")
+
+    def unseal(self, plan: Plan, **options: t.Any) -> ModuleResult:
+        """Unseal a cluster, by default with the old cluster's keys."""
+        timeout = plan.variables.number("holdfast_wait_timeout", 120)
+        return self._run(plan, "raft_unseal", **{"shares_file": self.keys, "wait_timeout": timeout, **options})
+
+    def check(self, target: str, types: t.Mapping[str, list[str]], known_secrets: Options | None) -> ModuleResult:
+        """Return what the old cluster's API shows about the move. The trial compares the settings."""
+        report = self.on_old(
+            "migration_check",
+            to=target.lower(),
+            to_version=self._new_version,
+            leave_behind=self.leave_behind,
+            settings=False,
+            types=types,
+            known_secrets=known_secrets,
+        )
+        ansible_fields = ("changed", "failed", "warnings", "deprecations")
+        return {name: value for name, value in report.items() if name not in ansible_fields}
+
+    def convert(self, path: str, target: str, also_left: t.Sequence[str] = (), **options: t.Any) -> ModuleResult:
+        """Convert a snapshot, or examine it without the option `dest`, and return the report.
+
+        The new cluster's seal is used, which also shows that this seal opens the data.
+        """
+        seal = self.new.variables.value("holdfast_seal")
+        conversion = self.on_old(
+            "migration_convert",
+            path=path,
+            to=target.lower(),
+            to_version=self._new_version,
+            leave_behind=[name for name in (*self.leave_behind, *also_left) if not findings.is_name(name)],
+            converter=converter.install(self.new.variables),
+            shares_file=self.keys,
+            seal=json.dumps(seal) if seal else None,
+            seal_key_file=self.new.seal_key or None,
+            **options,
+        )
+        return dict(conversion["report"])

@@ -1,0 +1,52 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Installation of the snapshot converter, which is the holdfast server's program, on the controller.
+
+See decision 36.
+"""
+
+from __future__ import annotations
+
+import json
+import subprocess
+import sys
+
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._host.install_holdfast import MIN_PYTHON, PROBE_SCRIPT
+from ansible_collections.holdfast.raft.plugins.module_utils._host.release import is_release
+from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.release.package import COLLECTION, Packages
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.cache import DEFAULT_CACHE, prepare_cache
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.values import RunVariables
+
+INSTALLER = str(COLLECTION / "roles" / "holdfast_node" / "files" / "install.py")
+
+
+def install(variables: RunVariables) -> str:
+    """Install the program in the archive cache unless it is there, and return its path. Raise RaftError on failure."""
+    if sys.version_info < MIN_PYTHON:
+        raise RaftError(
+            f"converting a snapshot needs Python {'.'.join(map(str, MIN_PYTHON))} or later on the controller"
+        )
+    archive = "auto"
+    if variables.text("holdfast_node_archive", "auto") != "auto":
+        path = variables.path("holdfast_node_archive")
+        if path and not is_release(path):
+            archive = path
+    cache = variables.path("holdfast_node_archive_cache", DEFAULT_CACHE)
+    python = json.loads(_python("-c", PROBE_SCRIPT))
+    # A job keeps only the archive in the home. The installation depends on the Python of its image.
+    package = Packages(archive, [], prepare_cache(variables, cache)).built(python["target"])
+    _python(INSTALLER, f"{cache}/converter", package.version, "--archive", package.path)
+    return f"{cache}/converter/{package.version}-{python['soabi']}/bin/holdfast"
+
+
+def _python(*arguments: str) -> str:
+    """Run the controller's Python and return its output."""
+    process = subprocess.run(
+        [sys.executable, "-I", *arguments], stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False
+    )
+    if process.returncode:
+        raise RaftError(f"the converter cannot be installed on the controller: {' '.join(process.stderr.split())}")
+    return process.stdout

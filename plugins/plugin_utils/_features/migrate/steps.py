@@ -1,0 +1,36 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The plan for a migration. The steps that change the clusters are in migrate_stages.py."""
+
+from __future__ import annotations
+
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.migrate import rules
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.migrate.clusters import as_restore, old_plan
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.restore import steps
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import jobs
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import PlanResult
+
+
+def both_clusters(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResult:
+    """Read the old cluster from the inventory. Raise RaftError if the two clusters do not allow a migration."""
+    old = old_plan(plan)
+    if error := rules.inventory_error(old, as_restore(plan, old)):
+        raise RaftError(error)
+    jobs.check_home(old, run_module)
+    return {"old_plan": dict(old.described()), "old_home": old.paths.home, "all_hosts": [*plan.wanted, *old.wanted]}
+
+
+def plan_token(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
+    """Find the token that the new cluster accepts after the move, as the playbook restore does."""
+    restore_plan = steps.restore(as_restore(plan, old_plan(plan)), run_module, {})
+    if not restore_plan["has_token"]:
+        raise RaftError(
+            f"The data has moved, but {plan.name} cannot be read with its token. Unseal it if necessary, or set "
+            "holdfast_token_file"
+        )
+    return {**restore_plan, "empty_cluster_id": earlier.get("empty_cluster_id", "")}

@@ -1,0 +1,244 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The plan for rebuilding a lost cluster, which runs build, restore and build again.
+
+The first two get a temporary key file in place of the saved keys, so nothing can overwrite those.
+"""
+
+from __future__ import annotations
+
+import os
+import time
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError, Refused
+from ansible_collections.holdfast.raft.plugins.module_utils._base.products import HOLDFAST
+from ansible_collections.holdfast.raft.plugins.module_utils._base.secret_files import same_content
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup import choice
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup.names import CHECKSUM
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.restore.standbys import keeps_cluster_keys
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status import leaders
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import jobs, shell_file, validation
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule, raft_info
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, Options, PlanResult, kept
+
+MANUAL = "docs/operate/rebuild.md"
+
+
+class _Files(t.NamedTuple):
+    """The temporary files of a rebuild."""
+
+    directory: str
+    keys: str  # those of the empty cluster, until the restore replaces them
+    old_keys: str  # The restore creates this directory when it begins.
+    saved_keys: str  # the cluster's own key file, or a copy of what holdfast_shares_command reads
+
+    @classmethod
+    def of(cls, plan: Plan) -> _Files:
+        directory = f"{plan.paths.home}/unfinished-rebuild"
+        saved_keys = plan.paths.keys.shares_file or f"{directory}/saved-keys.json"
+        return cls(directory, f"{directory}/keys.json", f"{directory}/old-keys", saved_keys)
+
+
+def check_rebuild(plan: Plan) -> str:
+    """Refuse a rebuild without its confirmation, without the saved keys, or of a cluster that it cannot build."""
+    confirmed = plan.variables.text("holdfast_confirm")
+    left_out = sorted(set(plan.wanted) - set(plan.initial_hosts))
+    missing = [path for path in (plan.paths.keys.shares_file, plan.seal_key) if path and not os.path.isfile(path)]
+    if confirmed != plan.name and (confirmed or not plan.check_mode):
+        error = f"A rebuild loses all writes since its snapshot. To confirm, set holdfast_confirm={plan.name}"
+    elif plan.foreign(installs=True) or plan.in_database:
+        error = f"A rebuild needs Raft storage, and servers that this collection installs; see {MANUAL}"
+    elif left_out:
+        error = f"A rebuild needs all hosts, and the play leaves out {', '.join(left_out)}. Run it without --limit"
+    elif plan.leave_sealed:
+        error = f"A rebuild needs the key holders' keys in one file; see {MANUAL}"
+    elif missing:
+        error = f"A rebuild needs the saved keys. Copy {' and '.join(missing)} from your backup"
+    elif plan.variables.text("holdfast_restore_shares_file"):
+        error = (
+            "A rebuild never replaces the saved keys. Leave out holdfast_restore_shares_file, and put the snapshot's "
+            f"keys in the place of {plan.paths.keys.place}"
+        )
+    else:
+        error = jobs.lost_key_error(_Files.of(plan).keys)
+    return f"{error}. Nothing was changed" if error else ""
+
+
+def check_source(plan: Plan) -> str:
+    """Refuse a snapshot that is named wrongly or twice."""
+    is_named = plan.schedule and plan.variables.text("holdfast_restore_from")
+    return validation.check_snapshot_file(plan) if is_named or validation.snapshot_given(plan) else ""
+
+
+def choose_snapshot(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResult:
+    """Say where the snapshot comes from. Raise RaftError unless the old cluster is gone."""
+    _check_old_cluster(plan, run_module)
+    wanted = plan.variables.text("holdfast_restore_from", choice.LATEST)
+    path = validation.snapshot_given(plan)
+    if not path and not plan.schedule:
+        path = _newest_on_controller(plan, wanted)
+    return {
+        "restored_file": path,
+        "source": {"snapshot": "" if path else wanted, "host": plan.wanted[0], "cluster_id": "", "rebuilt": False},
+    }
+
+
+def _hosts_with_data(plan: Plan) -> list[str]:
+    reports = {host: plan.registered(host).data for host in plan.wanted}
+    return [host for host, report in reports.items() if report["members"] or report["damage"]]
+
+
+def _is_resumed(plan: Plan) -> bool:
+    """Return whether an interrupted rebuild has initialized a server."""
+    keys = _Files.of(plan).keys
+    return bool(_hosts_with_data(plan)) and any(map(os.path.exists, (keys, f"{keys}.pending")))
+
+
+def _check_old_cluster(plan: Plan, run_module: RunModule) -> None:
+    """Raise RaftError if a server with data answers at any address that the cluster has had, or a host has data."""
+    is_resumed = _is_resumed(plan)
+    own_urls = plan.api()["url"]
+    retired_urls = [member.url for member in plan.servers(plan.leavers).values()]
+    # The last build wrote the shell file, maybe after all of the first hosts were replaced.
+    client_urls = shell_file.addresses(plan.paths.environment)
+    urls = {*own_urls, *retired_urls, *plan.paths.keys.owners, *client_urls}
+    if is_resumed:
+        urls.difference_update(own_urls)
+    nodes = leaders.statuses(run_module, sorted(urls)) if urls else []
+    if answering := [node["url"] for node in nodes if node["initialized"]]:
+        raise RaftError(
+            f"The old cluster still answers at {', '.join(answering)}. Nothing was changed. Run the playbook status, "
+            "because its data is newer than any snapshot. To rebuild all the same, stop those servers first"
+        )
+    if _hosts_with_data(plan) and not is_resumed:
+        raise RaftError(
+            f"{', '.join(_hosts_with_data(plan))}: the data directory is not empty. Nothing was changed. The playbook "
+            "build or recover_quorum continues from that data. To rebuild all the same, move it aside first"
+        )
+
+
+def _newest_on_controller(plan: Plan, wanted: str) -> str:
+    directory = plan.paths.snapshots
+    names = os.listdir(directory) if os.path.isdir(directory) else []
+    checksums = [name + CHECKSUM for name in names]  # The playbook snapshot names a file only when it is complete.
+    try:
+        return os.path.join(directory, choice.choose([*names, *checksums], plan.name, wanted, time.time()).file)
+    except Refused as exc:
+        raise RaftError(f"In {directory}, {exc}. Nothing was changed. Name one in holdfast_snapshot_file") from None
+
+
+def plan_phases(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
+    """Try the saved keys on the snapshot, and plan the phases that are left. `result` is that of fetching it."""
+    path = plan.result.get("path") or earlier["restored_file"]
+    keys = plan.paths.keys
+    snapshot = run_module(
+        "raft_snapshot",
+        path=path,
+        state="checked",
+        shares_file=keys.shares_file,
+        shares_command=keys.shares_command,
+        seal_key_file=plan.seal_key or None,
+    )
+    if error := _mismatch(plan, snapshot):
+        raise RaftError(f"{error}. Nothing was changed")
+
+    files = _Files.of(plan)
+    phases = _remaining_phases(plan, run_module)
+    if "restore" in phases:
+        summary = f"the saved keys fit, and {plan.name} gets the data of {os.path.basename(path)}"
+    else:
+        summary = "an earlier run has restored the snapshot"
+    # That run may have ended before it had restarted all servers.
+    reloads = phases == ["finish"] and keeps_cluster_keys(leaders.statuses(run_module, plan.api()["url"]))
+    return {
+        **kept(earlier),
+        "restarts_all": reloads,
+        "reloading": plan.wanted if reloads and not plan.check_mode else [],
+        "rebuild": {
+            "phases": [] if plan.check_mode else phases,
+            "starts_over": not _is_resumed(plan),
+            "directory": files.directory,
+            "saved_keys": files.saved_keys,
+            "variables": _variables_by_phase(files, path, snapshot),
+        },
+        "summary": [summary],
+    }
+
+
+def _mismatch(plan: Plan, snapshot: ModuleResult) -> str:
+    """Return why the cluster that the inventory describes would refuse the snapshot, or an empty string."""
+    variables = plan.variables
+    seals = [name for name in variables.value("holdfast_seal") or () if name not in plan.disabled_seals]
+    if snapshot["seal_type"] not in (seals or ["shamir"]) and not variables.flag("holdfast_force"):
+        return (
+            f"The snapshot has the seal {snapshot['seal_type']}. Set holdfast_seal as it was then, or set "
+            "holdfast_force=true if the servers get that seal in another way"
+        )
+    if variables.flag("holdfast_convert") or variables.value("holdfast_leave_behind") or not snapshot["product"]:
+        return ""
+    is_holdfast = snapshot["product"] == HOLDFAST.name
+    has_archive = variables.text("holdfast_node_archive", "auto") != "auto"
+    if is_holdfast == bool(plan.release) and not has_archive:
+        return f"The snapshot is one of {snapshot['product']}. Set holdfast_release as it was then"
+    if not is_holdfast and not variables.flag("holdfast_take_over"):
+        return (
+            f"{snapshot['product']} will revoke the old cluster's leases and rotate its passwords in other systems. To "
+            "confirm that the old cluster is gone, set holdfast_take_over=true"
+        )
+    return ""
+
+
+def _remaining_phases(plan: Plan, run_module: RunModule) -> list[str]:
+    files = _Files.of(plan)
+    if _is_resumed(plan):
+        has_both_files = os.path.isfile(files.keys) and os.path.isfile(files.saved_keys)
+        if (has_both_files and same_content(files.keys, files.saved_keys)) or _has_old_data(plan, run_module):
+            return ["finish"]
+        if os.path.isdir(files.old_keys) and not _accepts(run_module, token_file=files.keys):
+            return ["restore", "finish"]
+    return ["build", "restore", "finish"]
+
+
+def _accepts(run_module: RunModule, **token: t.Any) -> bool:
+    return bool(raft_info(run_module, probe=False, tolerate=True, **token).get("members"))
+
+
+def _has_old_data(plan: Plan, run_module: RunModule) -> bool:
+    """Return whether the cluster accepts the inventory's token, or the root token that is saved with the keys."""
+    keys = plan.paths.keys
+    return _accepts(run_module) or _accepts(run_module, token_file=keys.shares_file, token_command=keys.shares_command)
+
+
+def _variables_by_phase(files: _Files, path: str, snapshot: ModuleResult) -> dict[str, Options]:
+    """Return the values that replace the user's variables in the plans of the first build and of the restore."""
+    shared = {
+        "holdfast_shares_file": files.keys,
+        "holdfast_shares_command": "",
+        "holdfast_old_keys_dir": files.old_keys,
+        "holdfast_config": "",
+        "holdfast_config_prune": "",
+        "holdfast_snapshot_schedule": "",
+    }
+    of_build = {**shared, "holdfast_token_file": files.keys, "holdfast_token_command": ""}
+    if snapshot["secret_threshold"]:  # OpenBao and Vault restore only into a cluster with the same numbers.
+        of_build["holdfast_secret_shares"] = snapshot["secret_shares"]
+        of_build["holdfast_secret_threshold"] = snapshot["secret_threshold"]
+    of_restore = {
+        **shared,
+        "holdfast_snapshot_file": path,
+        "holdfast_restore_from": "",
+        "holdfast_restore_shares_file": files.saved_keys,
+        "holdfast_backup": False,
+    }
+    return {"build": of_build, "restore": of_restore}
+
+
+def check_empty(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> ModuleResult:
+    """Raise RaftError if the servers that the build has started are not the empty ones."""
+    if _has_old_data(plan, run_module):
+        raise RaftError("The servers have the old cluster's data, so nothing was restored. Run this playbook again")
+    return {}

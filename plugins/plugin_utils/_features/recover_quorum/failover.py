@@ -1,0 +1,96 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The rules for the roles and the fencing after a quorum recovery, which matter most when a whole site is lost."""
+
+from __future__ import annotations
+
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._base.address import endpoint
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import Refused
+from ansible_collections.holdfast.raft.plugins.module_utils._features.status.membership import SAFE_VOTERS
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.recover_quorum.recovery import Decision, Host
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import PlanResult
+
+
+def voters(plan: Plan, hosts: t.Sequence[str], survivor: str) -> list[str]:
+    """Return the hosts that vote after a recovery. The survivor does, unless an active zone can take over."""
+    wanted = [host for host in hosts if not plan.members[host].non_voter]
+    if plan.active_zone and wanted:
+        return wanted
+    return [host for host in hosts if host in wanted or host == survivor]
+
+
+def role_warnings(plan: Plan, hosts: t.Sequence[Host], decision: Decision) -> list[str]:
+    """Warn if the inventory's roles leave too few voters, and say how to promote the other servers."""
+    if decision.stage not in ("recover", "continue"):
+        return []
+    staying = [host for host in hosts if host.installed and not host.lost]
+    voting = voters(plan, [host.name for host in staying], decision.survivor.name)
+    if len(voting) >= min(SAFE_VOTERS, len(staying)):
+        return []
+    non_voters = [host for host in staying if host.non_voter]
+    if plan.active_zone:
+        edit = f"set holdfast_active_zone to {plan.zones[non_voters[0].name]}"
+    else:
+        edit = f"remove holdfast_node_non_voter from {', '.join(host.name for host in non_voters)}"
+    if plan.service:
+        command = f"the module raft_peer with node_ids={','.join(host.node_id for host in non_voters)}"
+    elif plan.removed:
+        command = f"the playbook build with -e holdfast_remove={','.join(plan.removed)}"
+    else:
+        command = "the playbook build"
+    return [
+        f"Only {', '.join(voting)} will vote, so the next failure stops the cluster. To promote the other servers, "
+        f"{edit} in the inventory, and run {command}."
+    ]
+
+
+def check_return(plan: Plan, hosts: t.Sequence[Host], decision: Decision, leaders: t.Collection[str]) -> None:
+    """Raise Refused if an outdated inventory would give the votes back to the site that returns."""
+    if decision.stage != "rejoin" or not plan.active_zone:
+        return
+    for host in hosts:
+        if host.name in leaders and host.non_voter and host not in decision.emptied:
+            raise Refused(
+                f"{host.name} leads the recovered cluster, and holdfast_active_zone is {plan.active_zone}. Set it to "
+                f"{plan.zones[host.name]}, and switch over after the old members have joined"
+            )
+
+
+def hosts_to_fence(
+    plan: Plan, hosts: t.Sequence[Host], decision: Decision, addresses: t.Mapping[str, str], firewalled: t.Sequence[str]
+) -> list[str]:
+    """Return the hosts whose firewall must keep the lost members out. Raise Refused if a failover has no such fence.
+
+    The lost members of OpenBao and Vault take back any server that they reach at its old cluster address. `addresses`
+    has the new ones, by host.
+    """
+    is_holdfast = bool(decision.survivor.cluster_id)
+    if is_holdfast or not decision.absent:
+        return []
+    old_addresses: set[tuple[str, int]] = set()
+    for host in hosts:
+        if any(peer.node_id in decision.absent for peer in host.members):
+            old_addresses.update(endpoint(peer.address) for peer in host.members)
+    unmoved = [host for host, address in addresses.items() if endpoint(address) in old_addresses]
+    exposed = [host for host in unmoved if host not in firewalled]
+    if exposed and plan.active_zone and not plan.variables.flag("holdfast_force"):
+        setting = "cluster_addr and cluster_address" if plan.service else "holdfast_node_cluster_addr"
+        raise Refused(
+            f"If the lost servers return, they take {', '.join(exposed)} back, and all writes since the failover are "
+            f"lost. Give these hosts another port in {setting}, or let the playbooks manage their firewalls "
+            "(docs/operate/sites.md). If the lost servers can never reach them again, set holdfast_force=true"
+        )
+    return [] if plan.check_mode else list(firewalled)
+
+
+def without_lost_site(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> PlanResult:
+    """Keep the playbook unseal from the hosts in holdfast_remove, if there is an active zone."""
+    if not plan.active_zone:
+        return {}
+    return {"play_urls": [member.url for host, member in plan.members.items() if host in plan.play_hosts]}

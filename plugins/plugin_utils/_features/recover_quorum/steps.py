@@ -1,0 +1,454 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The plan for recovering a cluster that has lost its quorum. _features/recover_quorum/recovery.py has the rules."""
+
+from __future__ import annotations
+
+import os
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._base.address import endpoint, url
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError, Refused
+from ansible_collections.holdfast.raft.plugins.module_utils._base.products import HOLDFAST, version_numbers
+from ansible_collections.holdfast.raft.plugins.module_utils._base.results import NodeStatus
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import hostport
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal import blocks
+from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_quorum.log import Peer, Position
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.recover_quorum import failover, recovery
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers import (
+    build,
+    firewall,
+    ports,
+    version_change,
+)
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status import leaders
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.hosts import Member, preflight_host
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule, raft_info
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import (
+    MemberEntry,
+    ModuleResult,
+    PlanResult,
+    kept,
+)
+
+FIRST_WITH_COMMAND = (0, 3)  # the first holdfast version with `operator raft recover`
+CLUSTER_PORT = 8201
+STATUS_TIMEOUT_S = 5
+REPORTED = (
+    "cluster_id",
+    "removed",
+    "damage",
+    "unsupported",
+    "initializes_itself",
+    "size",
+    "free",
+    "recovery",
+    "peers_pending",
+)
+
+
+def all_hosts(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> PlanResult:
+    """List the hosts of the group and those in holdfast_remove."""
+    return {"all_hosts": _host_names(plan)}
+
+
+def recover(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
+    """Plan the recovery, or raise RaftError.
+
+    A second call, after the servers were stopped, chooses again from their final logs.
+    """
+    if "stage" not in earlier:
+        try:
+            return _first_plan(plan, run_module)
+        except Refused as exc:
+            raise RaftError(f"{exc}. Nothing was changed") from None
+    if earlier["stage"] != "recover" or plan.check_mode:
+        return kept(earlier)
+    try:
+        hosts = _hosts(plan)
+        # The first call has already checked that there is no quorum.
+        return {**kept(earlier), **_work(plan, hosts, recovery.decide(hosts, "", despite_quorum=True))}
+    except Refused as exc:
+        raise RaftError(f"{exc}. The servers were stopped, and their data is unchanged") from None
+
+
+def plan_joins(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
+    """Wait for a leader, and compare its membership with the plan.
+
+    Raise RaftError if they differ or the key holders are needed.
+    """
+    members = {host: earlier["members"][host] for host in earlier["starting"]}
+    urls = earlier["asked"]
+    survivor = earlier["survivor"]
+    statuses = raft_info(run_module, url=urls, probe=False, token="", token_file="", token_command=[])["nodes"]
+    nodes = dict(zip(members, statuses))
+    _check_one_cluster(nodes, earlier["host_of"][survivor["node_id"]])
+    sealed = [host for host, node in nodes.items() if node["initialized"] and node["sealed"]]
+    if earlier["leave_sealed"] and sealed:
+        raise RaftError(
+            f"The recovery is waiting for the key holders to unseal {', '.join(sealed)}. Each of them runs the "
+            f"playbook holdfast.raft.unseal with --limit {','.join(sealed)}, holdfast_partial=true and their key in "
+            "holdfast_shares_file. Then run this playbook again"
+        )
+    run_module(
+        "raft_peer",
+        url=urls,
+        node_ids=[],
+        wait_timeout=plan.variables.number("holdfast_wait_timeout", 120),
+    )
+    info = raft_info(run_module, url=urls, probe=False)
+    addresses = {member["node_id"]: member["address"] for member in info["members"]}
+    ids = {host: _current_id(plan, member, addresses) for host, member in members.items()}
+    survivor_address = addresses.get(survivor["node_id"], "")
+    moved = earlier["stage"] == "recover" and endpoint(survivor_address) != endpoint(survivor["address"])
+    has_unplanned_members = earlier["stage"] != "rejoin" and set(addresses) - set(ids.values())
+    if moved or not survivor_address or has_unplanned_members:
+        listed = (
+            ", ".join(f"{node_id} at {address}" for node_id, address in addresses.items()) or info["membership_error"]
+        )
+        raise RaftError(
+            f"The membership is not the planned one, which is {survivor['node_id']} at {survivor['address']} and only "
+            f"servers of the inventory. The leader reports: {listed}. Make sure that all old members are stopped, and "
+            "see docs/operate/quorum-loss.md"
+        )
+    # A server that the key holders must unseal gets its role in the next run.
+    ready = [host for host in members if ids[host] in addresses or not earlier["leave_sealed"]]
+    if earlier["stage"] == "rejoin":  # The members keep their roles.
+        ready = [host for host in ready if host in earlier["emptied"] or ids[host] not in addresses]
+        voting = [host for host in ready if not members[host]["non_voter"]]
+    else:
+        voting = failover.voters(plan, ready, earlier["host_of"][survivor["node_id"]])
+    return {
+        **kept(earlier),
+        **plan.named(ids),
+        "first": info["leader"],
+        "voters": [ids[host] for host in voting],
+        "non_voters": [ids[host] for host in ready if host not in voting],
+    }
+
+
+def check_members(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
+    """Raise RaftError unless each server is a member, and the hosts reach each member at its cluster address."""
+    verified = plan_joins(plan, run_module, earlier)
+    info = raft_info(run_module, url=earlier["asked"], probe=False)
+    address_of = {member["node_id"]: member["address"] for member in info["members"]}
+    if outside := [verified["host_of"][node_id] for node_id in verified["voters"] if node_id not in address_of]:
+        raise RaftError(
+            f"{', '.join(outside)} has not joined the recovered cluster. Run the playbook status for the cause"
+        )
+    reports = [_report(plan, host) for host in earlier["starting"]]
+    # A server that has just joined may not have the newest membership in its log yet, so a host may not have tried
+    # every address.
+    tried = set()
+    responding = set()
+    for report in reports:
+        responding.update(report["answering"])
+        for peer in report["members"]:
+            if address_of.get(peer["node_id"]) == peer["address"]:
+                tried.add(peer["node_id"])
+    if silent := sorted(tried.intersection(verified["voters"]) - responding):
+        addresses = ", ".join(f"{node_id} at {address_of[node_id]}" for node_id in silent)
+        raise RaftError(
+            f"The cluster has a leader, but no host can connect to the member {addresses}, so no server could join or "
+            "follow it. Open that port, and run this playbook again. If the address is wrong, stop the servers, "
+            "correct cluster_addr and holdfast_node_cluster_addr, and run it with holdfast_recover_despite_quorum=true"
+        )
+    return {}
+
+
+def _check_one_cluster(nodes: t.Mapping[str, NodeStatus], survivor: str) -> None:
+    """Raise RaftError if a server that started empty is in another cluster than the host `survivor`."""
+    cluster_id = nodes[survivor]["cluster_id"]
+    if foreign_hosts := [
+        host for host, node in nodes.items() if cluster_id and node["cluster_id"] not in ("", cluster_id)
+    ]:
+        raise RaftError(
+            f"The server on {', '.join(foreign_hosts)} belongs to another cluster than {survivor}. It has initialized "
+            "itself, or has joined the wrong one. Stop it, correct its configuration, move its data away, and run this "
+            "playbook again"
+        )
+
+
+def _current_id(plan: Plan, member: MemberEntry, addresses: t.Mapping[str, str]) -> str:
+    """Return a running server's node ID.
+
+    One that was wiped may have generated a new ID, and joined under it by itself.
+    """
+    report = _report(plan, member["host"])
+    address = endpoint(report["cluster_addr"] or member["cluster_addr"], CLUSTER_PORT)
+    if report["node_id"]:
+        return str(report["node_id"])
+    for node_id, member_address in addresses.items():
+        if endpoint(member_address) == address:
+            return node_id
+    return member["node_id"]
+
+
+def _host_names(plan: Plan) -> list[str]:
+    return list(dict.fromkeys([*plan.groups[plan.group], *plan.removed]))
+
+
+def _first_plan(plan: Plan, run_module: RunModule) -> PlanResult:
+    hosts = _hosts(plan)
+    leading = _find_leaders(plan, run_module, hosts)
+    decision = recovery.decide_among(hosts, leading, plan.variables.flag("holdfast_recover_despite_quorum"))
+    work: PlanResult = {
+        "all_hosts": _host_names(plan),
+        **_work(plan, hosts, decision),
+        **_network(plan, hosts, decision),
+    }
+    if decision.stage == "finished":
+        return work
+    _check_survivor(plan, decision)
+    failover.check_return(plan, hosts, decision, leading)
+    addresses = {host.name: _address(plan, host) for host in hosts if host.installed and not host.lost}
+    work["fencing"] = failover.hosts_to_fence(plan, hosts, decision, addresses, firewalled=work["pruning"])
+    auto_unseals = _report(plan, decision.survivor.name)["auto_unseal"]
+    starting = [host for host in hosts if host.installed and not host.lost]
+    preflight_hosts = []
+    for host in sorted(starting, key=lambda host: host.name in _former_members(decision)):  # The old side may lead too.
+        entry = preflight_host(plan.members[host.name], plan.hostvars[host.name], present=True)
+        preflight_hosts.append({**entry, "state": bool(host.members), "restart": False})
+    keyless = auto_unseals or plan.leave_sealed
+    return {
+        **work,
+        # No snapshot can be saved without a quorum. The copy of the data serves for a rollback.
+        **version_change.plan_report(plan, version_change.detect(plan, [host.name for host in starting])),
+        **build.check_recovery(plan, run_module, preflight_hosts, keyless),
+        "leave_sealed": plan.leave_sealed and not auto_unseals,
+        "join_keys": build.join_keys(plan, keyless),
+    }
+
+
+def _network(plan: Plan, hosts: t.Sequence[recovery.Host], decision: recovery.Decision) -> PlanResult:
+    """Return the plan entries for the firewall rules and the port check."""
+    staying = {host.name: host.node_id for host in hosts if not host.lost and decision.stage != "finished"}
+    opening = firewall.managed(plan, list(staying), new=False)
+    checks = ports.checks(plan, list(staying), [host for host in staying if host != decision.survivor.name])
+    keep = list(staying.values())
+    if decision.stage == "rejoin":
+        keep += decision.survivor.membership
+    if decision.survivor.cluster_id:  # The lost members of holdfast stop serving only once they can connect.
+        keep += decision.absent
+    return {
+        "fencing": [],
+        "firewall": firewall.rules(plan, opening, dict.fromkeys(keep)),
+        "port_checks": checks,
+        "connecting": list({**dict.fromkeys(opening), **checks}),
+        "pruning": opening,
+    }
+
+
+def _report(plan: Plan, host: str) -> ModuleResult:
+    """Return the newest result of raft_data for a host, or an empty one if the host cannot be reached."""
+    registered = plan.registered(host)
+    for result in (registered.data_after_start, registered.data_after_stop, registered.data):
+        if "members" in result:
+            return dict(result)
+    if registered.data.get("unreachable"):
+        return {}
+    reason = str(registered.data.get("msg") or "the task did not run")
+    raise Refused(f"The data of {host} cannot be inspected: {reason.rstrip('.')}")
+
+
+def _hosts(plan: Plan) -> list[recovery.Host]:
+    """Combine the inventory with the results of raft_data."""
+    reports = {host: _report(plan, host) for host in _host_names(plan)}
+    peers = [Peer(**member) for report in reports.values() for member in report.get("members", ())]
+    hosts = []
+    for host, member in plan.servers(reports).items():
+        report = reports[host]
+        lost = host in plan.removed
+        if not report:
+            hosts.append(recovery.Host(host, _node_id(plan, member, {}, peers), lost, reached=False))
+            continue
+        if not plan.service and report["cluster_name"] not in ("", plan.name):
+            raise Refused(
+                f"The server on {host} belongs to the cluster {report['cluster_name']}, not to {plan.name}. Correct "
+                "the inventory"
+            )
+        hosts.append(
+            recovery.Host(
+                name=host,
+                node_id=_node_id(plan, member, report, peers),
+                lost=lost,
+                non_voter=member.non_voter,
+                installed=report["installed"] or not plan.service,  # The playbook installs a managed server.
+                position=Position(report["last_term"], report["last_index"]),
+                members=tuple(Peer(**peer) for peer in report["members"]),
+                old_position=Position(*report["old_position"]),
+                copied=bool(report["copy"]),
+                listening=tuple(report.get("listening", ())),
+                **{name: report[name] for name in REPORTED},
+            )
+        )
+    return hosts
+
+
+def _node_id(plan: Plan, member: Member, report: ModuleResult, peers: t.Sequence[Peer]) -> str:
+    """Return a host's node ID.
+
+    An unmanaged server may get it from its environment, and is then recognised by its cluster address.
+    """
+    if not plan.service:
+        if report.get("members") and report["node_id"] not in ("", member.node_id):
+            raise Refused(
+                f"{member.host} has the data of {report['node_id']}, and the inventory calls it {member.node_id}. Set "
+                f"holdfast_node_id={report['node_id']} for it"
+            )
+        return member.node_id
+    address = endpoint(report.get("cluster_addr") or member.cluster_addr, CLUSTER_PORT)
+    configured_id = report.get("node_id") or plan.hostvars[member.host].get("holdfast_node_id")
+    if configured_id:
+        return str(configured_id)
+    for peer in peers:
+        if endpoint(peer.address) == address:
+            return peer.node_id
+    return member.node_id
+
+
+def _find_leaders(plan: Plan, run_module: RunModule, hosts: t.Sequence[recovery.Host]) -> list[str]:
+    """Return the hosts that lead, or the address of a leader that is not in the inventory.
+
+    Only a server's own claim counts, because OpenBao and Vault keep naming the old leader after quorum loss.
+    """
+    urls = {member.url: host for host, member in plan.servers(host.name for host in hosts).items()}
+    nodes = leaders.statuses(run_module, urls, STATUS_TIMEOUT_S)
+    for host, node in zip(hosts, nodes):
+        if node["reachable"] and node["storage_type"] not in ("", "raft"):
+            raise Refused(
+                f"{host.name} keeps its data in {node['storage_type']} storage, and this playbook recovers only Raft "
+                "storage"
+            )
+        has_no_data = host.reached and not host.members and not host.damage
+        if node["reachable"] and not node["sealed"] and has_no_data:
+            place = _report(plan, host.name)["data_dir"] or f"the service {plan.service_of(host.name)}"
+            raise Refused(
+                f"An unsealed server responds at {node['url']}, but {host.name} has no data in {place}. Correct the "
+                "inventory if its data is elsewhere. If the data was deleted, stop that server"
+            )
+    unknown_leaders = sorted({url(node["leader_address"]) for node in nodes if node["leader_address"]} - set(urls))
+    if unknown_leaders and not any(node["is_leader"] for node in nodes):
+        nodes = leaders.statuses(run_module, unknown_leaders, STATUS_TIMEOUT_S)
+    return [urls.get(node["url"], node["url"]) for node in nodes if node["is_leader"]]
+
+
+def _check_survivor(plan: Plan, decision: recovery.Decision) -> None:
+    """Refuse a survivor that could not be recovered or started as the inventory describes it."""
+    host = decision.survivor
+    registered = plan.registered(host.name)
+    inspection = registered.inspection
+    too_old = inspection.get("server") == HOLDFAST.name and version_numbers(inspection["version"]) < FIRST_WITH_COMMAND
+    if decision.stage == "recover" and (too_old or not registered.data["recoverable"]):
+        if plan.service:
+            remedy = f"Install a newer one on {host.name}"
+        else:
+            remedy = "Leave out holdfast_node_archive, or name a newer archive"
+        raise Refused(
+            "holdfast can recover from quorum loss since version 0.3, which also reads the data of older versions. "
+            f"{remedy}"
+        )
+    seal = inspection.get("seal") or {}
+    if seal.get("wanted") is not None:
+        old_seal = blocks.enabled(seal["configured"])
+        new_seal = blocks.enabled(seal["wanted"])
+        if old_seal != new_seal:
+            raise Refused(
+                f"{host.name} has the seal {old_seal}, and holdfast_seal asks for {new_seal}. Recover the cluster "
+                "before you change its seal"
+            )
+    if plan.seal_key and not os.path.isfile(plan.seal_key):
+        raise Refused(
+            f"The servers need the seal key {plan.seal_key}, which is not on this controller. Copy it from the "
+            "controller that built the cluster, or copy current_key from a server's configuration into it"
+        )
+
+
+def _address(plan: Plan, survivor: recovery.Host) -> str:
+    """Return a surviving server's cluster address as HOST:PORT.
+
+    For an unmanaged server, the inventory's default is only a guess.
+    """
+    stored = next((peer.address for peer in survivor.members if peer.node_id == survivor.node_id), "")
+    configured = _report(plan, survivor.name)["cluster_addr"]
+    address = plan.members[survivor.name].cluster_addr
+    if plan.service and not plan.hostvars[survivor.name].get("holdfast_node_cluster_addr"):
+        address = configured or stored or address
+    return hostport(url(address, CLUSTER_PORT))
+
+
+def _former_members(decision: recovery.Decision) -> list[str]:
+    """Return the old members that have come back since an earlier run recovered the cluster."""
+    return [] if decision.stage == "recover" else [host.name for host in decision.emptied]
+
+
+def _work(plan: Plan, hosts: t.Sequence[recovery.Host], decision: recovery.Decision) -> PlanResult:
+    """Return the hosts of each task, and the messages. In check mode, no task has hosts."""
+    survivor = decision.survivor
+    warnings = _warnings(plan, hosts, decision)
+    emptied = []
+    recovering = []
+    starting = []
+    if decision.stage == "finished":
+        summary = [
+            f"The cluster {plan.name} has a leader, and its recovery from {survivor.name} is finished. Nothing was "
+            "changed"
+        ]
+    elif plan.check_mode:
+        summary = [*recovery.table(hosts, decision), *warnings]
+    else:
+        summary = recovery.table(hosts, decision)
+        emptied = [host.name for host in decision.emptied]
+        starting = [host.name for host in hosts if host.installed and not host.lost]
+        if decision.stage == "recover":
+            recovering = [survivor.name]
+    return {
+        **plan.named({host.name: host.node_id for host in hosts}),
+        "stage": decision.stage,
+        "survivor": {"node_id": survivor.node_id, "address": _address(plan, survivor), "absent": list(decision.absent)},
+        "survivors": summary,
+        "stopping": [*recovering, *emptied],
+        "former_members": [] if plan.check_mode else _former_members(decision),
+        "recovering": recovering,
+        "emptied": emptied,
+        "starting": starting,
+        "joining": [host for host in starting if host != survivor.name],
+        "asked": [plan.members[host].url for host in starting],
+        "recovery_warnings": warnings,
+    }
+
+
+def _warnings(plan: Plan, hosts: t.Sequence[recovery.Host], decision: recovery.Decision) -> list[str]:
+    """Name the hosts that must be wiped, and those that the operator must still take care of."""
+    names = {host.node_id: host.name for host in hosts}
+    absent = [names.get(node_id, f"the host of {node_id}") for node_id in decision.absent]
+    absent += [host.name for host in hosts if not host.reached and host.name not in absent]
+    warnings = failover.role_warnings(plan, hosts, decision)
+    if absent and plan.active_zone:
+        warnings.append(
+            f"Keep clients away from {', '.join(absent)}, which may still serve the old data. When they are back, run "
+            "this playbook again without holdfast_remove. Until then, give other playbooks the same holdfast_remove."
+        )
+    elif absent:
+        # The log does not say which version a member ran, because 0.2 and 0.3 have the same data format.
+        exception = " Only a server of holdfast 0.3 or later leaves by itself, once it reaches the recovered cluster."
+        warnings.append(
+            f"Wipe the data directory of {', '.join(absent)} before a server starts there again. Old members can elect "
+            f"their own leader, and writes would then be lost.{exception if decision.survivor.cluster_id else ''}"
+        )
+    listed = [host for host in plan.removed if host in plan.groups[plan.group]]
+    if listed and not plan.active_zone:
+        join_method = "raft_join" if plan.service else "the playbook build"
+        warnings.append(
+            f"Take {', '.join(listed)} out of the inventory group {plan.group}, or let a wiped or new host join with "
+            f"{join_method}."
+        )
+    if without_service := [host.name for host in hosts if host.reached and not host.lost and not host.installed]:
+        warnings.append(
+            f"No service {plan.service_of(without_service[0])} is installed on {', '.join(without_service)}. Install "
+            "it, and join with raft_join."
+        )
+    return [f"WARNING: {warning}" for warning in warnings]

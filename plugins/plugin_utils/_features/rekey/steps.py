@@ -1,0 +1,94 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The plan for a rekey: the new key shares and, on request, a new static seal key."""
+
+from __future__ import annotations
+
+import time
+
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers.build import new_cluster, rolling_restart
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers.shrink import leaving
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status.show import report_keys
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule, raft_info
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, PlanResult
+
+
+def hosts(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> PlanResult:
+    """Plan which hosts a rekey connects to: none, unless it also gives the servers a new static seal key."""
+    return {} if plan.rotates_seal_key else {"managed_hosts": [], "unmanaged_hosts": []}
+
+
+def rekey(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
+    """Plan a rekey: the number, threshold and PGP keys of the new unseal keys, and any rotation of the static seal key.
+
+    Each rekey writes PGP-encrypted keys to a new directory, so that no key holder's file is overwritten.
+    """
+    key_options = new_cluster(plan)
+    for name in ("secret_shares", "secret_threshold"):
+        key_options[name] = plan.variables.number(f"holdfast_{name}", 0)  # 0 keeps the current number.
+    if key_options["share_dir"]:
+        key_options["share_dir"] += time.strftime("/%Y%m%dT%H%M%SZ", time.gmtime())
+    rotation: PlanResult = _rotation(plan, run_module, earlier) if plan.rotates_seal_key else {"rotating": []}
+    return {"new_cluster": key_options, "snapshots": plan.paths.snapshots, **rotation}
+
+
+def prove_keys(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
+    """Return the summary of a rekey: where the old and new keys are, and whether the cluster accepts the new ones.
+
+    The cluster's status is read without a token, because the token may not be allowed to read the membership.
+    """
+    summary = [
+        f"The new keys are in {plan.paths.keys.place}. The old ones are in {plan.result['former_shares_file']}, with "
+        "the token that is stored beside them. They open the snapshots that were saved until now, so delete the file "
+        "with the last of those."
+    ]
+    if earlier["rotating"]:
+        summary.append(
+            f"The new seal key is in {plan.seal_key}: back it up now. Those snapshots also need the old one, which is "
+            "in the same directory as the old keys."
+        )
+    if plan.result.get("share_files"):
+        summary.append(f"Give each key holder their encrypted share: {', '.join(plan.result['share_files'])}.")
+    try:
+        info = raft_info(run_module, probe=False, token="", token_file="", token_command=[])
+        key_lines, key_error = report_keys(plan, run_module, info)
+    except RaftError as exc:  # The operator must still learn where the keys are.
+        key_lines = []
+        key_error = str(exc)
+    return {"summary": [*summary, *key_lines], "key_fault": key_error}
+
+
+def _rotation(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
+    """Plan the rotation of the seal key, or the rest of one that was interrupted.
+
+    Raise RaftError if it could not be finished.
+    """
+    restarts = rolling_restart(plan, run_module, earlier)
+    proofs = run_module("raft_keys_info", seal_key_file=plan.seal_key, previous_seal_key_file=plan.previous_seal_key)
+    if proofs["seal_type"] != "static":
+        raise RaftError(
+            f"The cluster has the seal {proofs['seal_type']}, not static, so it has no seal key to rotate. "
+            "Nothing was changed; run the playbook build first"
+        )
+    for name, what in (
+        ("seal_key", f"seal key in {plan.seal_key}"),
+        ("shares", f"recovery keys in {plan.paths.keys.place}"),
+    ):
+        if proofs[name]["status"] != "proven":
+            reason = proofs[name]["reason"] or "the cluster has another one"
+            raise RaftError(
+                f"Rotating the seal key needs the {what}, which could not be verified against the cluster: {reason}. "
+                "Nothing was changed"
+            )
+    if unnamed := leaving(raft_info(run_module, probe=False), map(vars, plan.members.values()), ()).unnamed:
+        raise RaftError(
+            f"The members {', '.join(unnamed)} are not in the inventory, so they would not get the new seal key. "
+            "Nothing was changed. Add them, or remove them with the playbook shrink"
+        )
+    resumed = proofs["previous_seal_key_needed"]
+    retired = [plan.previous_seal_key] if resumed else [plan.previous_seal_key, plan.seal_key]
+    return {**restarts, "rotating": plan.wanted, "saved": plan.paths.unsaved("rekey", retired), "resumed": resumed}

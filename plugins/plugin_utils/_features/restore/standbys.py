@@ -1,0 +1,161 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The restarts after a restore: of OpenBao standbys that cannot be resealed, or after a takeover. See decision 65.
+
+In both steps, `result` is that of the module standby_reload. That does not run if all servers need a restart.
+"""
+
+from __future__ import annotations
+
+import shlex
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._base.products import OPENBAO, VAULT
+from ansible_collections.holdfast.raft.plugins.module_utils._base.results import NodeStatus
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft.standbys import (
+    EFFECT,
+    TAKEOVER,
+    Standbys,
+    describe,
+)
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.unseal import SHAMIR, takes_shares
+from ansible_collections.holdfast.raft.plugins.module_utils._features.status import remedies
+from ansible_collections.holdfast.raft.plugins.module_utils._features.status.evidence import Evidence, ServerFacts
+from ansible_collections.holdfast.raft.plugins.module_utils._features.status.startup import restart_obstacles
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status.evidence import gather
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import command_line
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule, raft_info
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, PlanResult, kept
+
+
+class Restarts(t.NamedTuple):
+    """The hosts to restart in their order, the servers that keep the old state, and the way to finish by hand."""
+
+    hosts: list[str]
+    obstacles: Standbys
+    remedy: str
+    serve_old_state: bool = True  # Without reads at standbys, clients get correct responses until the restart.
+
+
+def keeps_cluster_keys(nodes: t.Sequence[NodeStatus]) -> bool:
+    """Return whether these servers may keep their keys for the cluster port when they get another cluster's data.
+
+    A server that restarts or joins then has other keys than the rest, and is locked out until they have restarted too.
+    """
+    seal_types = {node.get("seal_type", SHAMIR) for node in nodes if node.get("product") in (OPENBAO.name, VAULT.name)}
+    return bool(seal_types - {SHAMIR})
+
+
+def warn_of_standbys(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
+    """Warn before the upload of the standbys that the run can neither reseal nor restart."""
+    stale = plan.result.get("stale", {})
+    key_error = plan.result.get("key_error", "")
+    if earlier["other_shares"]:  # raft_snapshot proves these keys before it sends anything.
+        names = [*plan.result.get("resealed", ()), *stale]
+        stale = dict.fromkeys(names, "a snapshot with other keys may need a restart")
+        key_error = ""
+    _hosts, obstacles, _remedy, serve_old_state = _choose_restarts(plan, run_module, earlier, stale, key_error)
+    if not obstacles or not serve_old_state:
+        return {}
+    warning = (
+        f"{EFFECT}. This run may be unable to do that for {describe(obstacles)}. It restores anyway. If they keep the "
+        "old state, it fails at its end with the command that finishes the restore"
+    )
+    return {"warnings": [warning]}
+
+
+def plan_standby_restarts(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
+    """Choose the standbys to restart, and describe those that keep the old state."""
+    stale = plan.result.get("stale", {})
+    hosts, obstacles, remedy, serve_old_state = _choose_restarts(
+        plan, run_module, earlier, stale, plan.result.get("key_error", "")
+    )
+    entries: PlanResult = {"restarting_standbys": hosts, "standby_error": "", "standby_remedy": remedy}
+    if obstacles and not serve_old_state:
+        entries["warnings"] = [f"This run could not restart {describe(obstacles)}. {remedy}"]
+    elif obstacles:
+        entries["standby_error"] = (
+            f"The snapshot is restored, but not every server uses it. {EFFECT}. This run could not do that for "
+            f"{describe(obstacles)}. Keep clients away from the standbys, and do not restore again. {remedy}"
+        )
+    return {**kept(earlier), **entries}
+
+
+def _choose_restarts(
+    plan: Plan, run_module: RunModule, earlier: PlanResult, stale: Standbys, key_error: str
+) -> Restarts:
+    """Return the restarts that make the `stale` standbys load the restored data."""
+    if not stale and not earlier["restarts_all"]:
+        return Restarts([], {}, "")
+    evidence = _inspect(plan, run_module, earlier)
+    servers = {server.node.url: server for server in evidence.servers}
+    stale_hosts = [servers[name].name for name in stale if name in servers]
+    remedy = "Restart and unseal them, one at a time"
+    if len(stale_hosts) == len(stale):
+        remedy = f"With the keys and access to the hosts, run: {_rolling_restart_command(plan, stale_hosts)}"
+    if earlier["restarts_all"]:
+        unsealed = [server for server in evidence.servers if server.unsealed]
+        unsealed.sort(key=lambda server: server.node.is_leader)
+        stale = {server.node.url: TAKEOVER for server in unsealed}
+        commands = [f"on {server.name}: {remedies.systemctl(server, 'restart').text}" for server in unsealed]
+        remedy = f"Restart all servers, without waiting for them to be healthy. As root, run {'; '.join(commands)}"
+
+    hosts = []
+    obstacles = {}
+    for name, reseal_error in stale.items():
+        server = servers.get(name)
+        if server is None:
+            obstacles[name] = f"{reseal_error}, and it is not in the inventory"
+        elif error := _restart_error(plan, evidence, server, key_error):
+            obstacles[server.name] = ", and ".join(dict.fromkeys([reseal_error, error]))
+        else:
+            hosts.append(server.name)
+    if obstacles and earlier["restarts_all"]:
+        hosts = []
+    is_alone = len(evidence.servers) == 1 and not evidence.unmatched
+    serve_old_state = evidence.product != VAULT.name and not is_alone and earlier.get("has_stale_standbys", True)
+    return Restarts(hosts, obstacles, remedy, serve_old_state)
+
+
+def _inspect(plan: Plan, run_module: RunModule, earlier: PlanResult) -> Evidence:
+    """Return the state of the servers, with the reports that their hosts have just given."""
+    token = {name: earlier["api"][name] for name in ("token_file", "token_command")}
+    info = raft_info(run_module, probe=False, token=plan.variables.text("holdfast_token") or None, **token)
+    return gather(plan, info, earlier, with_reports=True)
+
+
+def _restart_error(plan: Plan, evidence: Evidence, server: ServerFacts, key_error: str) -> str:
+    """Return why a server is not known to come back from a restart, or ""."""
+    if not server.node.reachable:
+        return "it could not be checked after a restart"
+    if takes_shares(server.node) and key_error:
+        return key_error
+    if server.name not in plan.play_hosts:
+        return "its host is not part of this run"
+    if plan.foreign(installs=False):
+        return "holdfast_service does not name its unit"
+    report = plan.registered(server.name).host_info
+    if report.get("error"):
+        return f"its host cannot be inspected: {report['error']}"
+    is_other_server = server.member is not None and report.get("node_id") not in ("", server.member.node_id)
+    if not report.get("pid") or not report.get("has_data") or is_other_server:
+        return "its process or its data were not found on its host"
+    causes = [fault["cause"] for fault in restart_obstacles(evidence, server) if fault["kind"] != "stale"]
+    causes += report.get("failed_probes", ())
+    if seal_error := report.get("seal_error"):
+        causes.append(f"its seal does not work: {seal_error}")
+    return f"it might not come back from a restart: {'; '.join(causes)}" if causes else ""
+
+
+def _rolling_restart_command(plan: Plan, hosts: t.Sequence[str]) -> str:
+    """Return the command that restarts only these hosts. For the leader, the token would need more permissions."""
+    words = f"rolling_restart --limit {shlex.quote(','.join(hosts))}"
+    if plan.foreign(installs=False):
+        words += " -e holdfast_service=openbao"
+    if plan.leave_sealed:
+        words += " -e holdfast_leave_sealed=true"
+    sources = list(map(str, plan.variables.value("ansible_inventory_sources") or ()))
+    return command_line.command(words, plan.variables.text("playbook_dir"), sources)

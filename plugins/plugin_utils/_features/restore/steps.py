@@ -1,0 +1,264 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The plan for a restore: the token to use, the backup to save first, and the keys to replace."""
+
+from __future__ import annotations
+
+import os
+import time
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._base.products import OPENBAO
+from ansible_collections.holdfast.raft.plugins.module_utils._base.results import ClusterInfo
+from ansible_collections.holdfast.raft.plugins.module_utils._base.secret_files import same_content
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup.choice import LATEST
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import NON_VOTER, VOTER
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.restore.standbys import keeps_cluster_keys
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers import failure
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status import leaders
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.registered import Registered
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule, raft_info
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import (
+    ModuleResult,
+    Options,
+    PlanResult,
+    SnapshotSource,
+)
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import snapshot_given
+
+
+def plan_start(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
+    """Plan the restore, and notice an interrupted one that has changed the keys but not the token."""
+    restore_plan = restore(plan, run_module, earlier)
+    if restore_plan["resumed"] or not restore_plan["replaces_keys"]:
+        return restore_plan
+    api = restore_plan["api"]
+    if not _rejects_keys(plan, run_module, api["shares_file"], restore_plan["restore_token"]):
+        return restore_plan
+    warning = (
+        f"the cluster rejects the keys in {api['shares_file']}, as it does after an interrupted restore. To undo such "
+        f"a restore, use the file that it saved in {plan.paths.snapshots}, not the one that this run saves. If the "
+        "snapshot is from before a rekey, run the playbook rekey afterwards to retire its keys again"
+    )
+    return {**restore_plan, "resumed": True, "warnings": [warning]}
+
+
+def restore(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
+    """Plan a snapshot restore, including which token to use.
+
+    This runs both before and after the restore; `earlier` is the previous plan.
+
+    The given token may belong to another cluster, or the restored data may not contain it. In that case the root token
+    that is stored with the unseal keys is tried.
+    """
+    variables = plan.variables
+    keys = plan.paths.keys
+    # The CA or the token may be missing. The tasks that need them report that.
+    info = raft_info(run_module, probe=False, tolerate=True)
+    uses_root_token = False
+    # Never bypass a policy that denies access.
+    if keys.has_separate_token and info.get("leader") and not info.get("token_known", True):
+        root_token = _token_options(plan.api(root_token=True))
+        root_info = raft_info(run_module, probe=False, tolerate=True, token="", **root_token)
+        if root_info.get("members"):
+            uses_root_token = True
+            info = root_info
+    has_token = bool(info.get("members"))
+    leader = info.get("leader") or ""
+    snapshot_keys = variables.path("holdfast_restore_shares_file")
+    api = plan.api(uses_root_token)
+    resumed = bool(snapshot_keys) and not has_token
+    backup = variables.flag("holdfast_backup", True)
+    can_save = not plan.check_mode or os.path.isdir(plan.paths.snapshots)
+    directories = [plan.paths.snapshots] if backup or plan.in_database else []
+    if snapshot_keys:
+        directories += [plan.paths.old_keys, os.path.dirname(keys.shares_file)]
+    token = {"token_file": snapshot_keys, "token_command": []} if resumed else _token_options(api)
+    source = earlier["source"] if "source" in earlier else _source(plan, run_module, info, token)
+    replaces_keys = False
+    if snapshot_keys and os.path.isfile(keys.shares_file):
+        replaces_keys = not same_content(snapshot_keys, keys.shares_file)
+    return {
+        "api": api,
+        "source": source,
+        "roles_before": earlier["roles_before"] if "roles_before" in earlier else _replaced_roles(info),
+        "checks_standbys": bool(leader) and _is_openbao(info) and not plan.in_database,
+        "restarts_all": variables.flag("holdfast_take_over") and keeps_cluster_keys(info.get("nodes", ())),
+        "kept_token": uses_root_token,
+        "has_token": has_token,
+        "own_token": has_token and keys.has_separate_token and not uses_root_token,
+        "replaced_token": uses_root_token and bool(earlier.get("own_token")),
+        "lost_token": bool(earlier.get("has_token")) and bool(leader) and not has_token,
+        "restored_file": snapshot_given(plan) or variables.path("holdfast_result_snapshot"),
+        "snapshots": plan.paths.snapshots,
+        "other_shares": snapshot_keys,
+        "replaces_keys": replaces_keys,
+        # An interrupted restore has already taken effect, so the cluster has the snapshot's keys and tokens.
+        "resumed": resumed,
+        "restore_token": token,
+        "unsealing": bool(snapshot_keys) and bool(info.get("sealed")) and not leader,
+        "forced": bool(snapshot_keys) or variables.flag("holdfast_force"),
+        "directories": [path for path in dict.fromkeys(directories) if path],
+        "can_save": can_save,
+        "backup": backup and can_save,
+        "dump_backup_dir": plan.paths.snapshots if can_save else "",
+        "dump_api": _dump_options(api, snapshot_keys),
+    }
+
+
+def _is_openbao(info: ClusterInfo) -> bool:
+    return any(node.get("product") == OPENBAO.name for node in info.get("nodes", ()))
+
+
+def _replaced_roles(info: ClusterInfo) -> dict[str, list[str]]:
+    """Return the node IDs by role, if a restore replaces the roles. OpenBao lists its non-voters in its data."""
+    if not _is_openbao(info) or not info["members"]:
+        return {}
+    roles: dict[str, list[str]] = {VOTER: [], NON_VOTER: []}
+    for member in info["members"]:
+        if member.get("role") in roles:
+            roles[member["role"]].append(member["node_id"])
+    return roles
+
+
+def _dump_options(api: Options, snapshot_keys: str) -> Options:
+    """Return the CA and the keys for raft_dump. An empty database has no servers, and no CA yet."""
+    ca_cert = api["ca_cert"] if os.path.isfile(api["ca_cert"]) else ""
+    if snapshot_keys:
+        return {"ca_cert": ca_cert, "shares_file": snapshot_keys, "shares_command": []}
+    return {"ca_cert": ca_cert, "shares_file": api["shares_file"], "shares_command": api["shares_command"]}
+
+
+def _source(plan: Plan, run_module: RunModule, info: ClusterInfo, token: Options) -> SnapshotSource:
+    """Return which stored snapshot to fetch, and on which host.
+
+    A standby is preferred, because the download needs disk space.
+
+    The cluster counts as rebuilt only if it provably rejects the keys that were given for the snapshot. After a restore
+    it accepts them, so a repeated run never turns to the snapshots of the empty cluster.
+    """
+    snapshot = plan.variables.text("holdfast_restore_from")
+    snapshot_keys = plan.variables.path("holdfast_restore_shares_file")
+    nodes = [node for node in info.get("nodes", ()) if node["reachable"]]
+    nodes.sort(key=lambda node: node["is_leader"])
+    hosts = []
+    for node in nodes:
+        for host, member in plan.members.items():
+            if member.url == node["url"] and host in plan.play_hosts:
+                hosts.append(host)
+    rebuilt = False
+    if snapshot == LATEST and snapshot_keys:
+        rebuilt = _rejects_keys(plan, run_module, snapshot_keys, token)
+    cluster_id = next((node["cluster_id"] for node in reversed(nodes) if node["cluster_id"]), "")
+    return {"snapshot": snapshot, "host": [*hosts, *plan.play_hosts][0], "cluster_id": cluster_id, "rebuilt": rebuilt}
+
+
+def _rejects_keys(plan: Plan, run_module: RunModule, shares_file: str, token: Options) -> bool:
+    """Return whether the keys in this file are provably not the cluster's."""
+    keys = {"shares_file": shares_file, "seal_key_file": plan.seal_key if os.path.isfile(plan.seal_key) else None}
+    proofs = run_module(
+        "raft_keys_info", tolerate=True, token=plan.variables.text("holdfast_token") or None, **token, **keys
+    )
+    return not proofs.get("failed") and proofs["shares"]["status"] == "wrong"
+
+
+def report_restore(plan: Plan, _run_module: RunModule, earlier: PlanResult) -> ModuleResult:
+    """Return a restore's backup file, and the file in which to save the replaced unseal keys.
+
+    This contacts no server, because nothing may fail between the restore and the storing of the valid keys.
+    """
+    result = plan.result
+    backup_file = result.get("backup_file") or ""
+    # The backup of a resumed restore already holds the snapshot's data, so the replaced keys do not open it.
+    if backup_file and not earlier["resumed"]:
+        stem = os.path.basename(backup_file)
+    else:
+        stem = time.strftime("before-restore-%Y%m%dT%H%M%SZ", time.gmtime())
+    return {
+        "backup_file": backup_file,
+        "old_keys_file": f"{plan.paths.old_keys}/{stem}.keys.json",
+        "retired_keys": bool(result.get("retired_keys")) and not plan.check_mode,
+        "unused_database": plan.in_database and result.get("unsealed") == [] and not plan.check_mode,
+    }
+
+
+def plan_report(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
+    """Plan the tasks after a restore, and warn if the snapshot's own cluster still runs on retired hosts.
+
+    Two leaders stop a run only before it has changed anything.
+    """
+    warnings = leaders.rival_warnings(plan, run_module, [*plan.wanted, *plan.leavers])
+    restore_plan = restore(plan, run_module, earlier)
+    has_stale_standbys = bool(plan.result.get("stale_standbys"))
+    reloads = (has_stale_standbys or restore_plan["restarts_all"]) and not plan.check_mode
+    return {
+        **restore_plan,
+        "warnings": warnings,
+        "has_stale_standbys": has_stale_standbys,
+        "reloading": plan.wanted if reloads else [],
+    }
+
+
+def plan_repair(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
+    """Plan the repair of the followers that the restore in `result` has left behind.
+
+    Raise RaftError if the operator has to do it.
+    """
+    host_of = {member.url: host for host, member in plan.members.items()}
+    reopened = [host_of.get(url, "") for url in plan.result.get("restart", ())]
+    emptied = [host_of.get(url, "") for url in plan.result.get("rejoin", ())]
+    reports = {host: plan.registered(host).host_info for host in plan.play_hosts}
+    usable = [host for host, report in reports.items() if report.get("pid") and report.get("has_data")]
+    error = f"{plan.result['msg']}. The snapshot's keys are valid, and are now stored as the cluster's"
+    if not reopened and not emptied:
+        raise RaftError(failure.with_logs(plan, error, plan.play_hosts))
+    if not set(reopened + emptied) <= set(usable):
+        raise RaftError(
+            f"{error}. The playbook does this by itself if it can log in to those hosts, and finds their servers"
+        )
+    restore_plan = restore(plan, run_module, earlier)
+    ids = node_ids(plan, lambda registered: registered.host_info)
+    member_urls = [url for url in restore_plan["api"]["url"] if host_of[url] not in emptied]
+    return {
+        **restore_plan,
+        **rejoin(plan, ids, emptied, plan.result["leader"], restore_plan["api"]),
+        "api": {**restore_plan["api"], "url": member_urls},
+        "rejoining": reopened + emptied,
+        "reopened": reopened,
+        "leaving": [ids[host] for host in emptied],
+        "has_token": earlier["has_token"],  # The last plan compares the tokens with those before the restore.
+        "own_token": earlier["own_token"],
+    }
+
+
+def node_ids(plan: Plan, result_of: t.Callable[[Registered], t.Mapping[str, t.Any]]) -> dict[str, str]:
+    """Return the node ID of each host's server, from a registered result or else from the inventory."""
+    return {
+        host: result_of(plan.registered(host)).get("node_id") or member.node_id for host, member in plan.members.items()
+    }
+
+
+def rejoin(plan: Plan, ids: dict[str, str], hosts: list[str], leader: str, api: Options) -> PlanResult:
+    """Return the entries with which steps/rejoin.yml empties `hosts`, and joins them to the address `leader`."""
+    return {
+        **plan.named(ids),
+        "api": api,
+        "rejoining": hosts,
+        "emptied": hosts,
+        "reopened": [],
+        "leaving": [],
+        "joining": hosts,
+        "first": leader,
+        "join_keys": {name: api[name] for name in ("shares_file", "shares_command")},
+        "voters": [ids[host] for host in hosts if not plan.members[host].non_voter],
+        "non_voters": [ids[host] for host in hosts if plan.members[host].non_voter],
+    }
+
+
+def _token_options(api: Options) -> Options:
+    """Return the options `token_file` and `token_command` from the API settings `api`."""
+    return {name: api[name] for name in ("token_file", "token_command")}

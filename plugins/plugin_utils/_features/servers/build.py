@@ -1,0 +1,504 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The planning steps of the playbooks that build or restart servers.
+
+They run raft_preflight and decide what to do on each host.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._base.products import HOLDFAST, KINDS
+from ansible_collections.holdfast.raft.plugins.module_utils._base.results import Preflight
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers import (
+    firewall,
+    ports,
+    restarts,
+    seal_check,
+    switchover,
+    version_change,
+)
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status import leaders
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import addresses, zones
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.hosts import preflight_host
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.unmanaged import unit_error
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.lock import holder
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule, raft_preflight
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import (
+    REBOOT_LOCK_S,
+    RESTART_LOCK_S,
+    Plan,
+)
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, Options, PlanResult
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import check_new_mounts
+
+# Variables of the holdfast_pki role that the playbooks also read.
+PKI = ("ca_common_name", "ca_valid_days", "valid_days", "renew_before_days")
+
+
+def build(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResult:
+    """Plan build, grow, upgrade or rotate_certificates. Raise RaftError if the run could not be finished."""
+    _check_addresses(plan, issues=True)
+    pki = pki_options(plan) if plan.paths.certificates.issued_by_us else {}
+    hosts = _preflight_hosts(plan)
+    for entry in hosts:
+        entry["new_defaults"] = bool(plan.registered(entry["host"]).inspection.get("new_defaults"))
+    preflight = raft_preflight(
+        run_module,
+        hosts=hosts,
+        restart=plan.variables.flag("holdfast_restart", True),
+        pki=pki or None,
+        ca_key=_ca_key(plan),
+        audit=bool(plan.variables.value("holdfast_audit")),
+        **_options(plan),
+        **_closed_ports(plan, hosts),
+    )
+    leaders.check_former_members(plan, preflight)
+    switchover_plan = switchover.plan_switchover(plan, run_module, preflight)
+    seal_key_due = _seal_key_due(plan, preflight)
+    # These restart immediately, because the new configuration may have the seal key that they lack.
+    stuck = [] if plan.leave_sealed else preflight["stuck"]
+    if preflight["certificates_due"] or seal_key_due:
+        installing = list(plan.wanted)
+    else:
+        installing = [host for host in plan.wanted if not _is_up_to_date(plan, host)]
+    restarting = [host for host in preflight["restarting"] if host not in stuck]
+    fresh = [*preflight["fresh"], *stuck]
+    stopped = [host for host in plan.play_hosts if not plan.registered(host).inspection.get("running")]
+    return {
+        **_restart_entries(plan, preflight),
+        **seal_check.plan_test(plan, preflight),
+        **version_change.plan_safeguards(plan, run_module, preflight, [*stopped, *fresh], restarting),
+        **restarts.hand_over(plan, restarting),
+        "fresh": fresh,
+        "restarting": restarting,
+        **_membership(plan, preflight),
+        **switchover_plan,
+        **_network(plan, preflight, switches_over=bool(switchover_plan["switchover"])),
+        "installing": installing,
+        # Otherwise the summary would show the servers as they were before the run.
+        "settled": preflight["settled"] and not installing,
+        "pki": pki,
+        "certificates_due": preflight["certificates_due"],
+        "seal_key_due": seal_key_due,
+        "audited": _needs_audit_api(plan, preflight["initialized"]),
+        "serves": _will_serve(plan, preflight),
+        "configures": _configures(plan, preflight),
+    }
+
+
+def grow(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
+    """Plan a build that never initializes a cluster."""
+    build_plan = build(plan, run_module, earlier)
+    if not build_plan["initialized"]:
+        raise RaftError(
+            "No server of the inventory is initialised; build the cluster first, with the playbook holdfast.raft.build."
+        )
+    return build_plan
+
+
+def _check_addresses(plan: Plan, issues: bool) -> None:
+    """Raise RaftError if the hosts' inspection shows that clients could not use a server after the run."""
+    if error := addresses.check_loopback(plan) or addresses.check_certificates(plan, issues):
+        raise RaftError(error)
+
+
+def _closed_ports(plan: Plan, hosts: list[Options]) -> Options:
+    """Return the raft_preflight options for hosts whose firewall may keep the controller out."""
+    play_hosts = [host["host"] for host in hosts if host["present"]]
+    is_new_cluster = len(play_hosts) == len(hosts) and not any(host["state"] for host in hosts)
+    return {
+        "opening": firewall.managed(plan, play_hosts, is_new_cluster),
+        "port_advice": firewall.api_advice(plan, play_hosts),
+    }
+
+
+def _network(plan: Plan, preflight: Preflight, switches_over: bool) -> PlanResult:
+    """Return the plan entries for the firewall rules and the port check."""
+    play_hosts = [host for host in plan.wanted if host in plan.play_hosts]
+    opening = firewall.managed(plan, play_hosts, new=not preflight["initialized"])
+    if switches_over:  # The new voters have not needed each other so far.
+        joining = [host for host in play_hosts if not plan.members[host].non_voter]
+    elif preflight["initialized"]:
+        joining = preflight["joining"]
+    else:
+        joining = _voters_first(plan, play_hosts)[1:]
+    checks = ports.checks(plan, play_hosts, joining)
+    members = []
+    if "info" in preflight:
+        members = [member["node_id"] for member in preflight["info"].get("members", ())]
+
+    # Lost members of holdfast stop once they reach the cluster. Those of OpenBao and Vault would take it back.
+    lost = leaders.lost_members(plan, preflight)
+    kept_out = []
+    if _servers(plan) != [HOLDFAST.name]:
+        for host, member in plan.members.items():
+            may_be_lost = plan.active_zone and member.node_id not in preflight["roles"]
+            if host not in play_hosts and (may_be_lost or member.node_id in lost):
+                kept_out.append(host)
+    elif members:
+        members += sorted(lost)
+    return {
+        "firewall": firewall.rules(plan, opening, members, kept_out),
+        "port_checks": checks,
+        "connecting": [host for host in play_hosts if host in opening or host in checks],
+        # A server that this run leaves out or does not restart may still use its old address.
+        "pruning": opening if play_hosts == plan.wanted and not preflight["waiting"] else [],
+        "warnings": [*preflight.get("warnings", ()), *firewall.warnings(plan, play_hosts, opening)],
+    }
+
+
+def _voters_first(plan: Plan, hosts: t.Iterable[str]) -> list[str]:
+    """Return the hosts with the voters first, because the first server of a new cluster must vote."""
+    return sorted(hosts, key=lambda host: plan.members[host].non_voter)
+
+
+def _is_up_to_date(plan: Plan, host: str) -> bool:
+    """Return whether the inspection found the host's server running, with nothing to change."""
+    inspection = plan.registered(host).inspection
+    return bool(inspection.get("running")) and not (inspection.get("planned") or inspection.get("restart"))
+
+
+def _will_serve(plan: Plan, preflight: Preflight) -> bool:
+    """Return whether the cluster serves requests at the end of the run.
+
+    Check mode and key holders can leave it sealed.
+    """
+    if not plan.leave_sealed and not plan.check_mode:
+        return True
+    member_count = len(plan.members) - len(preflight["joining"])
+    sealed_count = len(preflight["unsealing"])
+    return preflight["initialized"] and sealed_count < member_count / 2
+
+
+def _configures(plan: Plan, preflight: Preflight) -> bool:
+    """Return whether the run applies holdfast_config. Raise RaftError if it has no token for that, or would be refused.
+
+    The playbooks that share the plays of build never configure, so their tokens need no permission for it.
+    """
+    if not plan.applies_config or not plan.has_config:
+        return False
+    if not preflight["initialized"] and (error := check_new_mounts(plan)):
+        raise RaftError(error)
+    if preflight["initialized"] and not preflight["token"]:
+        raise RaftError(
+            "holdfast_config needs a token that may read the membership and write the declared paths, and this "
+            "controller has none. Nothing was changed; set holdfast_token_file"
+        )
+    return _will_serve(plan, preflight)
+
+
+def _needs_audit_api(plan: Plan, initialized: bool) -> bool:
+    """Return whether audit devices must be enabled through the API, because the servers cannot declare them."""
+    if not plan.variables.value("holdfast_audit"):
+        return False
+    products = [KINDS[server.partition(" ")[0]] for server in _servers(plan)]
+    if all(product.declares_audit for product in products):
+        return False
+    return initialized or not (plan.leave_sealed or plan.check_mode)
+
+
+def _seal_key_due(plan: Plan, preflight: Preflight) -> bool:
+    """Return whether the playbook has to generate the static seal key, because its file is not on the controller.
+
+    Raise RaftError if the servers may already use a static seal key.
+    """
+    if not plan.seal_key or os.path.isfile(plan.seal_key):
+        return False
+    if preflight["automatic"] and preflight["seal_type"] in ("", "static"):
+        raise RaftError(
+            f"{plan.seal_key} is not on this controller, and the servers unseal themselves with the key in it. Nothing "
+            "was changed. Copy it from the controller that built the cluster, or copy current_key from a server's "
+            "configuration into it. If they still use unseal keys, start them first"
+        )
+    return True
+
+
+def rolling_restart(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResult:
+    """Plan a restart of every server. Raise RaftError if the cluster is not ready for it."""
+    service = plan.service
+    reboots = plan.reboots
+    if service:
+        for host in plan.play_hosts:
+            if error := unit_error(plan.registered(host).unit, plan.service_of(host), reboots):
+                raise RaftError(f"{host}: {error}. Nothing was changed")
+    hosts = [{**host, "restart": True} for host in _preflight_hosts(plan)]
+    installs = not (service or reboots)
+    if installs:
+        _check_addresses(plan, issues=False)
+    audit = installs and bool(plan.variables.value("holdfast_audit"))
+    preflight = raft_preflight(run_module, **_options(plan), hosts=hosts, restart=True, installs=installs, audit=audit)
+    if not service:
+        leaders.check_former_members(plan, preflight)
+    sealed_hosts = preflight["unsealing"]
+    if sealed_hosts and service and not plan.leave_sealed:
+        units = ", ".join(dict.fromkeys(map(plan.service_of, sealed_hosts)))
+        raise RaftError(
+            f"{', '.join(sealed_hosts)}: sealed or stopped. Nothing was restarted; start {units} there and unseal the "
+            "server first."
+        )
+    if installs:
+        _seal_key_due(plan, preflight)
+    if preflight["joining"]:
+        remedy = "let them join" if service else "use the playbook build"
+        raise RaftError(f"{', '.join(preflight['joining'])}: not members yet. Nothing was restarted; {remedy} first.")
+    updating = preflight["restarting"] if installs else []
+    # A managed server that does not come back from a reboot is installed again.
+    reinstallable = [host for host in preflight["restarting"] if plan.registered(host).inspection.get("storage")]
+    return {
+        **_restart_entries(plan, preflight),
+        **seal_check.plan_test(plan, preflight),
+        **version_change.plan_safeguards(plan, run_module, preflight, [], updating or reinstallable),
+        **restarts.hand_over(plan, updating),
+        "checking_programs": preflight["restarting"] if service and not plan.variables.flag("holdfast_force") else [],
+        "restart_tasks": "restart_service" if service else "restart",
+    }
+
+
+def check_product(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> ModuleResult:
+    """Raise RaftError if another product responds at an inventory address."""
+    if not plan.release:  # With a release file, the build inspects the hosts first.
+        hosts = [preflight_host(member, plan.hostvars[host], present=False) for host, member in plan.members.items()]
+        raft_preflight(run_module, hosts=hosts, shares_file="", shares_command=[])  # No unseal keys are needed yet.
+    return {}
+
+
+def check_recovery(plan: Plan, run_module: RunModule, hosts: list[Options], keyless: bool) -> PlanResult:
+    """Plan the certificates after quorum loss. Raise RaftError unless this controller can bring `hosts` back.
+
+    `keyless` is true if the run needs no unseal keys.
+    """
+    _check_addresses(plan, issues=True)
+    pki = pki_options(plan) if not plan.service and plan.paths.certificates.issued_by_us else {}
+    options = {
+        **_options(plan),
+        "leave_sealed": keyless,
+        "installs": not plan.service,
+        "pki": pki or None,
+        "ca_key": _ca_key(plan),
+    }
+    options.update(_closed_ports(plan, hosts))
+    preflight = raft_preflight(run_module, **options, hosts=hosts, recovery=True)
+    if plan.active_zone and (error := zones.product_error(plan, preflight["product"], preflight["versions"])):
+        raise RaftError(error)
+    return {"pki": pki, "certificates_due": preflight["certificates_due"]}
+
+
+def _preflight_hosts(plan: Plan) -> list[Options]:
+    return [
+        preflight_host(member, plan.hostvars[host], host in plan.play_hosts) for host, member in plan.members.items()
+    ]
+
+
+def _options(plan: Plan) -> Options:
+    """Return the raft_preflight options that builds and rolling restarts share."""
+    variables = plan.variables
+    paths = plan.paths
+    audit = plan.variables.value("holdfast_audit")
+    audit_devices = None
+    if audit and _servers(plan) and not plan.reboots:
+        audit_devices = json.dumps(audit, default=str)
+    return {
+        "servers": _servers(plan),
+        "audit_devices": audit_devices,
+        "ca_cert": paths.certificates.ca,
+        "ca_common_name": ca_name(plan),
+        "new_ca": variables.flag("holdfast_pki_new_ca"),
+        "certificate_dir": paths.certificates.directory,
+        "own_certificates": plan.own_certificates,
+        # With the collection's own CA, the better remedy is to issue new keys for all hosts.
+        "older_certificates": not paths.certificates.own_ca and variables.flag("holdfast_force"),
+        "force_seal": variables.flag("holdfast_force"),
+        "leave_sealed": plan.leave_sealed,
+        "ha_storage": plan.in_database,
+        **new_cluster(plan),
+    }
+
+
+def _servers(plan: Plan) -> list[str]:
+    """Return the products and versions that the hosts will run, such as `Vault 2.0.1`."""
+    servers = [plan.registered(host).inspection.get("server") for host in plan.play_hosts]
+    return sorted(set(filter(None, servers)))
+
+
+def new_cluster(plan: Plan) -> Options:
+    """Return the initialization options of a new cluster, for raft_preflight and raft_bootstrap."""
+    return {
+        "secret_shares": plan.variables.number("holdfast_secret_shares", 5),
+        "secret_threshold": plan.variables.number("holdfast_secret_threshold", 3),
+        "pgp_key_files": plan.pgp_keys or None,
+        "share_dir": plan.paths.shares if plan.pgp_keys else None,
+        "allow_ephemeral": plan.variables.flag("holdfast_allow_ephemeral"),
+    }
+
+
+def ca_name(plan: Plan) -> str:
+    return plan.variables.text("holdfast_pki_ca_common_name", "holdfast API CA")
+
+
+def _ca_key(plan: Plan) -> str:
+    certificates = plan.paths.certificates
+    return f"{certificates.directory}/ca.key" if certificates.own_ca else ""
+
+
+def pki_options(plan: Plan) -> Options:
+    """Return the options for the holdfast_pki module."""
+    variables = plan.variables
+    options: Options = {
+        "path": plan.paths.certificates.directory,
+        "servers": [vars(member) for host, member in plan.members.items() if host in plan.play_hosts],
+        "allow_ephemeral": variables.flag("holdfast_allow_ephemeral"),
+    }
+    settings = {name: variables.value(f"holdfast_pki_{name}") for name in PKI}
+    settings["clients"] = variables.value("holdfast_pki_client_names")
+    for name, value in settings.items():
+        if value is not None:
+            options[name] = value
+    if plan.rotation == "certificates":
+        options["new_keys"] = True
+        options["older_than"] = rotated_after(plan)
+    elif plan.rotation:
+        options["ca_rotation"] = plan.rotation.removeprefix("ca_")
+    return options
+
+
+def rotated_after(plan: Plan) -> int:
+    """Return the age in days from which rotate_certificates replaces a certificate.
+
+    With one day, a second run right after the first changes nothing.
+    """
+    return 0 if plan.variables.flag("holdfast_force") else 1
+
+
+def _restart_entries(plan: Plan, preflight: Preflight) -> PlanResult:
+    """Return the plan entries that are needed to restart servers and to show the summary.
+
+    Servers that this collection did not install are matched to members by address, whatever their node IDs are.
+    """
+    seconds = REBOOT_LOCK_S if plan.reboots else RESTART_LOCK_S
+    entries: PlanResult = {
+        "initialized": preflight["initialized"],
+        "settled": preflight["settled"],
+        "versions": preflight["versions"],
+        "restarting": preflight["restarting"],
+        "waiting": preflight["waiting"],
+        "fresh": preflight["fresh"],
+        **plan.named(preflight["called"]),
+        "api": plan.api(root_token=not preflight["initialized"]),
+        "turn": {
+            "holder": holder(plan.paths.home),
+            "description": _describe_run(plan),
+            "seconds": seconds,
+            # Another run's lock expires by then.
+            "timeout": max(plan.variables.number("holdfast_wait_timeout", 120), seconds + 10),
+        },
+    }
+    if "info" in preflight:
+        entries["info"] = preflight["info"]
+    if "warnings" in preflight:
+        entries["warnings"] = preflight["warnings"]
+    return entries
+
+
+def _describe_run(plan: Plan) -> str:
+    """Return the name under which other operators see this run when it holds the restart lock."""
+    if job := plan.variables.text("awx_job_id"):
+        return f"job {job} of AWX"
+    return f"a playbook of {plan.variables.text('_hf_user', 'somebody')} on {os.uname().nodename}"
+
+
+def _membership(plan: Plan, preflight: Preflight) -> PlanResult:
+    """Return the plan entries for initializing, unsealing and joining servers.
+
+    If the unseal keys are missing, none of these steps is planned: raft_preflight has already refused the run if any
+    server needed them.
+    """
+    play_members = {host: member for host, member in plan.members.items() if host in plan.play_hosts}
+    responding_urls = preflight["asked"]
+    is_new_cluster = not preflight["initialized"]
+    has_keys = preflight["shares"] or plan.leave_sealed or is_new_cluster
+    has_token = preflight["token"] or is_new_cluster
+
+    unsettled = []
+    first_url = ""
+    if responding_urls and has_keys and not preflight["settled"]:
+        unsettled = list(play_members)
+        urls = [plan.members[host].url for host in _voters_first(plan, play_members)]
+        first_url = next((url for url in urls if url in responding_urls), "")
+
+    predicted = []
+    unseal_ignores = ["uninitialized"]
+    if plan.check_mode:  # A server that is not running yet cannot be contacted.
+        predicted = [host for host in play_members if not plan.registered(host).inspection.get("running")]
+        unseal_ignores.append("unreachable")
+
+    joining = []
+    voters = []
+    non_voters = []
+    if has_token:
+        for host, member in play_members.items():
+            is_new_member = host in preflight["joining"]
+            responds = member.url in responding_urls and host not in predicted
+            if responds and (is_new_member or not plan.leave_sealed):
+                joining.append(host)
+            waits_for_key_holders = plan.leave_sealed and (is_new_member or host in preflight["unsealing"])
+            if waits_for_key_holders:
+                continue
+            if member.non_voter:
+                non_voters.append(member.node_id)
+            else:
+                voters.append(member.node_id)
+
+    return {
+        "unsettled": unsettled,
+        "predicted": predicted,
+        "asked": responding_urls,
+        "first": first_url,
+        "joining": joining,
+        "joins_at_once": _joins_at_once(plan, plan.api()),
+        "voters": voters,
+        "non_voters": non_voters,
+        "new_cluster": new_cluster(plan),
+        "join_keys": join_keys(plan, keyless=plan.leave_sealed),
+        "unseal_ignores": unseal_ignores,
+    }
+
+
+def join_keys(plan: Plan, keyless: bool) -> Options:
+    """Return raft_join's options for the unseal keys. With `keyless`, it unseals no server."""
+    if keyless:
+        return {"shares_file": "", "shares_command": []}
+    api = plan.api()
+    return {"shares_file": api["shares_file"], "shares_command": api["shares_command"]}
+
+
+def _joins_at_once(plan: Plan, api: Options) -> bool:
+    """Return whether servers may join in parallel.
+
+    Only holdfast is known to queue joins. A command that supplies keys or the token may ask its user, so it runs for
+    one server at a time.
+    """
+    return _servers(plan) == [HOLDFAST.name] and not (api["shares_command"] or api["token_command"])
+
+
+def instruct_key_holders(plan: Plan, _run_module: RunModule, earlier: PlanResult) -> ModuleResult:
+    """Tell the operator how the key holders unseal a cluster that raft_bootstrap has just initialized."""
+    files = ", ".join(plan.result.get("share_files") or ())
+    if files:
+        hand_out = f"Give each key holder their encrypted share: {files}."
+    else:
+        hand_out = f"Give each key holder one of the unseal keys in {plan.paths.keys.place}, and delete them there."
+    return {
+        "summary": (
+            f"The cluster {plan.name} is initialised, and {earlier['first']} is sealed: 0 of "
+            f"{earlier['new_cluster']['secret_threshold']} shares. {hand_out} Each of them runs the playbook "
+            "holdfast.raft.unseal with that key (holdfast_shares_file) and holdfast_partial=true. Then run this "
+            "playbook again, and once more after they have unsealed the servers that join."
+        )
+    }

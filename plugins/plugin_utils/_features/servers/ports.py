@@ -1,0 +1,155 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The check that the hosts reach each other's API and cluster ports, before a server is initialised or joined."""
+
+from __future__ import annotations
+
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._base.address import endpoint
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.session import cut_off
+from ansible_collections.holdfast.raft.plugins.module_utils._features.servers import preflight
+from ansible_collections.holdfast.raft.plugins.module_utils._host.network.backend import Rule
+from ansible_collections.holdfast.raft.plugins.module_utils._host.network.ports import REFUSED, UNRESOLVED
+from ansible_collections.holdfast.raft.plugins.module_utils._host.network.routes import is_loopback
+from ansible_collections.holdfast.raft.plugins.module_utils._host.network.rules import FIREWALLS
+from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Settings
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers import firewall
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, PlanResult, PortCheck
+
+API, CLUSTER = 0, 1  # the positions in a server's pair of addresses
+
+
+class Failure(t.NamedTuple):
+    """A failed connection from the host `origin` at the address `source`, to the API or CLUSTER port of `target`."""
+
+    origin: str
+    target: str
+    kind: int
+    reason: str
+    source: str
+
+
+def checks(plan: Plan, hosts: t.Sequence[str], joining: t.Collection[str]) -> dict[str, PortCheck]:
+    """Plan the connections that each of `hosts` tries: those from and to the servers that join."""
+    if not joining or not firewall.applies(plan):
+        return {}
+    port_checks: dict[str, PortCheck] = {}
+    for host in hosts:
+        if network := firewall.facts(plan, host):
+            port_checks[host] = {
+                "listen": network["listen"],
+                # A sealed server binds its cluster port when it is unsealed, so that port must stay free.
+                "stands_in": not _is_running(plan, host),
+                "joins": host in joining,
+                "targets": _targets(plan, host, joining),
+            }
+    return port_checks
+
+
+def _targets(plan: Plan, origin: str, joining: t.Collection[str]) -> list[str]:
+    urls: list[str] = []
+    for target in plan.members:
+        if target != origin and (origin in joining or target in joining):
+            urls += _urls(plan, target)
+    return [url for url in urls if not is_loopback(endpoint(url)[0])]
+
+
+def check_ports(plan: Plan, _run_module: RunModule, earlier: PlanResult) -> ModuleResult:
+    """Raise RaftError if a port is closed that the run needs. Return warnings about the other closed ports."""
+    checked = earlier["port_checks"]
+    opened = earlier["firewall"]["node_ids"]
+    predicted = [host for host in opened if plan.check_mode and plan.registered(host).firewall.get("changed")]
+    closed = []
+    for failure in _failures(plan, checked):
+        if failure.target not in predicted and _is_closed(plan, checked, failure):
+            closed.append(failure)
+    messages = [_describe(plan, failure, failure.target in opened) for failure in closed]
+    if any(_is_needed(plan, checked, failure) for failure in closed) and not plan.variables.flag("holdfast_force"):
+        raise RaftError(
+            "\n".join([*messages, "No server was changed. Run the playbook again when these ports are open"])
+        )
+    # raft_preflight could not try these hosts from the controller, because they had no rules yet.
+    waiting = [plan.members[host] for host in opened if host not in predicted and not _is_running(plan, host)]
+    if waiting:
+        hosts = [preflight.Host(member.host, member.node_id, member.url) for member in waiting]
+        preflight.check_reachable(
+            hosts, cut_off([host.url for host in hosts], Settings()), outcome="only firewall rules were changed"
+        )
+    return {"warnings": messages}
+
+
+def _failures(plan: Plan, checked: t.Iterable[str]) -> t.Iterator[Failure]:
+    owners = {url: (host, kind) for host in plan.members for kind, url in enumerate(_urls(plan, host))}
+    for origin in checked:
+        for url, failure in plan.registered(origin).connections.get("failures", {}).items():
+            yield Failure(origin, *owners[url], failure["reason"], failure["source"])
+
+
+def _is_closed(plan: Plan, checked: t.Mapping[str, PortCheck], failure: Failure) -> bool:
+    """Return whether the network has caused a failure, and not a server that is down or sealed."""
+    if failure.target not in checked:
+        is_up = plan.members[failure.target].url not in plan.registered(failure.origin).connections["failures"]
+        return is_up and failure.reason != REFUSED
+    address = checked[failure.target]["listen"][failure.kind]
+    target = plan.registered(failure.target)
+    listened = address in target.connections.get("listening", ()) and address in target.listener.get("listening", ())
+    return listened or failure.reason != REFUSED
+
+
+def _is_needed(plan: Plan, checked: t.Mapping[str, PortCheck], failure: Failure) -> bool:
+    """Return whether the cluster needs a connection.
+
+    A server joins through a member's API, and any voter may have to lead.
+    """
+    if failure.kind == API:
+        return not (failure.target in checked and checked[failure.target]["joins"])
+    if plan.active_zone:  # Any zone may become the active one.
+        return True
+    return not (plan.members[failure.origin].non_voter and plan.members[failure.target].non_voter)
+
+
+def _describe(plan: Plan, failure: Failure, opened: bool) -> str:
+    origin, target, kind, reason, source = failure
+    address, port = endpoint(_urls(plan, target)[kind])
+    problem = f"{origin} cannot reach {target} on port {port} ({address}: {reason})."
+    if reason == UNRESOLVED:
+        return f"{problem} Add the name to DNS or to /etc/hosts on {origin}"
+    if not source:
+        return f"{problem} Give {origin} a route to that address"
+    facts = firewall.facts(plan, target)
+    zone = plan.registered(target).listener.get("zones", {}).get(source, "")
+    listen_port = endpoint(facts["listen"][kind])[1] if facts else port
+    allowed_source = source if kind == CLUSTER else ""
+    rule = Rule(listen_port, allowed_source, zone)
+    if not facts:
+        commands = ", or ".join(backend.advice(rule) for backend in FIREWALLS.values())
+        return f"{problem} Run the playbook without --limit, or run as root on {target}: {commands}"
+    if not facts["firewalls"]:
+        program = "ip6tables" if ":" in source else "iptables"
+        return (
+            f"{problem} Neither firewalld nor ufw is active on {target}, whose server listens on "
+            f"{facts['listen'][kind]}. Allow TCP from {source} in the network's firewall or security group, or on "
+            f"{target}, for example with: {program} -I INPUT -p tcp -s {source} --dport "
+            f"{rule.port} -j ACCEPT"
+        )
+    if opened:
+        return (
+            f"{problem} {target} has rules for the inventory's addresses, so look for a rule that denies this, also in "
+            f"the network. If the inventory lacks {source}, run as root on {target}: "
+            f"{FIREWALLS[facts['firewalls'][0]].advice(rule)}"
+        )
+    return f"{problem} {firewall.advice(plan, target, rule)}"
+
+
+def _urls(plan: Plan, host: str) -> tuple[str, str]:
+    return plan.members[host].url, plan.members[host].cluster_addr
+
+
+def _is_running(plan: Plan, host: str) -> bool:
+    return bool(plan.registered(host).inspection.get("running"))

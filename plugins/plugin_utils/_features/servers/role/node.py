@@ -1,0 +1,287 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The decisions of holdfast_node's action: what the host is asked, and what is copied to it."""
+
+from __future__ import annotations
+
+import dataclasses
+import hashlib
+import hmac
+import json
+import secrets
+import typing as t
+
+from ansible.module_utils.parsing.convert_bool import boolean
+
+from ansible_collections.holdfast.raft.plugins.module_utils._base.address import url
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._host.install_holdfast import PYTHON_PACKAGE
+from ansible_collections.holdfast.raft.plugins.plugin_utils._actions import forecast
+from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.controller import Templated, Values
+from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.host_python import explain_old_python
+from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.release import download
+from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.release.package import SUPERVISOR, Package
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers.role.node_options import validate
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers.role.node_package import HostPackage
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers.role.node_secrets import (
+    check_certificate,
+    read_pem,
+    seal_with_keys,
+)
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.cache import prepare_cache
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.extra_vars import cut_value_errors
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.templates import check_templates
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.unknown import ignored_variable_warnings
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.values import RunVariables
+from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.declarations import BUILD, PLAYBOOKS
+
+TLS = ("tls_ca", "tls_cert", "tls_key")
+# Options that are used on the controller and not passed to the module.
+CONTROLLER_OPTIONS = (
+    "archive",
+    "archive_cache",
+    "extras",
+    "seen",
+    "seal_key_src",
+    "previous_seal_key_src",
+    *(f"{name}_src" for name in TLS),
+)
+# These playbooks install a new version only because they restart the servers anyway.
+REPAIRS = ("recover_quorum", "rekey", "rolling_restart", "rotate_certificates")
+# A random key for this run, shared by the forked workers. It keeps secrets from being guessed from the digest in a
+# result.
+SALT = secrets.token_bytes(32)
+
+
+class Host(t.Protocol):
+    """The task's host."""
+
+    def execute(self, arguments: Values) -> Values:
+        """Run the module holdfast_node, and return its result."""
+
+    def upload(self, archive: str) -> str:
+        """Copy a file to the host, and return its path there."""
+
+    def read_mounts(self, arguments: Values) -> Values:
+        """Run the module mount_info on the controller, and return its result."""
+
+    def list_installations(self, prefix: str) -> str:
+        """Run `installations.command`, and return its output."""
+
+    def offers(self, package: str) -> bool:
+        """Return whether the package manager is known to have a package."""
+
+    def check_offered(self, package: str) -> None:
+        """Raise RaftError if the package manager is known to lack a package."""
+
+    def install(self, package: str) -> None:
+        """Install a package of the operating system."""
+
+
+@dataclasses.dataclass
+class NodeTask:
+    """One task of holdfast_node. `templar` and `loader` are Ansible's."""
+
+    host: Host
+    task_vars: Values
+    check_mode: bool
+    templar: t.Any
+    loader: t.Any
+    warn: t.Callable[[str], None]
+    _listings: dict[str, str] = dataclasses.field(default_factory=dict)
+
+    def check_role_variables(self, options: Values) -> None:
+        """Validate the variables of a user's play that calls the role. The collection's playbooks do that earlier."""
+        if forecast.is_users_play(self.task_vars):
+            if errors := cut_value_errors():
+                raise RaftError(f"{'; '.join(errors)}. Nothing was changed")
+            for warning in ignored_variable_warnings(self.task_vars):
+                self.warn(warning)
+            if options["state"] == "present" and "holdfast_plan" not in self.task_vars:
+                check_templates(self.templar, self.task_vars["inventory_hostname"], self.task_vars, BUILD.all_variables)
+
+    def run(self, options: Values, task_arguments: Values) -> Values:
+        """Run the module as often as needed. `options` are the task's arguments with their defaults."""
+        arguments = {name: value for name, value in task_arguments.items() if name not in CONTROLLER_OPTIONS}
+        if options["state"] == "absent" or (options["state"] == "previous" and not self._adoption):
+            return self._call(arguments)
+        packages = self._packages(options, task_arguments.get("prefix") or options["prefix"])
+        if options["state"] == "previous":
+            controller_inputs = {**_description(packages.described()), "adoption": self._adoption}
+            return self._call({**arguments, "_given": controller_inputs})
+        result = self._apply(options, dict(arguments), packages)
+        plans_upgrade = options["state"] == "planned" and result.get("archive_for") and result.get("previous_version")
+        if plans_upgrade and not self._only_inspects(options) and packages.falls_back(result["archive_for"]):
+            result = self._apply(options, dict(arguments), packages)
+        if result.get("changed"):
+            return result
+        return {**result, "installations": self._listings}
+
+    @property
+    def _adoption(self) -> str:
+        """Return `adopt` or `undo` in the playbook adopt, and otherwise "". Its plan outlasts it."""
+        if forecast.is_users_play(self.task_vars):
+            return ""
+        return str((self.task_vars.get("holdfast_plan") or {}).get("adoption") or "")
+
+    def _packages(self, options: Values, prefix: str) -> HostPackage:
+        """Return the provider of the host's package. It reuses what an earlier task has listed below `prefix`."""
+        self._listings = dict((options["seen"] or {}).get("installations") or {})
+
+        def listing() -> str:
+            if prefix not in self._listings:
+                self._listings[prefix] = self.host.list_installations(prefix)
+            return self._listings[prefix]
+
+        variables = RunVariables(Templated(self.task_vars, self.templar.template))
+        source = download.Source(options["archive"], str(self._variable("holdfast_release_checksum") or ""))
+        if download.is_download(source.release):
+            mirror = variables.text("holdfast_release_mirror")
+            source = source._replace(mirror=mirror, key=variables.text("holdfast_release_key"))
+        plan = self.task_vars.get("holdfast_plan") or {}
+        playbook = self._variable("_hf_playbook") or plan.get("playbook")
+        return HostPackage(
+            source=source,
+            extras=_extras(options, bool(self._variable("holdfast_pgp_keys"))),
+            cache=prepare_cache(variables, options["archive_cache"]),
+            listing=listing,
+            is_repair=playbook in REPAIRS and not forecast.is_users_play(self.task_vars),
+            warn=self.warn,
+            copies_program=bool(self._adoption),
+        )
+
+    def _only_inspects(self, options: Values) -> bool:
+        """Return whether this is rolling_restart's inspection with holdfast_reboot, which installs nothing."""
+        return options["state"] == "planned" and bool(boolean(self._variable("holdfast_reboot") or False, strict=False))
+
+    def _apply(self, options: Values, arguments: Values, packages: HostPackage) -> Values:
+        """Complete the module's `arguments`, and run it until it has all that it asks for."""
+        dry_run = self.check_mode or options["state"] == "planned"
+        auto_join = self._variable("holdfast_auto_join")
+        needs_pgp = bool(self._variable("holdfast_pgp_keys"))
+        inspection = options["seen"] or {}
+        package = packages.described()
+        validate(options, package, auto_join, pgp=needs_pgp)
+        contents = {name: read_pem(self.loader, options, name, dry_run) for name in TLS}
+        if not dry_run:
+            check_certificate(options, contents)
+        controller_inputs: Values = {**_description(package), "path": "", "looks": self._only_inspects(options)}
+        controller_inputs["adoption"] = self._adoption
+        controller_inputs["ca"] = bool(options["tls_ca_src"] or contents["tls_ca"])
+        controller_inputs["tls"] = bool(options["tls_cert_src"] or contents["tls_cert"])
+        arguments.update(
+            service_environment=options["service_environment"],
+            seal=seal_with_keys(self.loader, options, dry_run),
+            audit=options["audit"],
+        )
+        arguments.update({f"{name}_content": contents[name] for name in TLS}, _given=controller_inputs)
+
+        digest = _digest(arguments)
+        settled = inspection.get("running") and not inspection.get("planned") and not inspection.get("restart")
+        if inspection.get("digest") == digest and settled and options["state"] == "present" and not self._adoption:
+            return {**inspection, "changed": False, "done": []}
+        if not boolean(self._variable("holdfast_force") or False, strict=False):
+            controller_inputs.update(self._type_check(options))
+        # If the inspection has shown that the archive is needed, the host is not asked again.
+        if inspection.get("archive_for") and not dry_run:
+            result = inspection
+        else:
+            result = self._call(arguments)
+        while True:
+            # A dry run that needs no archive names the platform too, in a complete result.
+            needs_archive = "archive_for" in result and not (dry_run and "running" in result)
+            has_uploaded = "supervisor" in controller_inputs
+            if result.get("needs_mounts") and "mounts" not in controller_inputs:
+                controller_inputs["mounts"] = self._read_mounts(options)
+            elif needs_archive and not has_uploaded and (not dry_run or "mounts" in controller_inputs):
+                package = packages.built(result["archive_for"])
+                controller_inputs.update(_description(package))
+                controller_inputs["path"] = self.host.upload(package.path) if package.path else ""
+                controller_inputs["supervisor"] = self.host.upload(SUPERVISOR) if package.release else ""
+            else:
+                break
+            result = self._call(arguments)
+        plan = self.task_vars.get("holdfast_plan") or {}
+        if result.get("lacks_rclone") and plan.get("schedule") == "present" and PLAYBOOKS[plan["playbook"]].builds:
+            self.host.check_offered("rclone")
+        self._announce(options, result)
+        return {**result, "digest": digest}
+
+    def _type_check(self, options: Values) -> Values:
+        """Return the inputs with which the module checks a new version's types. The playbooks have a task for that."""
+        mounts = self._variable("_hf_mounts_to_serve")
+        if mounts is not None:
+            return {"mounts": mounts}
+        if forecast.is_users_play(self.task_vars) and options["state"] in ("present", "restarted"):
+            return {"asks_for_mounts": True}
+        return {}
+
+    def _read_mounts(self, options: Values) -> list[Values]:
+        """Return the cluster's mounts for a user's play, which may have no token and no access to the API."""
+        variables = RunVariables(Templated(self.task_vars, self.templar.template))
+        arguments = {
+            "url": url(options["api_addr"]),
+            "ca_cert": variables.path("holdfast_ca_cert") or options["tls_ca_src"],
+            "token": variables.text("holdfast_token"),
+            "token_file": variables.path("holdfast_token_file"),
+        }
+        result = self.host.read_mounts({name: value for name, value in arguments.items() if value})
+        for note in result["notes"]:
+            self.warn(note)
+        return list(result["mounts"])
+
+    def _variable(self, name: str) -> t.Any:
+        return self.templar.template(self.task_vars.get(name))
+
+    def _announce(self, options: Values, result: Values) -> None:
+        """Warn of a change that waits for a restart. In check mode, record a start for the later tasks."""
+        if result.get("restart") and forecast.is_users_play(self.task_vars):
+            self.warn(
+                f"{self.task_vars['inventory_hostname']} keeps its old configuration and version until the role "
+                "restarts it. --diff shows the change. To apply it, run the role with holdfast_node_restart=true on "
+                "one server at a time, and unseal each"
+            )
+        if self.check_mode and "start" in result.get("done", ()):
+            address = url(options["api_addr"])
+            forecast.record({"started": [address], "empty": [] if result["has_data"] else [address]})
+
+    def _call(self, arguments: Values) -> Values:
+        """Run the module.
+
+        If the host has no Python for the holdfast server and dnf offers one, install that or plan to.
+        """
+        result = explain_old_python(self.host.execute(arguments))
+        if not (result.get("lacks_python") and self.host.offers(PYTHON_PACKAGE)):
+            return result
+        self.warn(
+            f"{self.task_vars['inventory_hostname']} has no Python for the holdfast server, so it gets "
+            f"{PYTHON_PACKAGE} from dnf"
+        )
+        if self.check_mode or arguments.get("state") == "planned":
+            arguments = {**arguments, "_given": {**arguments["_given"], "gets_python": True}}
+        else:
+            self.host.install(PYTHON_PACKAGE)
+        return self.host.execute(arguments)
+
+
+def _description(package: Package) -> Values:
+    return {"version": package.version, "extras": package.extras, "release": list(package.release or ())}
+
+
+def _extras(options: Values, needs_pgp: bool) -> list[str]:
+    """Return the extras that the task lists, and those that its settings imply."""
+    extras = list(options["extras"])
+    if options["storage"] != "raft":
+        extras.append(options["storage"])
+    if needs_pgp:
+        extras.append("pgp")
+    return extras
+
+
+def _digest(arguments: Values) -> str:
+    """Return a hash of the arguments, to recognize a later task of this run that requests the same configuration."""
+    configuration = {name: value for name, value in arguments.items() if name not in ("state", "restart")}
+    text = json.dumps(configuration, sort_keys=True, default=str)
+    return hmac.new(SALT, text.encode(), hashlib.sha256).hexdigest()

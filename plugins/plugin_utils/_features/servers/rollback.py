@@ -1,0 +1,70 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The controller's part of a rollback: finding the server again, and restoring the stored certificates."""
+
+from __future__ import annotations
+
+import datetime
+
+from ansible_collections.holdfast.raft.plugins.module_utils._base import secret_files
+from ansible_collections.holdfast.raft.plugins.module_utils._base.address import covers, url
+from ansible_collections.holdfast.raft.plugins.module_utils._base.durable import write_credential
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._host.pki import certificate, x509
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import addresses
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule, raft_info
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, PlanResult
+
+
+def locate(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
+    """Return the addresses of the server that was rolled back on the `host` in `result`.
+
+    The inventory's API address is preferred while it works, because a server may advertise its load balancer.
+    """
+    host = plan.result["host"]
+    member = earlier["members"][host]
+    inspection = plan.registered(host).inspection
+    address = member["url"]
+    configured = url(inspection.get("api_addr") or address)
+    # The unseal keys go there, so the address must be verified by TLS.
+    if configured != address and configured.startswith("https://"):
+        if address in raft_info(run_module, url=[address, configured], probe=False)["not_answering"]:
+            address = configured
+    return {
+        "url": address,
+        "cluster_addr": inspection.get("cluster_addr") or member["cluster_addr"],
+        "urls": list(dict.fromkeys([address, *earlier["api"]["url"]])),
+        "url_of": {**earlier["url_of"], member["node_id"]: address},
+    }
+
+
+def restore_certificates(plan: Plan) -> list[str]:
+    """Store the certificates again that hosts have kept or got back in a failed build. Return the errors."""
+    if plan.check_mode or not plan.playbook.builds:
+        return []
+    errors = []
+    for host in plan.initial_hosts:
+        inspection = plan.registered(host).inspection
+        has_the_change = inspection.get("restart") is False  # The result of a rollback lacks this key.
+        if has_the_change or not inspection.get("certificate") or not addresses.issues_certificate(plan, host):
+            continue
+        try:
+            _restore_certificate(plan, host, f"{inspection['certificate']}\n".encode())
+        except (RaftError, OSError) as exc:
+            errors.append(f"The certificate of {host} on this controller was not restored ({exc}): run build again")
+    return errors
+
+
+def _restore_certificate(plan: Plan, host: str, installed: bytes) -> None:
+    """Replace a stored certificate that lacks a name of the `installed` one, if that suits the stored key and CA."""
+    chain = certificate.certificates_in(installed)
+    stored_names = addresses.stored_names(plan, host)
+    if not chain or not stored_names or all(covers(stored_names, name) for name in x509.host_names(chain[0])):
+        return
+    key = secret_files.read(f"{plan.paths.certificates.directory}/{host}.key")
+    ca = secret_files.read(plan.paths.certificates.ca)
+    if not certificate.validation_errors(installed, key, ca, datetime.datetime.now(datetime.timezone.utc)):
+        write_credential(addresses.certificate_file(plan, host), installed, 0o644)

@@ -1,0 +1,70 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The refusal to restart a server whose auto-unseal does not work. See decision 54."""
+
+from __future__ import annotations
+
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._base.products import HOLDFAST
+from ansible_collections.holdfast.raft.plugins.module_utils._base.results import HostInfo, Preflight
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.blocks import KEY_SERVICES
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, PlanResult
+
+
+def plan_test(plan: Plan, preflight: Preflight) -> PlanResult:
+    """Choose the hosts that try their seal. Raise RaftError if the API has shown that a restart would fail."""
+    if plan.variables.flag("holdfast_force"):
+        return {}
+    unsealed = [host for host in preflight["restarting"] if host not in preflight["unsealing"]]
+    hosts = [host for host in unsealed if not _gets_new_seal(plan, host)]
+    errors = {host: error for host, error in preflight["seal_errors"].items() if host in hosts}
+    has_key_service = preflight["seal_type"] in KEY_SERVICES
+    is_holdfast = preflight["product"] == HOLDFAST.name
+    # The host may have new credentials. But only holdfast itself can tell whether its root key is decrypted.
+    if is_holdfast or not has_key_service:
+        _refuse(errors)
+    has_untested_file = preflight["seal_type"] == "static" and not is_holdfast
+    return {"testing_seal": hosts if has_key_service or has_untested_file else [], "seal_errors": errors}
+
+
+def _gets_new_seal(plan: Plan, host: str) -> bool:
+    """Return whether the restart changes the seal's settings, which may be the repair."""
+    seal = plan.registered(host).inspection.get("seal", {})
+    return bool(seal.get("changes")) and not plan.reboots
+
+
+def check_seals(plan: Plan, _run_module: RunModule, earlier: PlanResult) -> ModuleResult:
+    """Raise RaftError unless the seal works on each tested host. Where it could not be tried, the API decides."""
+    errors = {}
+    for host in earlier["testing_seal"]:
+        report = plan.registered(host).host_info
+        error = report.get("seal_error")
+        if error is None:
+            error = earlier["seal_errors"].get(host) or _other_error(report)
+        if error:
+            errors[host] = error
+    _refuse(errors)
+    return {}
+
+
+def _other_error(report: HostInfo) -> str:
+    """Return why a static key's file is unusable, or the unknown error that has ended the test, or ""."""
+    causes = [obstacle["cause"] for obstacle in report.get("obstacles", ()) if "seal key" in obstacle["cause"]]
+    failures = [text for text in report.get("failed_probes", ()) if text.startswith(("the key service", "the host"))]
+    return "; ".join([*causes, *failures])
+
+
+def _refuse(errors: t.Mapping[str, str]) -> None:
+    if errors:
+        reasons = "; ".join(dict.fromkeys(errors.values()))
+        raise RaftError(
+            f"{', '.join(errors)}: the seal does not work, so a restart would leave the server sealed ({reasons}). "
+            "Nothing was restarted. Repair the key service, or give the seal new credentials. If the restart brings "
+            "the repair in another way, set holdfast_force=true."
+        )

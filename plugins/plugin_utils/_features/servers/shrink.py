@@ -1,0 +1,158 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The plan for removing members from a cluster and wiping their hosts."""
+
+from __future__ import annotations
+
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._base.results import ClusterInfo
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import ClusterView, Node, Server
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft import removal
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers import firewall
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status import leaders
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status.evidence import from_mapping
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.values import Variables
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule, raft_info
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import PlanResult
+
+Members = t.Iterable[t.Mapping[str, t.Any]]
+
+
+def all_hosts(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> PlanResult:
+    """List the hosts of the group, and the removed and retired hosts."""
+    return {"all_hosts": list(dict.fromkeys([*plan.groups[plan.group], *plan.leavers]))}
+
+
+def shrink(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResult:
+    """Plan the removal. Raise RaftError if it might remove a different member than intended."""
+    leavers = plan.servers(host for host in plan.leavers if host not in plan.wanted)
+    urls = [member.url for member in plan.servers(plan.groups[plan.group]).values()]
+    rivals = leaders.rivals(plan, run_module, [*plan.wanted, *leavers])
+    if rivals:
+        urls = [plan.members[host].url for host in rivals if host in plan.wanted]
+        if len(urls) != 1:
+            raise leaders.two_leaders_error(rivals)
+    info = raft_info(run_module, probe=False, url=urls)
+    if not info["members"]:
+        raise RaftError(f"The membership cannot be read: {info['membership_error']}")
+    removals = leaving(info, map(vars, plan.members.values()), map(vars, leavers.values()), only=bool(plan.removed))
+    if rivals and removals.leave:  # The old side still lists the recovered servers, but not the other way round.
+        raise leaders.two_leaders_error(rivals)
+    if removals.problem:
+        raise RaftError(
+            f"{removals.problem}. Nothing was removed. Set holdfast_node_id to the name that the server has in the "
+            "cluster"
+        )
+    if len(removals.stay) < 2 and len(info["members"]) > 2 and plan.variables.text("holdfast_confirm") != plan.name:
+        raise RaftError(
+            f"Of the {len(info['members'])} members of the cluster {plan.name} only {''.join(removals.stay)} would be "
+            "left, so that one lost disk would cost all data. Nothing was changed; to confirm, set "
+            f"holdfast_confirm={plan.name}"
+        )
+    wipes = plan.variables.flag("holdfast_wipe", True)
+    wiped = list(leavers) if wipes else []
+    warnings = _not_wiped(plan, info, removals, wiped)
+    # OpenBao does not seal a removed server, but its service may be stopped next.
+    if removals.answering and not (plan.service and wipes):
+        warnings.append(
+            f"{', '.join(removals.answering)}: no longer in the cluster, and goes on answering from its old data. Stop "
+            "it, or seal it with the module raft_seal"
+        )
+    staying = [member["node_id"] for member in info["members"] if member["node_id"] not in removals.leave]
+    # A wanted server may be in the middle of its join.
+    staying += [member.node_id for member in plan.members.values()]
+    rules = firewall.removal(plan, [*plan.wanted, *leavers], staying)
+    return {
+        "asked": urls,
+        "firewall": rules,
+        "pruning": [host for host in plan.wanted if host in rules["node_ids"]],
+        "removed": plan.removed,
+        "leaving": list(removals.leave),
+        "wiped": wiped,
+        "left_behind": {host: left_behind(host, plan) for host in leavers},
+        "removal_warnings": [f"WARNING: {warning}" for warning in warnings],
+        "still_listed": _still_listed(plan),
+    }
+
+
+def _still_listed(plan: Plan) -> str:
+    """Return a warning if removed hosts are still in the group, or an empty string."""
+    hosts = ", ".join(host for host in plan.removed if host in plan.groups[plan.group])
+    if not hosts:
+        return ""
+    otherwise = "the playbook status reports it as a problem" if plan.service else "the next build lets it join again"
+    return f"{hosts}: still in the inventory group {plan.group}. Take it out of the group, or {otherwise}."
+
+
+def _not_wiped(plan: Plan, info: ClusterInfo, removals: removal.RemovalPlan, wiped: list[str]) -> list[str]:
+    """Return a warning for each removed member whose server this run does not stop or wipe."""
+    hosts = {node_id: host for host, node_id in removals.called.items()}
+    addresses = {member["node_id"]: member["address"] for member in info["members"]}
+    if plan.service:
+        consequence = "its service was not stopped"
+    else:
+        consequence = "it was not stopped or wiped, and still has its data and any seal key"
+    warnings = []
+    for node_id in removals.leave:
+        if node_id not in hosts:
+            warnings.append(
+                f"{node_id} ({addresses[node_id]}) leaves the cluster but is not in the inventory, so {consequence}. "
+                "To finish, put its host into the group holdfast_retired and run this playbook again"
+            )
+        elif hosts[node_id] not in wiped:
+            warnings.append(
+                f"{hosts[node_id]} leaves the cluster, but holdfast_wipe is false, so {consequence}. To finish, run "
+                f"this playbook again with holdfast_remove={hosts[node_id]} and without holdfast_wipe"
+            )
+    return warnings
+
+
+def leaving(info: ClusterInfo, wanted: Members, going: Members, only: bool = False) -> removal.RemovalPlan:
+    """Work out which members leave if the `wanted` servers stay and the `going` servers are removed.
+
+    `info` is the result of raft_info. If `only` is true, members that the inventory does not name stay.
+    """
+    servers = [from_mapping(Server, row) for row in info["members"]]
+    nodes = {node["url"]: from_mapping(Node, node) for node in info["nodes"]}
+    return removal.leaving(ClusterView(tuple(servers)), nodes, _removal_hosts(wanted), _removal_hosts(going), only)
+
+
+def _removal_hosts(members: Members) -> list[removal.Host]:
+    hosts = []
+    for member in members:
+        fields = {name: member[name] for name in removal.Host._fields}
+        hosts.append(removal.Host(**fields))
+    return hosts
+
+
+def left_behind(host: str, plan: Plan) -> str:
+    """Return the warning for a removed host that is unreachable: what remains on it, and how to remove that later."""
+    values: Variables = plan.hostvars[host]
+    cause = f"{host} is no longer a member of the cluster {plan.name}, but it cannot be reached, so"
+    if service := plan.service_of(host):
+        return (
+            f"{cause} its service {service} was not stopped. When it comes back, run there: systemctl disable --now "
+            f"{service}"
+        )
+    remedy = (
+        f"When it comes back, run this playbook again with holdfast_remove={host}, or with the host in the group "
+        "holdfast_retired: that wipes it."
+    )
+    if plan.release:
+        return (
+            f"{cause} nothing was removed from it: its data, configuration, TLS key and service are still there. "
+            f"{remedy}"
+        )
+    instance = values.get("holdfast_node_instance") or "default"
+    data_dir = values.get("holdfast_node_data_dir") or "/var/lib/holdfast"
+    config_dir = values.get("holdfast_node_config_dir") or "/etc/holdfast"
+    unit = "holdfast" if instance == "default" else f"holdfast-{instance}"
+    return (
+        f"{cause} nothing was removed from it: its data ({data_dir}/{instance}), configuration and TLS key "
+        f"({config_dir}/{instance}) and service ({unit}) are still there. {remedy}"
+    )

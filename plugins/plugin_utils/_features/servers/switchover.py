@@ -1,0 +1,96 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The checks before the votes move to the active zone. raft_peer moves them, as it does for any change of roles."""
+
+from __future__ import annotations
+
+import time
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._base.results import Preflight
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import VOTER
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft.membership import AUTOPILOT_LAG_S
+from ansible_collections.holdfast.raft.plugins.module_utils._features.status.evidence import Evidence
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status.evidence import gather
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import zones
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule, raft_info
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, PlanResult
+
+POLL_INTERVAL_S = 1.0
+
+
+def plan_switchover(plan: Plan, run_module: RunModule, preflight: Preflight) -> PlanResult:
+    """Describe the switchover that the inventory asks for, if any. Raise RaftError if it must not begin."""
+    if error := zones.product_error(plan, preflight["product"], preflight["versions"]):
+        raise RaftError(error)
+    is_unknown = preflight["initialized"] and preflight["token"] and not preflight["roles"]
+    return {
+        "switchover": _checked(plan, run_module, preflight["roles"], "Nothing was changed"),
+        "checks_switchover": bool(plan.active_zone) and is_unknown and not plan.check_mode,
+    }
+
+
+def check_after_unseal(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
+    """Make the same checks for a cluster that had no leader when the run began."""
+    if earlier["voters"] or earlier["non_voters"]:
+        roles = run_module("raft_peer", node_ids=[])["members"]
+        _checked(plan, run_module, roles, "The servers are unsealed, and their roles are unchanged")
+    return {}
+
+
+def _checked(plan: Plan, run_module: RunModule, roles: t.Mapping[str, str], outcome: str) -> str:
+    losing = [host for host, member in plan.members.items() if member.non_voter and roles.get(member.node_id) == VOTER]
+    if not plan.active_zone or not losing:
+        return ""
+    change = f"the votes of {', '.join(losing)} move to the zone {plan.active_zone}"
+    refusal = f"With this inventory, {change}. {outcome}"
+    current_zone = f"holdfast_active_zone={plan.zones[losing[0]]}"
+
+    confirmed = plan.variables.text("holdfast_confirm")
+    is_confirmed = confirmed == plan.name or (plan.check_mode and not confirmed)
+    if not is_confirmed or not plan.playbook.creates_cluster:
+        raise RaftError(
+            f"{refusal}. If the inventory is outdated, set {current_zone} there. To switch over, run the playbook "
+            f"build with holdfast_confirm={plan.name}"
+        )
+    if left_out := [host for host in plan.wanted if host not in plan.play_hosts]:
+        raise RaftError(f"{refusal}, because the play leaves out {', '.join(left_out)}. Run it without --limit")
+    if reasons := _lasting_obstacles(plan, run_module):
+        raise RaftError(
+            f"{refusal}, because a switchover needs every member: {'; '.join(reasons)}. Repair that with "
+            f"{current_zone} first; the playbook status has the remedies"
+        )
+    return f"switchover: {change}"
+
+
+def _lasting_obstacles(plan: Plan, run_module: RunModule) -> list[str]:
+    """Return the obstacles that remain once autopilot has had time to catch up with an election."""
+    deadline = time.monotonic() + AUTOPILOT_LAG_S
+    while True:
+        evidence = gather(plan, raft_info(run_module, read_metrics=False), plan.described())
+        reasons = obstacles(evidence)
+        may_pass = all(server.unsealed and server.member for server in evidence.servers)
+        if not reasons or not may_pass or time.monotonic() > deadline:
+            return reasons
+        time.sleep(POLL_INTERVAL_S)
+
+
+def obstacles(evidence: Evidence) -> list[str]:
+    """Describe each server that is not known to be an unsealed member with the whole log."""
+    if evidence.observed.view is None:
+        return [f"the membership cannot be read ({evidence.observed.membership_error})"]
+    reasons = [f"the member {member.node_id} is not in this run" for member in evidence.unmatched]
+    if not evidence.voters:
+        reasons.append("no host of the active zone is in this run")
+    for server in evidence.servers:
+        if server.member is None:
+            reasons.append(f"{server.name} is not a member")
+        elif not server.unsealed:
+            reasons.append(f"{server.name} is sealed or stopped")
+        elif not server.member.healthy:
+            reasons.append(f"{server.name} is behind, or not known to be healthy")
+    return reasons

@@ -1,0 +1,150 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The safeguards of every run that starts a server with another version.
+
+Such a run first saves a snapshot, because OpenBao and Vault have no other rollback. If it cannot, it only warns,
+because the run may be the repair that the cluster needs. It refuses a version that lacks the type of a mount or of
+the seal.
+"""
+
+from __future__ import annotations
+
+import os
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._base.products import HOLDFAST, version_numbers
+from ansible_collections.holdfast.raft.plugins.module_utils._base.results import Preflight
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.snapshot import steps
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import installed
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, PlanResult
+
+
+class VersionChange(t.NamedTuple):
+    """The hosts whose servers start with another version, and the cluster's builds before and after that."""
+
+    hosts: list[str]
+    old_builds: set[str]
+    new_builds: set[str]
+
+    def describe(self) -> str:
+        """Return both versions, such as `0.3.0 -> 0.4.0`. If they are equal, name the builds."""
+        old = _versions(self.old_builds)
+        new = _versions(self.new_builds)
+        if old == new:
+            old = sorted(self.old_builds)
+            new = sorted(self.new_builds)
+        return f"{', '.join(old)} -> {', '.join(new)}"
+
+
+def detect(plan: Plan, starting: t.Iterable[str], running_versions: t.Iterable[str] = ()) -> VersionChange:
+    """Compare the cluster's version with the one that the servers of the hosts `starting` will run."""
+    old_builds = {}
+    for host in plan.play_hosts:
+        inspection = plan.registered(host).inspection
+        if inspection.get("has_data") and inspection.get("previous_version"):
+            old_builds[host] = _build(inspection["previous_version"])
+    # With --limit, only the API tells the version of the other members.
+    cluster_builds = set(old_builds.values()) or set(running_versions)
+
+    new_builds = {}
+    for host in starting:
+        build = _build(plan.registered(host).inspection.get("version", ""))
+        if not build or not cluster_builds:
+            continue
+        if host in old_builds:
+            if build != old_builds[host]:
+                new_builds[host] = build
+        elif _version(build) not in _versions(cluster_builds):  # A new member can become the leader, too.
+            new_builds[host] = build
+    return VersionChange(list(new_builds), cluster_builds, set(new_builds.values()))
+
+
+def plan_safeguards(
+    plan: Plan, run_module: RunModule, preflight: Preflight, starting: list[str], restarting: list[str]
+) -> PlanResult:
+    """Plan the snapshot and the checks, if the version changes.
+
+    The hosts `starting` start their servers at once. The hosts `restarting` follow when the cluster has a leader.
+    """
+    change = detect(plan, [*starting, *restarting], preflight["versions"])
+    if not change.hosts or not preflight["initialized"]:
+        return {}
+    unseals_first = plan.playbook.builds and set(change.hosts) <= set(restarting)
+    type_check = _plan_type_check(plan, change, preflight, unseals_first)
+    if plan.playbook.upgrades:  # It has saved a snapshot already.
+        return type_check
+    path = steps.rollback_path(plan, run_module)
+    can_save_now = preflight["has_leader"] or plan.in_database
+    obstacle = ""
+    if installed.write_error(plan, [path]):
+        obstacle = f"{plan.paths.snapshots} is inside an installed collection. Set holdfast_snapshot_dir"
+    elif not can_save_now and not unseals_first:
+        obstacle = "no leader responds"
+
+    safeguards = plan_report(plan, change, preflight["versions"])
+    safeguards["rollback_snapshot"] = {"path": path, "versions": change.describe(), "obstacle": obstacle}
+    if can_save_now or obstacle:
+        safeguards["saving_first"] = change.hosts[:1]
+    else:
+        safeguards["saving_after_unseal"] = change.hosts[:1]
+    return {**safeguards, **type_check}
+
+
+def _plan_type_check(plan: Plan, change: VersionChange, preflight: Preflight, unseals_first: bool) -> PlanResult:
+    """Plan where and when the new version is asked for the types of the mounts and the seal."""
+    if plan.variables.flag("holdfast_force") or plan.reboots:  # A reboot starts the old version.
+        return {}
+    hosts = change.hosts
+    if plan.registered(hosts[0]).inspection["server"] == HOLDFAST.name and len(change.new_builds) == 1:
+        hosts = hosts[:1]  # It has no plugins that could differ between hosts.
+    if not preflight["has_leader"] and unseals_first and not (plan.check_mode or plan.leave_sealed):
+        return {"checking_after_unseal": hosts, "mounts_optional": False}
+    return {"checking_types": hosts, "mounts_optional": not (preflight["has_leader"] and preflight["token"])}
+
+
+def plan_report(plan: Plan, change: VersionChange, running_versions: t.Sequence[str] = ()) -> PlanResult:
+    """Plan the report of the old versions, and of the policies that a new version of holdfast would widen."""
+    if not change.hosts:
+        return {}
+    product = plan.registered(change.hosts[0]).inspection["server"]
+    return {
+        "versions": list(running_versions) or _versions(change.old_builds),
+        "checks_policies": product == HOLDFAST.name and not plan.check_mode,
+    }
+
+
+def report_rollback_snapshot(plan: Plan, _run_module: RunModule, earlier: PlanResult) -> ModuleResult:
+    """Return a line that names both versions and the snapshot, with a warning if it was not saved."""
+    rollback = earlier["rollback_snapshot"]
+    # After a reboot, the inventory's version is installed only if the old one does not come back.
+    verb = "may change" if plan.reboots else "changes"
+    change = f"the version {verb} ({rollback['versions']})"
+    error = rollback["obstacle"]
+    if not error and plan.check_mode:
+        return {"line": f"{change}, so a snapshot would be saved first"}
+    if not error and not os.path.isfile(rollback["path"]):
+        error = plan.result.get("msg") or "no file was written"
+    if not error:
+        return {"line": f"{change}, and this snapshot was saved first: {rollback['path']}"}
+    warning = (
+        f"No snapshot was saved before {change}: {error.rstrip('.')}. The run goes on, so keep your newest snapshot "
+        "for a rollback"
+    )
+    return {"line": f"{change} without a snapshot", "warnings": [warning]}
+
+
+def _build(installation: str) -> str:
+    """Return an installation's name without its Python, which an update of the host can change."""
+    return installation.partition("-cpython-")[0]
+
+
+def _version(build: str) -> str:
+    return ".".join(map(str, version_numbers(build)))
+
+
+def _versions(builds: t.Iterable[str]) -> list[str]:
+    return sorted({_version(build) for build in builds})

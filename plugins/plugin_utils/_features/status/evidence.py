@@ -1,0 +1,142 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The evidence for a playbook's diagnosis: the result of raft_info, the inventory and the hosts' reports."""
+
+from __future__ import annotations
+
+import dataclasses
+import glob
+import os
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._base.results import ClusterInfo, HostInfo
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import Node
+from ansible_collections.holdfast.raft.plugins.module_utils._features.status.connections import can_test, cluster_url
+from ansible_collections.holdfast.raft.plugins.module_utils._features.status.evidence import (
+    Controller,
+    Evidence,
+    Expected,
+    Observation,
+)
+from ansible_collections.holdfast.raft.plugins.module_utils._features.status.host_report import HostReport
+from ansible_collections.holdfast.raft.plugins.module_utils._features.status.probes import describe_certificate
+from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import certificates
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import addresses
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import (
+    MemberEntry,
+    Options,
+    PlanResult,
+)
+
+
+def gather(plan: Plan, info: ClusterInfo, earlier: PlanResult, with_reports: bool = False) -> Evidence:
+    """Return the evidence about the servers that `info` describes.
+
+    The results of raft_host_info are current in the playbook status, or if `with_reports` says so.
+    """
+    nodes = {node["url"]: from_mapping(Node, node) for node in info["nodes"]}
+    members = [member for member in earlier["members"].values() if member["url"] in nodes]
+    days = None
+    if plan.variables.has("holdfast_certificate_days"):
+        days = plan.variables.number("holdfast_certificate_days", 0)
+    snapshot_target = ""
+    if plan.playbook.diagnoses and plan.schedule:
+        snapshot_target = plan.schedule.to
+    retired_leaders = earlier.get("retired_leaders", ())
+    retired = plan.servers(plan.leavers) if retired_leaders else {}
+    controller = Controller(
+        active_zone=plan.active_zone,
+        retired_leaders=retired_leaders,
+        retired={host: member.node_id for host, member in retired.items()},
+        cluster_name=plan.name,
+        issues_certificates=plan.paths.certificates.issued_by_us,
+        key_holders=plan.leave_sealed,
+        has_keys=os.path.isfile(plan.paths.keys.shares_file),
+        in_database=plan.in_database,
+        has_schedule=plan.schedule_state == "present",
+        snapshot_target=snapshot_target,
+        certificate_days=days,
+        server_name=addresses.server_name(plan),
+        missing_files=missing_files(earlier["api"]),
+        wrong_keys=earlier.get("wrong_keys", ()),
+        old_keys=plan.paths.old_keys if glob.glob(f"{glob.escape(plan.paths.old_keys)}/*") else "",
+    )
+    expected = [_expected(plan, member, with_reports or plan.playbook.diagnoses) for member in members]
+    return Evidence(
+        Observation.from_dict(info["observed"]), [nodes[member["url"]] for member in members], expected, controller
+    )
+
+
+def _expected(plan: Plan, member: MemberEntry, with_report: bool) -> Expected:
+    host = member["host"]
+    service = plan.service_of(member["host"])
+    certificate = "" if service else certificates(addresses.certificate_file(plan, host))
+    report = plan.registered(host).host_info if with_report else HostInfo()
+    installed = report.get("certificate", "")
+    installed_facts = {
+        "certificate_expiry": describe_certificate(installed)[0],
+        "certificate_names": addresses.names_in(installed),
+    }
+    return Expected(
+        url=member["url"],
+        host=host,
+        node_id=member["node_id"],
+        cluster_addr=member["cluster_addr"],
+        non_voter=member["non_voter"],
+        zone=plan.zones.get(host, ""),
+        service=service,
+        certificate_expiry=describe_certificate(certificate)[0],
+        certificate_names=addresses.names_in(certificate),
+        built_names=None if service else addresses.built_names(plan, host),
+        report=from_mapping(HostReport, {**report, **installed_facts}),
+    )
+
+
+def uninspected(plan: Plan, evidence: Evidence) -> list[str]:
+    """Return the checks on the hosts that were not possible, each with the reason."""
+    if not plan.variables.flag("holdfast_status_hosts", True):
+        return ["the hosts and their connections: holdfast_status_hosts is false"]
+    checks = []
+    for server in evidence.servers:
+        checks += [check.replace(": ", f" of {server.name}: ", 1) for check in server.report.not_checked]
+        if server.name not in plan.play_hosts:
+            checks.append(f"the host of {server.name}: not in this run")
+        elif server.probe.port == "silent":
+            checks.append(f"the host of {server.name}: its server cannot be reached")
+        elif cluster_url(server) in server.report.connections and not can_test(server):
+            checks.append(f"the connections of {server.name}: the server was not found in the network of its host")
+    return checks
+
+
+def unread_snapshots(evidence: Evidence) -> list[str]:
+    """Return the reason why the scheduled snapshots were not checked.
+
+    A cluster without a schedule needs no such check.
+    """
+    error = evidence.observed.snapshots_error
+    return [f"the scheduled snapshots: {error}"] if error and evidence.controller.has_schedule else []
+
+
+def unread_elections(evidence: Evidence) -> list[str]:
+    """Return the reason why the elections were not counted."""
+    if evidence.observed.lost_elections is None:
+        return ["frequent elections: the leader offers no Prometheus metrics"]
+    return []
+
+
+def needed_files(api: Options) -> list[str]:
+    """Return the files without which the API cannot be called."""
+    return [path for path in (api["ca_cert"], api["token_file"]) if path]
+
+
+def missing_files(api: Options) -> list[str]:
+    return [path for path in needed_files(api) if not os.path.isfile(path)]
+
+
+def from_mapping(kind: type[t.Any], row: t.Mapping[str, t.Any]) -> t.Any:
+    """Build a dataclass from a mapping, ignoring unknown keys."""
+    fields = {field.name for field in dataclasses.fields(kind)}
+    return kind(**{name: value for name, value in row.items() if name in fields})

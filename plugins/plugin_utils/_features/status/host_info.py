@@ -1,0 +1,41 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The result of raft_host_info for a host that cannot be inspected. No I/O."""
+
+from __future__ import annotations
+
+from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.controller import Values
+
+MAX_ERROR_LENGTH = 200
+TRACEBACK = "Traceback (most recent call last)"
+CRASHES = (
+    TRACEBACK,
+    "Unable to compile",
+    "Could not find imported module",
+    "No space left on device",
+    "Input/output error",
+    "Cannot allocate memory",
+)
+KILLED = (*range(-64, 0), *range(129, 193))  # the exit statuses after a signal, without and with a shell
+
+
+def without_failure(module_result: Values) -> Values:
+    """Return the module's result, with a failure turned into the return value `error`."""
+    if not module_result.get("failed"):
+        return module_result
+    reason = str(
+        module_result.get("module_stderr")
+        or module_result.get("module_stdout")
+        or module_result.get("msg")
+        or "no reason was given"
+    )
+    output = " ".join(str(module_result.get(name)) for name in ("module_stderr", "module_stdout", "msg"))
+    has_crashed = module_result.get("rc") in KILLED or any(phrase in output for phrase in CRASHES)
+    if TRACEBACK in reason:
+        reason = reason.strip().splitlines()[-1]
+    error = " ".join(reason.split())[:MAX_ERROR_LENGTH]
+    result: Values = {"changed": False, "error": error, "failed_probes": [], "not_checked": []}
+    result["failed_probes" if has_crashed else "not_checked"] = [f"the host: {error}"]
+    return result

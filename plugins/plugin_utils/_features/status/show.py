@@ -1,0 +1,264 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The step that reads the cluster's state and builds the summary."""
+
+from __future__ import annotations
+
+import dataclasses
+import functools
+import glob
+import os
+import shutil
+import time
+import typing as t
+
+from ansible import constants
+from ansible.errors import AnsibleError
+
+from ansible_collections.holdfast.raft.plugins.module_utils._base.products import HOLDFAST, KINDS, Product
+from ansible_collections.holdfast.raft.plugins.module_utils._base.results import ClusterInfo
+from ansible_collections.holdfast.raft.plugins.module_utils._features.status.availability import outage
+from ansible_collections.holdfast.raft.plugins.module_utils._features.status.finding import Shell
+from ansible_collections.holdfast.raft.plugins.module_utils._features.status.rules import diagnose
+from ansible_collections.holdfast.raft.plugins.module_utils._http.proxy.connect import has_routes
+from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.controller import with_api_defaults
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status import key_summary, summary
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status.evidence import (
+    gather,
+    missing_files,
+    needed_files,
+    uninspected,
+    unread_elections,
+    unread_snapshots,
+)
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import changes, command_line, shell_file
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.values import flag
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule, raft_info
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, Options, PlanResult
+
+STATUS_TIMEOUT_S = 1.5  # A dead host must not delay the playbook status for long.
+POLL_INTERVAL_S = 0.5
+NO_TOKEN: Options = {"token": "", "token_file": "", "token_command": []}
+
+
+def show(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
+    """Return the summary (`said`), any errors, and the new content of the shell file (`shell`) if it has to change."""
+    info = earlier["info"] if earlier.get("settled") else _serving(plan, run_module, earlier)
+    # After a removal, the shell file may name a host that has left.
+    writes_shell = plan.playbook.builds or (plan.playbook.removes_servers and os.path.isfile(plan.paths.environment))
+    evidence = gather(plan, info, earlier)
+    commands = _commands(plan, earlier)
+    product = KINDS.get(evidence.product, HOLDFAST)
+    shell = _shell(plan, earlier, product) if writes_shell and not plan.check_mode else ""
+    keys, key_error = report_keys(plan, run_module, info)
+    run = run_facts(plan, earlier, bool(shell) or os.path.isfile(plan.paths.environment))
+    unchecked = []
+    if plan.playbook.diagnoses:
+        unchecked = [
+            *info["not_checked"],
+            *unread_snapshots(evidence),
+            *unread_elections(evidence),
+            *earlier.get("unproven_keys", ()),
+            *uninspected(plan, evidence),
+        ]
+        keys, run = [], dataclasses.replace(run, environment="")  # It asks for nothing but the remedies of faults.
+    run = dataclasses.replace(
+        run, keys=keys, not_checked=unchecked, client=_client(plan, product), program=product.program
+    )
+    findings = diagnose(evidence) if summary.is_built(info, run) else []
+    problems = summary.problems(findings)
+    next_steps = summary.next_steps(info, run, findings, commands)
+    if plan.playbook.creates_cluster and not summary.is_built(info, run) and command_line.is_imported_dry_run():
+        next_steps = ["repeat this command without --check"]  # A direct call would lack the variables of the import.
+    lines = summary.lines(info, run, evidence, findings)
+    if not shell and _is_unchanged_build(plan, earlier):
+        lines.append("nothing would change" if plan.check_mode else "nothing changed")
+    if next_steps:
+        lines += ["next:", *next_steps]
+    # The YAML result format folds long list items, which would break the commands. A single string is left intact.
+    result_format = constants.config.get_config_value("result_format", plugin_type="callback", plugin_name="default")
+    result: ModuleResult = {
+        "said": "\n".join(lines) if result_format == "yaml" else lines,
+        "findings": [finding.as_dict(commands) for finding in findings],
+        "fault": "",
+        "key_fault": key_error,
+        "shell": shell,
+        "shell_file": plan.paths.environment,
+    }
+    if not earlier.get("settled") and outage(evidence):
+        result["timed_out_at"] = time.time()  # The closing check does not wait a second time.
+    if problems:
+        causes = "; ".join(problem.cause for problem in problems)
+        advice = f". Next: {next_steps[0]}" if next_steps else ""
+        result["fault"] = f"cluster {plan.name}: {causes}{advice}"
+    if info["initialized"]:
+        result["ansible_stats"] = _workflow_stats(info)
+    return result
+
+
+def _is_unchanged_build(plan: Plan, earlier: PlanResult) -> bool:
+    if not plan.playbook.creates_cluster or not earlier.get("settled") or plan.variables.flag("_hf_rebuilt"):
+        return False
+    return not any(plan.registered(host).has_other_changes for host in plan.play_hosts)
+
+
+def _serving(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ClusterInfo:
+    """Read the cluster's state once it serves requests, or cannot for lack of unsealed servers.
+
+    If it never does, the closing check reports that. Raise RaftError if other work comes first, which needs a leader.
+    """
+    deadline = time.monotonic() + plan.variables.number("holdfast_wait_timeout", 120)
+    while True:
+        info = read_cluster(plan, run_module, read_metrics=False)
+        cause = "" if plan.check_mode else outage(gather(plan, info, earlier))
+        if not cause:
+            return info
+        if time.monotonic() > deadline:
+            if flag(plan.result.get("check_follows"), False):
+                return info
+            raise changes.timeout_error(plan.name, [cause], changes.of_run(plan, earlier))
+        time.sleep(POLL_INTERVAL_S)
+
+
+def _commands(plan: Plan, earlier: PlanResult) -> Shell:
+    """Return the way to run playbooks and modules on this cluster, with the options of the current run."""
+    api = {name: value for name, value in earlier["api"].items() if value}
+
+    def module_options(module: str, arguments: t.Mapping[str, t.Any]) -> Options:
+        trust = {"leader_ca_cert_file": api["ca_cert"]} if module == "raft_join" and "ca_cert" in api else {}
+        return {**with_api_defaults(module, arguments, api), **trust}
+
+    sources = list(map(str, plan.variables.value("ansible_inventory_sources") or ()))
+    playbook = functools.partial(command_line.command, playbooks=plan.variables.text("playbook_dir"), sources=sources)
+    ansible = command_line.program("ansible")
+    if has_routes():  # A module finds holdfast_proxy and the hosts' SSH settings in the inventory.
+        ansible += command_line.options(sources)
+    return Shell(playbook, module_options, ansible)
+
+
+def stored_keys(plan: Plan) -> key_summary.StoredKeys:
+    paths = plan.paths
+    has_shares = paths.keys.shares_command or os.path.isfile(paths.keys.shares_file)
+    old_key_files = glob.glob(f"{glob.escape(paths.old_keys)}/*")
+    return key_summary.StoredKeys(
+        shares=paths.keys.place if has_shares else "",
+        seal_key=_existing_file(plan.seal_key),
+        previous_seal_key=_existing_file(plan.previous_seal_key),
+        unused_seal_key="" if plan.seal_key else _existing_file(paths.seal_key),
+        ca_key=_existing_file(f"{paths.certificates.directory}/ca.key"),
+        old_keys=paths.old_keys if old_key_files else "",
+    )
+
+
+def _existing_file(path: str) -> str:
+    return path if os.path.isfile(path) else ""
+
+
+def seal_key_options(stored: key_summary.StoredKeys) -> Options:
+    return {"seal_key_file": stored.seal_key or None, "previous_seal_key_file": stored.previous_seal_key or None}
+
+
+def report_keys(plan: Plan, run_module: RunModule, info: ClusterInfo) -> tuple[list[str], str]:
+    """Return the lines about keys, and the error for wrong ones. Playbooks that can change the keys prove them."""
+    stored = stored_keys(plan)
+    seal_type = next((node["seal_type"] for node in info["nodes"] if node["initialized"] and node["seal_type"]), "")
+    lines = key_summary.backups(stored, seal_type)
+    if plan.playbook.builds and not any(node["migrates"] for node in info["nodes"]):
+        lines += key_summary.after_migration(plan.disabled_seals, seal_type)
+    if not plan.playbook.proves_keys or plan.check_mode or not info["initialized"]:
+        return lines, ""
+    proofs = {"failed": True, "msg": "the cluster has no leader, or its CA is not here"}
+    if any(node["is_leader"] for node in info["nodes"]) and plan.paths.certificates.known:
+        proofs = run_module("raft_keys_info", tolerate=True, **seal_key_options(stored))
+    verdict, error = key_summary.verdict(stored, proofs, held_by_others=plan.leave_sealed)
+    return [*verdict, *lines], error
+
+
+def read_cluster(plan: Plan, run_module: RunModule, **options: t.Any) -> ClusterInfo:
+    """Read the cluster's state. Without the CA the servers cannot be verified, so no token is sent."""
+    if plan.paths.certificates.known:
+        return raft_info(run_module, **options)
+    return raft_info(run_module, ca_cert="", validate_certs=False, **{**options, **NO_TOKEN})
+
+
+def run_facts(plan: Plan, earlier: PlanResult, has_shell: bool) -> summary.Run:
+    """Collect the facts about this run for its summary.
+
+    `has_shell` is true if the shell file exists or will be written.
+    """
+    api = earlier["api"]
+    outdated = [*earlier.get("waiting", ()), *earlier.get("restarting", ())]
+    finishes_upgrade = plan.playbook.upgrades and plan.variables.flag("holdfast_finish_upgrade")
+    return summary.Run(
+        name=plan.name,
+        diagnoses=plan.playbook.diagnoses,
+        needed=needed_files(api),
+        missing=missing_files(api),
+        token_apart=(api["token_file"], api["token_command"]) != (api["shares_file"], api["shares_command"]),
+        has_keys=os.path.isfile(plan.paths.keys.shares_file),
+        newborn=not earlier.get("initialized", True),
+        has_stale_standbys=bool(earlier.get("standby_error")),
+        check_mode=plan.check_mode,
+        # With holdfast_restart=false, these wait for the rolling_restart playbook.
+        waiting=[host for host in outdated if plan.registered(host).inspection.get("restart")],
+        service=plan.service,
+        environment=plan.paths.environment if has_shell else "",
+        before=earlier.get("versions", ()),
+        # OpenBao and Vault cannot roll back once the new version has been leader.
+        finished=finishes_upgrade or bool(plan.release or plan.service),
+        ui=plan.playbook.shows_ui and _has_ui(plan),
+    )
+
+
+def _has_ui(plan: Plan) -> bool:
+    """Return whether the inventory turns the web UI on.
+
+    Settings that can be evaluated only for a running host count as no.
+    """
+    try:
+        return (plan.variables.value("holdfast_node_settings") or {}).get("ui") in (True, "true")
+    except (AnsibleError, AttributeError):
+        return False
+
+
+def _client(plan: Plan, product: Product) -> str:
+    """Return the product's command if this machine has it, or an empty string.
+
+    For holdfast, bao and vault also serve.
+    """
+    if os.path.isfile(_program(plan, product)):
+        return product.program
+    clients = KINDS.values() if product == HOLDFAST else [product]
+    for client in clients:
+        if shutil.which(client.program):
+            return client.program
+    return ""
+
+
+def _program(plan: Plan, product: Product) -> str:
+    """Return the path that the product's command has if the playbooks have installed it on this machine."""
+    return f"{plan.variables.path('holdfast_node_prefix', f'/opt/{product.word}')}/current/bin/{product.program}"
+
+
+def _shell(plan: Plan, earlier: PlanResult, product: Product) -> str:
+    """Return the content of the shell file, or an empty string if the file is up to date."""
+    api = earlier["api"]
+    render = functools.partial(shell_file.render, plan.paths.home, program=_program(plan, product))
+    texts = [render(api)]
+    if not api["token_file"] and not api["token_command"]:  # This run has its own token, maybe from that very file.
+        texts.append(render({**api, "token_file": api["shares_file"], "token_command": api["shares_command"]}))
+    if any(shell_file.is_current(plan.paths.environment, text) for text in texts):
+        return ""
+    return texts[0]
+
+
+def _workflow_stats(info: ClusterInfo) -> ModuleResult:
+    """Return the statistics that AWX passes to the later jobs of a workflow."""
+    data = {
+        "holdfast_result_leader": info["leader"],
+        "holdfast_result_members": [member["node_id"] for member in info["members"]],
+    }
+    return {"data": data, "per_host": False, "aggregate": True}

@@ -1,0 +1,83 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The planning step of the playbook status, which probes the servers and the stored keys."""
+
+from __future__ import annotations
+
+import dataclasses
+import os
+
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import KeyStoreError
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal import pgp
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.key_sources import from_file
+from ansible_collections.holdfast.raft.plugins.module_utils._features.status.connections import cluster_url
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status import key_summary, leaders, summary
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status.evidence import gather
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status.show import (
+    STATUS_TIMEOUT_S,
+    read_cluster,
+    run_facts,
+    seal_key_options,
+    stored_keys,
+)
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import PlanResult
+
+
+def status(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResult:
+    """Read the cluster's state, try the stored keys, and choose the hosts to inspect.
+
+    A host that has not responded is left out, because it would only cause another wait.
+    """
+    has_own_timeout = any(plan.environment.get(f"{prefix}_CLIENT_TIMEOUT") for prefix in ("BAO", "VAULT"))
+    stored = _keys_without_prompt(plan)
+    keys = {"shares_file": stored.shares or None, **seal_key_options(stored)}
+    info = read_cluster(
+        plan, run_module, status_timeout=None if has_own_timeout else STATUS_TIMEOUT_S, read_snapshot=True, **keys
+    )
+    entries: PlanResult = {"info": info, "settled": True}
+    if retired := [host for host in plan.leavers if host not in plan.wanted]:
+        leader_urls = [node["url"] for node in info["nodes"] if node["is_leader"]]
+        leading = [host for host, member in plan.members.items() if member.url in leader_urls]
+        rivals = leaders.rivals(plan, run_module, [*leading, *retired])
+        entries["retired_leaders"] = [host for host in rivals if host in retired]
+    unproven = []
+    if proofs := info.get("stored_keys"):
+        entries["wrong_keys"] = key_summary.wrong_keys(stored, proofs, plan.leave_sealed)
+        unproven = key_summary.unproven(stored, proofs)
+    if not stored.shares:
+        unproven.append(f"the stored keys: {_why_keys_are_unread(plan)}")
+    if plan.seal_key and not stored.seal_key:
+        unproven.append(f"the seal key: {plan.seal_key} is not on this controller")
+    entries["unproven_keys"] = unproven
+    evidence = gather(plan, info, {**plan.described(), **entries})
+    exists = summary.is_built(info, run_facts(plan, plan.described(), has_shell=False))
+    urls = [url for url in map(cluster_url, evidence.servers) if url]
+    entries["cluster_urls"] = urls if len(urls) > 1 else []
+    entries["inspecting"] = []
+    if exists and plan.variables.flag("holdfast_status_hosts", True):
+        entries["inspecting"] = [server.name for server in evidence.servers if server.probe.port != "silent"]
+    return entries
+
+
+def _keys_without_prompt(plan: Plan) -> key_summary.StoredKeys:
+    """Return the stored keys, without unseal keys that need a command or GnuPG. Those may prompt, or log the access."""
+    stored = stored_keys(plan)
+    return dataclasses.replace(stored, shares="") if _why_keys_are_unread(plan) else stored
+
+
+def _why_keys_are_unread(plan: Plan) -> str:
+    """Return why status does not try the unseal keys or recovery keys, or "" if it does."""
+    keys = plan.paths.keys
+    if keys.shares_command:
+        return "status does not run holdfast_shares_command for them"
+    if not os.path.isfile(keys.shares_file):
+        return f"{keys.shares_file} is not on this controller"
+    try:
+        content = from_file(keys.shares_file)
+    except KeyStoreError as exc:
+        return str(exc)
+    return f"status does not run GnuPG to decrypt {keys.shares_file}" if pgp.is_message(content) else ""

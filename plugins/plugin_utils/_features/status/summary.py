@@ -1,0 +1,188 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The summary at the end of a playbook: the cluster's state, its problems and the next commands. No I/O."""
+
+from __future__ import annotations
+
+import dataclasses
+import shlex
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._base.results import ClusterInfo
+from ansible_collections.holdfast.raft.plugins.module_utils._base.text import aligned
+from ansible_collections.holdfast.raft.plugins.module_utils._features.status.evidence import Evidence
+from ansible_collections.holdfast.raft.plugins.module_utils._features.status.finding import Finding, Shell
+from ansible_collections.holdfast.raft.plugins.module_utils._features.status.rules import SPLIT_BRAIN
+from ansible_collections.holdfast.raft.plugins.module_utils._features.status.tolerance import (
+    failure_tolerance,
+    is_healthy,
+)
+from ansible_collections.holdfast.raft.plugins.module_utils._features.status.zones import lag_lines
+
+COLUMNS = ("node_id", "state", "voter", "healthy", "version", "api_address")
+# The paths that the policy holdfast-status of earlier releases lacks.
+NEWER_PERMISSIONS = ("sys/metrics", "sys/mounts", "sys/auth", "sys/namespaces", "holdfast/snapshot")
+
+
+@dataclasses.dataclass(frozen=True)
+class Run:
+    """The facts about a run that its summary needs besides the cluster's state.
+
+    - `diagnoses`: this run is the playbook status.
+    - `needed`: the files that are required to call the API. `missing`: those that do not exist.
+    - `has_keys`: the file with the cluster's unseal keys or recovery keys exists.
+    - `newborn`: this run initialized the cluster.
+    - `has_stale_standbys`: its restore has left standbys with the old state, even if no probe shows that.
+    - `waiting`: hosts whose server runs an outdated configuration or version.
+    - `service`: the systemd unit of unmanaged servers.
+    - `not_checked`: the checks that were left out, each with the reason.
+    - `keys`: the summary lines about keys.
+    - `environment`: the file of shell variables for clients. `client`: a client program on this machine. `program`: the
+      servers' own.
+    - `ui`: the inventory turns the web UI on.
+    - `before`: the servers' versions before the run. `finished`: this run made a rollback impossible.
+    """
+
+    name: str
+    diagnoses: bool = False
+    needed: t.Sequence[str] = ()
+    missing: t.Sequence[str] = ()
+    token_apart: bool = False
+    has_keys: bool = False
+    newborn: bool = False
+    has_stale_standbys: bool = False
+    check_mode: bool = False
+    waiting: t.Sequence[str] = ()
+    not_checked: t.Sequence[str] = ()
+    service: str = ""
+    keys: t.Sequence[str] = ()
+    environment: str = ""
+    client: str = ""
+    program: str = "holdfast"
+    before: t.Sequence[str] = ()
+    finished: bool = False
+    ui: bool = False
+
+
+def is_built(info: ClusterInfo, run: Run) -> bool:
+    """Return whether the cluster appears to exist.
+
+    It does if its servers are unmanaged, if its keys are stored here, or if a server is initialized. Otherwise it does
+    not if all servers respond. If some do not, it is missing only if they refuse the connection and this controller has
+    neither a token nor a CA, or if check mode predicts its first build.
+    """
+    if info["initialized"] or run.service or (run.has_keys and not run.newborn):
+        return True
+    if not info["not_answering"] or (run.check_mode and run.newborn):
+        return False
+    if run.token_apart or set(run.needed) - set(run.missing):
+        return True
+    return any(not node["reachable"] and "refused" not in node["error"] for node in info["nodes"])
+
+
+def upgraded(info: ClusterInfo, run: Run) -> str:
+    """Return the versions before and after the run, such as `0.1.0 -> 0.2.0`, or an empty string if they are equal."""
+    old = set(run.before)
+    new = {node["version"] for node in info["nodes"] if node["reachable"]}
+    if not old or not new or old == new:
+        return ""
+    return f"{', '.join(sorted(old))} -> {', '.join(sorted(new))}"
+
+
+def table(evidence: Evidence, findings: t.Sequence[Finding]) -> list[str]:
+    """Return the table of members, with aligned columns.
+
+    A member that is out of service is not healthy, whatever autopilot says.
+    """
+    if evidence.observed.view is None:
+        return []
+    versions = {server.member.node_id: server.node.version for server in evidence.servers if server.member}
+    cells = [list(COLUMNS)]
+    for member in evidence.observed.view.servers:
+        healthy = is_healthy(evidence, findings, member.node_id)
+        cells.append(
+            [
+                member.node_id,
+                member.state,
+                str(member.voter),
+                str(healthy),
+                versions.get(member.node_id, ""),
+                member.api_address,
+            ]
+        )
+    return aligned(cells)
+
+
+def problems(findings: t.Iterable[Finding]) -> list[Finding]:
+    return [finding for finding in findings if finding.severity == "problem"]
+
+
+def lines(info: ClusterInfo, run: Run, evidence: Evidence, findings: t.Sequence[Finding]) -> list[str]:
+    """Return the lines that describe the cluster's state."""
+    if not is_built(info, run):
+        return [f"cluster {run.name}: not built yet"]
+    tolerance = failure_tolerance(evidence, findings)
+    health = "" if problems(findings) or run.has_stale_standbys else " is healthy"
+    tolerance_text = str(tolerance) if tolerance >= 0 else "unknown"
+    summary = [f"cluster {run.name}{health}, failure tolerance: {tolerance_text}"]
+    if not any(finding.rule in SPLIT_BRAIN for finding in findings):
+        summary += [*table(evidence, findings), *lag_lines(evidence)]
+    if versions := upgraded(info, run):
+        summary.append(f"version: {versions}")
+    reachable_urls = [server.node.url for server in evidence.servers if server.node.reachable]
+    if run.ui and reachable_urls:
+        summary.append(f"web UI: {reachable_urls[0]}/ui/")
+    for finding in findings:
+        label = "problem" if finding.severity == "problem" else "WARNING"
+        summary += [f"{label}: {finding.cause}", f"  remedy: {finding.remedy}"]
+    if run.waiting:
+        summary.append(f"to be restarted, with the playbook rolling_restart: {', '.join(run.waiting)}")
+    if run.not_checked:
+        summary.append(_not_checked_line(run.not_checked))
+    return [*summary, *run.keys]
+
+
+def _not_checked_line(checks: t.Sequence[str]) -> str:
+    """Return one line for the checks that were not possible. Each reason stands once."""
+    subjects_by_reason: dict[str, list[str]] = {}
+    for check in dict.fromkeys(checks):
+        subject, _separator, reason = check.partition(": ")
+        subjects_by_reason.setdefault(reason, []).append(subject)
+    parts = [f"{', '.join(subjects)}: {reason}" for reason, subjects in subjects_by_reason.items()]
+    line = f"not checked: {'; '.join(parts)}"
+    if any(check.endswith(NEWER_PERMISSIONS) and "/: " not in check for check in checks):  # not in a namespace
+        line += ". The playbook policies updates holdfast-status"
+    return line
+
+
+def next_steps(info: ClusterInfo, run: Run, findings: t.Sequence[Finding], shell: Shell) -> list[str]:
+    """Return the commands for the operator to run next. While there are problems, these are only their remedies."""
+    if not is_built(info, run):
+        return [shell.playbook("build")]
+    if problems(findings):
+        remedies = shell.lines(problems(findings))
+        if not remedies and not run.diagnoses:
+            return [shell.playbook("status")]
+        return remedies
+    steps = shell.lines(findings)
+    if run.waiting:
+        steps.append(shell.playbook("rolling_restart"))
+    if upgraded(info, run) and not run.finished:
+        steps.append(
+            f"{shell.playbook('upgrade -e holdfast_finish_upgrade=true')}   # once you will not need a rollback"
+        )
+    if run.environment:
+        steps.append(_client_command(run))
+    return steps
+
+
+def _client_command(run: Run) -> str:
+    """Return the command that points a shell's clients to the cluster."""
+    command = f". {shlex.quote(run.environment)}"
+    if run.client:
+        return f"{command} && {run.client} status"
+    if run.program == "holdfast":
+        return f"{command}   # then every client of Vault and OpenBao finds the cluster"
+    return f"{command}   # then `{run.program} status`, like any other client, finds the cluster"

@@ -1,0 +1,40 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The decisions of the action that all modules which call the API share. No I/O."""
+
+from __future__ import annotations
+
+from ansible.errors import AnsibleActionFail
+
+from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.controller import Values
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.policies import (
+    with_config_policy,
+    with_needed_policies,
+)
+from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.declarations import PLAYBOOKS, UPGRADE
+
+
+def moves_to_controller(is_delegated: bool, is_async: bool) -> bool:
+    """Return whether a task with holdfast_api runs on the controller. Raise AnsibleActionFail if it cannot."""
+    if is_delegated:
+        return False
+    if is_async:
+        raise AnsibleActionFail(
+            "with holdfast_api this module runs on the controller, where async has no use: remove async, or set "
+            "delegate_to"
+        )
+    return True
+
+
+def add_needed_policies(result: Values, module: str, plan: object) -> None:
+    """Add the policies that the running playbook needs to a result that reports a denied request."""
+    if not result.get("failed") or not isinstance(result.get("msg"), str) or not isinstance(plan, dict):
+        return
+    if module.endswith("api_objects"):
+        result["msg"] = with_config_policy(result["msg"])
+    elif module.endswith("raft_upgrade"):  # Other playbooks also make this check after a change of the version.
+        result["msg"] = with_needed_policies(result["msg"], UPGRADE)
+    elif playbook := PLAYBOOKS.get(str(plan.get("playbook"))):
+        result["msg"] = with_needed_policies(result["msg"], playbook)

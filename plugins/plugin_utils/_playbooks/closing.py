@@ -1,0 +1,189 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The closing check of a playbook that changes a cluster. It collects the facts for _features/status/verdict.py."""
+
+from __future__ import annotations
+
+import time
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import Node
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft.split_brain import rival_leaders
+from ansible_collections.holdfast.raft.plugins.module_utils._features.status.availability import outage
+from ansible_collections.holdfast.raft.plugins.module_utils._features.status.evidence import Evidence
+from ansible_collections.holdfast.raft.plugins.module_utils._features.status.rules import diagnose
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.migrate.clusters import old_plan
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status import leaders, verdict
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status.evidence import gather
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status.show import (
+    POLL_INTERVAL_S,
+    STATUS_TIMEOUT_S,
+    read_cluster,
+)
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.changes import of_run, timeout_error
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule, raft_info
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.playbook import Change, Repair
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, Options, PlanResult
+
+# The rules of the diagnosis that find an unsealed server which does not get the leader's log.
+CUT_OFF = ("other_cluster", "removed", "not_joined", "old_address", "no_log")
+# The statuses of a leader that does not serve; 0 means no response. One that denies a request does serve.
+FAILED_STATUSES = (0, 500, 502, 503, 504)
+
+
+def plan_check(plan: Plan, nodes: t.Mapping[str, Node]) -> PlanResult:
+    """Return the plan entries for the closing check. `nodes` has each host's status before the first change."""
+    wanted = {host: node for host, node in nodes.items() if host in plan.wanted}
+    play_hosts = [host for host in plan.wanted if host in plan.play_hosts]
+    return {
+        "closing": play_hosts or list(plan.play_hosts),  # --limit may name only a host that leaves.
+        "before": {
+            "leaders": [host for host, node in wanted.items() if node.is_leader],
+            "sealed": [host for host, node in wanted.items() if node.initialized and node.sealed],
+            "unsealed": [host for host, node in wanted.items() if not node.sealed],
+            "serving": [host for host, node in wanted.items() if not _status_error(host, node)],
+        },
+    }
+
+
+def check_result(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
+    """Wait until the cluster is in a state in which the run has succeeded. Raise RaftError if it never is."""
+    if "before" not in earlier:
+        raise RaftError(
+            f"The plan of {plan.playbook.name} has no changes to check. Run the playbook from its beginning"
+        )
+    changes = of_run(plan, earlier)
+    run = _describe_run(plan, earlier, changes)
+    if run.is_exempt:
+        return {}
+
+    deadline = time.monotonic()
+    if plan.registered(plan.play_hosts[0]).summary.get("timed_out_at", 0) < earlier["made"]:
+        deadline += plan.variables.number("holdfast_wait_timeout", 120)
+    sends_token = plan.playbook.closes_with_token
+    if plan.old_group and plan.variables.flag("holdfast_back"):
+        plan = old_plan(plan)
+        earlier = t.cast(PlanResult, earlier["old_plan"])
+        sends_token = False
+
+    # The first attempt does not wait for a dead host. The later ones give a slow server its full time.
+    options: Options = {
+        "probe": sends_token and bool(run.started or run.updated),
+        "read_metrics": sends_token and _may_have_missed_a_restore(plan, earlier, run),
+        "status_timeout": STATUS_TIMEOUT_S,
+    }
+    while errors := verdict.find_errors(run, _read_state(plan, run_module, earlier, sends_token, options)):
+        if options["status_timeout"] is None and time.monotonic() >= deadline:
+            raise timeout_error(plan.name, errors, changes)
+        options["status_timeout"] = None
+        time.sleep(POLL_INTERVAL_S)
+    return {}
+
+
+def _may_have_missed_a_restore(plan: Plan, earlier: PlanResult, run: verdict.Run) -> bool:
+    """Return whether the run has brought back a server that may keep old policies and transit keys in memory.
+
+    OpenBao does that if it was down during a restore. Only the full diagnosis compares those with the leader's.
+    """
+    may_be_openbao = bool(plan.release or plan.service)
+    returned = [host for host in run.started if host not in earlier["before"]["serving"]]
+    return may_be_openbao and bool(run.leaders_before) and bool(returned)
+
+
+def _describe_run(plan: Plan, earlier: PlanResult, changes: t.Sequence[Change]) -> verdict.Run:
+    playbook = plan.playbook
+    before = earlier["before"]
+    started: set[str] = set()
+    updated: set[str] = set()
+    for change in changes:
+        started.update(change.started)
+        updated.update(change.updated)
+    gives_one_key = "holdfast_partial" in playbook.variables and plan.variables.flag("holdfast_partial")
+    has_key_holders = "holdfast_leave_sealed" in playbook.variables and earlier["leave_sealed"]
+    outcome = plan.registered(plan.play_hosts[0]).outcome
+    return verdict.Run(
+        hosts=earlier["closing"],
+        started=started,
+        updated=updated.intersection(before["serving"]),
+        leaders_before=before["leaders"],
+        check_mode=plan.check_mode,
+        unused_database="restored_file" in earlier and bool(outcome.get("unused_database")),
+        leaves_sealed=gives_one_key or has_key_holders,
+        is_partial=_is_partial(plan, earlier),
+        only_files=playbook.repairs is Repair.FILES,
+    )
+
+
+def _is_partial(plan: Plan, earlier: PlanResult) -> bool:
+    """Return whether the run is a repair that cannot bring a quorum of voters back by itself."""
+    if plan.playbook.repairs is not Repair.SERVERS:
+        return plan.playbook.repairs is Repair.FILES
+    voters = [host for host, member in earlier["members"].items() if not member["non_voter"]]
+    repaired = [host for host in voters if host in earlier["closing"] and host not in earlier.get("waiting", ())]
+    return len(repaired) <= len(voters) / 2
+
+
+def _read_state(
+    plan: Plan, run_module: RunModule, earlier: PlanResult, sends_token: bool, options: Options
+) -> verdict.State:
+    options = {**options, "url": earlier["api"]["url"]}
+    try:
+        if sends_token:
+            info = read_cluster(plan, run_module, **options)
+        else:
+            info = raft_info(run_module, **options, **leaders.ANONYMOUS)
+    except RaftError as exc:
+        return verdict.State(leader_error=f"its state cannot be read ({exc})")
+    return describe_state(gather(plan, info, earlier))
+
+
+def describe_state(evidence: Evidence) -> verdict.State:
+    """Return the part of a diagnosis that decides the result of a run."""
+    findings = diagnose(evidence)
+    not_serving = {}
+    for server in evidence.servers:
+        if error := _status_error(server.name, server.node):
+            not_serving[server.name] = error
+        elif server.fails_clients:
+            not_serving[server.name] = f"{server.name} fails its clients: {server.fails_clients}"
+    rivals = rival_leaders(evidence.nodes)
+    unsealed_voters = [server for server in evidence.voters if server.unsealed and not evidence.is_foreign(server)]
+    return verdict.State(
+        rival_leaders=[server.name for server in evidence.servers if server.node in rivals],
+        leader_error=_leader_error(evidence, not_serving.values()),
+        quorum_unsealed=len(unsealed_voters) >= evidence.quorum,
+        sealed=[server.name for server in evidence.servers if server.node.reachable and server.node.sealed],
+        not_serving=not_serving,
+        cut_off={finding.server: finding.cause for finding in findings if finding.rule in CUT_OFF},
+    )
+
+
+def _leader_error(evidence: Evidence, server_errors: t.Iterable[str]) -> str:
+    """Return why no leader serves requests, or an empty string."""
+    observed = evidence.observed
+    if cause := outage(evidence):
+        return cause
+    if not observed.leader:
+        return "; ".join(["this controller finds no leader", *server_errors])
+    if observed.view is None and observed.membership_status in FAILED_STATUSES:
+        return f"the leader does not serve a read ({observed.membership_error})"
+    return ""
+
+
+def _status_error(host: str, node: Node) -> str:
+    """Return why a server with this status serves no client, or an empty string."""
+    if not node.reachable:
+        return f"{host} does not respond ({node.error})"
+    if node.removed:
+        return f"{host} has been removed from the cluster"
+    if not node.initialized:
+        return f"{host} is not initialised"
+    if node.sealed:
+        return f"{host} is sealed"
+    if node.ha_enabled and not (node.is_leader or node.leader_address):
+        return f"{host} knows no leader"
+    return ""

@@ -1,0 +1,180 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The lock and the checks around a planning step, in their order."""
+
+from __future__ import annotations
+
+import typing as t
+
+from ansible_collections.holdfast.raft.plugins.module_utils._base.ephemeral import in_execution_environment
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.migrate.clusters import old_plan
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.restore import standbys
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers import (
+    failure,
+    ports,
+    restarts,
+    rollback,
+    seal_check,
+    version_change,
+)
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status import leaders, show
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import installed, jobs, lock, written_paths
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.playbook import Lock, Playbook, Step
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import PlanResult
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import first_error
+from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks import closing
+
+
+def _add_nothing(_plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> PlanResult:
+    return {}
+
+
+# Every playbook has these steps.
+SHARED_STEPS: dict[str, Step[Plan]] = {
+    "read": _add_nothing,
+    "check_ports": ports.check_ports,
+    "check_mounts": restarts.check_mounts,
+    "check_seals": seal_check.check_seals,
+    "report_rollback_snapshot": version_change.report_rollback_snapshot,
+    "show": show.show,
+    "check_result": closing.check_result,
+    "warn_of_standbys": standbys.warn_of_standbys,
+    "plan_standby_restarts": standbys.plan_standby_restarts,
+    "locate_rolled_back": rollback.locate,
+    "find_logs": failure.find_logs,
+    "fail": failure.fail,
+}
+# The step names up to version 0.4.0. Each means the first of its new names that the playbook has, or else does nothing.
+RELEASED_STEPS = {
+    "plan": (),
+    "verify": ("plan_rollback", "plan_repair", "plan_joins", "plan_token"),
+    "end": (
+        "check_members",
+        "instruct_key_holders",
+        "list_controller_files",
+        "list_snapshot_keys",
+        "prove_keys",
+        "report_restore",
+        "report_snapshot",
+        "wait_for_leader",
+    ),
+    "rescue": ("find_logs",),
+    "ports": ("check_ports",),
+}
+
+
+def find_step(playbook: Playbook[Plan], name: str) -> Step[Plan]:
+    """Return the function of a playbook's step. Raise RaftError if it has no such step."""
+    steps = {**SHARED_STEPS, **playbook.steps}
+    for candidate in (name, *RELEASED_STEPS.get(name, ())):
+        if candidate in steps:
+            return steps[candidate]
+    if name in RELEASED_STEPS:
+        return _add_nothing
+    raise RaftError(f"The playbook {playbook.name} has no step {name}. Use one of these: {', '.join(steps)}")
+
+
+def returns_plan(name: str) -> bool:
+    """Return whether a step returns a new plan. The other steps use the existing one."""
+    return name in ("read", "verify") or name.startswith("plan")
+
+
+def is_first_step(playbook: Playbook[Plan], name: str, earlier: PlanResult) -> bool:
+    """Return whether a step begins its playbook. The earlier plan may be from another import of the same playbook."""
+    if name in ("read", playbook.first_step):
+        return True
+    return returns_plan(name) and earlier.get("playbook") != playbook.name
+
+
+def take_lock(plan: Plan) -> None:
+    """Wait for the lock of each cluster that the run changes, if the playbook's declaration asks for that."""
+    if plan.check_mode or plan.playbook.lock is Lock.NEVER:
+        return
+    if plan.playbook.lock is Lock.IN_AWX and not in_execution_environment():
+        return
+    homes = [plan.home]
+    if plan.old_group:
+        homes.append(old_plan(plan).home)
+    for home in sorted(homes):  # With one order, two migrations cannot wait for each other.
+        lock.hold(home)
+
+
+def run_step(
+    plan: Plan,
+    name: str,
+    earlier: PlanResult,
+    run_module: RunModule,
+    generated: t.Collection[str] = (),
+    unseen_settings: str = "",
+) -> dict[str, t.Any]:
+    """Run a step with its checks, and return its result. Raise RaftError if the playbook must stop.
+
+    `generated` has the files that the inventory's lookups have created. `unseen_settings` describes the user's settings
+    that this playbook does not get.
+    """
+    playbook = plan.playbook
+    step = find_step(playbook, name)
+    if name in ("read", "plan"):
+        # This comes first, because describing the servers also templates the variables that this playbook does not use.
+        jobs.check_generated(plan, run_module, generated)
+        if playbook.sends_secrets:
+            installed.check_generated(plan, generated)
+        jobs.check_home(plan, run_module)
+    # Later steps do not validate again, because the run itself changes the files that are checked.
+    if is_first_step(playbook, name, earlier):
+        if error := first_error(plan):
+            raise RaftError(error)
+        if playbook.written_paths:
+            installed.check(plan, playbook.written_paths(plan))
+    if name == "plan" and playbook.creates_cluster:
+        _check_new_cluster(plan, run_module, unseen_settings)
+    closing_plan: PlanResult = {}
+    if "before" in earlier and not is_first_step(playbook, name, earlier):
+        closing_plan = {"before": earlier["before"], "closing": earlier["closing"]}
+    elif name == ("plan" if "plan" in playbook.steps else "read"):
+        closing_plan = _inspect_servers(plan, run_module)
+    result = dict(step(plan, run_module, earlier))
+    if name == "plan" and result.get("seal_key_due"):
+        installed.check(plan, [plan.seal_key])
+    if name == "plan" and in_execution_environment():
+        jobs.check_planned_keys(plan, t.cast(PlanResult, result))
+        jobs.mark_new_home(plan, run_module, t.cast(PlanResult, result))
+    if name == "show" and not result["key_fault"]:
+        jobs.mark_home(plan, run_module)
+    if returns_plan(name):
+        return {**plan.described(), **closing_plan, **result}
+    return result
+
+
+def _inspect_servers(plan: Plan, run_module: RunModule) -> PlanResult:
+    """Read the servers' status before the first change, and return the plan entries for the closing check.
+
+    Raise RaftError if two servers lead, and the playbook does not allow that.
+    """
+    playbook = plan.playbook
+    hosts = list(plan.wanted)
+    # With holdfast_remove, a playbook that only reads can still use one of the sides.
+    if playbook.needs_one_leader and playbook.lock is Lock.ALWAYS:
+        hosts += plan.leavers
+    checks_leaders = playbook.needs_one_leader and len(hosts) > 1
+    nodes = {}
+    if checks_leaders or (playbook.changes and not plan.check_mode):
+        nodes = leaders.read_nodes(plan, run_module, hosts)
+    if checks_leaders:
+        leaders.check_one_leader(nodes)
+    return closing.plan_check(plan, nodes) if playbook.changes else {}
+
+
+def _check_new_cluster(plan: Plan, run_module: RunModule, unseen_settings: str) -> None:
+    """Raise RaftError for the mistakes that stop a new cluster, and of which an existing one is only warned."""
+    if unseen_settings:
+        error = f"{unseen_settings}. A new cluster is not built without them, so nothing was changed"
+    else:
+        error = installed.write_error(plan, written_paths.of_new_cluster(plan))
+    if error and not jobs.cluster_exists(plan, run_module):
+        raise RaftError(error)

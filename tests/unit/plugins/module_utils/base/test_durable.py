@@ -1,0 +1,101 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Atomic and durable replacement of files."""
+
+from __future__ import annotations
+
+import errno
+import os
+import stat
+
+import pytest
+
+from ansible_collections.holdfast.raft.plugins.module_utils._base import durable
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import KeyStoreError
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot import saving
+from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate import record
+from ansible_collections.holdfast.raft.plugins.module_utils._host import changes
+
+
+@pytest.fixture
+def path(tmp_path):
+    (tmp_path / "file").write_bytes(b"old")
+    return tmp_path / "file"
+
+
+def fail_sync(monkeypatch, is_kind, number):
+    def fsync(descriptor):
+        if is_kind(os.fstat(descriptor).st_mode):
+            raise OSError(number, os.strerror(number))
+
+    monkeypatch.setattr(os, "fsync", fsync)
+
+
+def save_snapshot(path):
+    with saving.temporary_file_for(path) as partial:
+        partial.write(b"new")
+        partial.flush()
+        saving.publish(partial.name, path)
+
+
+@pytest.mark.parametrize(
+    "write",
+    [
+        pytest.param(lambda path: durable.write(path, b"new"), id="file"),
+        pytest.param(lambda path: durable.write_credential(path, b"new", 0o600), id="key"),
+        pytest.param(lambda path: record.save(record.Inventory("vault", "check"), path), id="inventory"),
+        pytest.param(lambda path: changes._copy(__file__, path), id="rollback"),
+        pytest.param(save_snapshot, id="snapshot"),
+    ],
+)
+def test_the_content_is_synced_before_the_rename_and_the_directory_after_it(path, monkeypatch, write):
+    synced = []
+    monkeypatch.setattr(os, "fsync", lambda descriptor: synced.append((os.fstat(descriptor), path.read_bytes())))
+    write(str(path))
+    (file, before), (directory, after) = synced
+    assert (file.st_ino, file.st_size, before) == (path.stat().st_ino, len(after), b"old")
+    assert (directory.st_ino, after) == (path.parent.stat().st_ino, path.read_bytes())
+    assert after != b"old"
+    assert list(path.parent.iterdir()) == [path]
+
+
+@pytest.mark.parametrize(("options", "mode"), [({}, 0o600), ({"mode": 0o644}, 0o644)])
+def test_the_mode_depends_on_neither_the_umask_nor_the_old_file(path, options, mode):
+    path.chmod(0o666)
+    umask = os.umask(0o077)
+    try:
+        durable.write(str(path), b"new", **options)
+    finally:
+        os.umask(umask)
+    assert stat.S_IMODE(path.stat().st_mode) == mode
+
+
+@pytest.mark.root(reason="only root can give a file away")
+def test_the_file_gets_its_owner(path):
+    durable.write(str(path), b"new", owner=(1234, 5678))
+    assert (path.stat().st_uid, path.stat().st_gid) == (1234, 5678)
+
+
+def test_a_link_is_replaced_and_not_followed(path, monkeypatch):
+    monkeypatch.chdir(path.parent)
+    os.symlink(path, "link")
+    durable.write("link", b"new")
+    assert (path.read_bytes(), path.with_name("link").read_bytes()) == (b"old", b"new")
+
+
+def test_a_failed_write_leaves_only_the_old_file(path, monkeypatch):
+    fail_sync(monkeypatch, stat.S_ISREG, errno.ENOSPC)
+    with pytest.raises(KeyStoreError, match="file cannot be written: No space left"):
+        durable.write_credential(str(path), b"new", 0o600)
+    assert [file.read_bytes() for file in path.parent.iterdir()] == [b"old"]
+
+
+def test_a_file_system_that_cannot_sync_directories_is_accepted(path, monkeypatch):
+    fail_sync(monkeypatch, stat.S_ISDIR, errno.EINVAL)
+    durable.write(str(path), b"new")
+    assert path.read_bytes() == b"new"
+
+
+def test_a_disk_error_in_the_directory_is_reported(path, monkeypatch):
+    fail_sync(monkeypatch, stat.S_ISDIR, errno.EIO)
+    with pytest.raises(OSError, match="Input/output error"):
+        durable.write(str(path), b"new")

@@ -1,0 +1,47 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Tests of the progress that the controller shows during long work."""
+
+from __future__ import annotations
+
+import types
+from unittest import mock
+
+import pytest
+from ansible.errors import AnsibleConnectionFailure
+from framework.waiting import until
+
+from ansible_collections.holdfast.raft.plugins.module_utils._http.bulk import meter
+from ansible_collections.holdfast.raft.plugins.plugin_utils._actions import progress as task_progress
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.drill.sandbox_host import SandboxHost
+
+
+def test_progress_is_shown_on_the_controller(monkeypatch):
+    lines = []
+    display = mock.Mock(side_effect=lambda line, **_options: lines.append(line))
+    monkeypatch.setattr(task_progress, "Display", lambda: types.SimpleNamespace(display=display))
+    monkeypatch.setattr(task_progress, "INTERVAL_S", 0.01)
+    monkeypatch.setattr(meter, "WRITE_INTERVAL_S", 0)
+    progress = meter.Meter("Reading secrets", 2000)
+    progress.advance(1500)
+    with task_progress.showing_meters():
+        until(lambda: progress.advance(0) or lines)
+    assert lines[0].startswith("Reading secrets: 1,500 of 2,000, ")
+    assert " per second (" in lines[0]
+    assert display.call_args.kwargs == {"stderr": True}
+
+
+@pytest.mark.parametrize(
+    ("outcome", "line"),
+    [
+        ((0, b"Welcome\nprogress:Listing folders: 3\n", b""), "n1: Listing folders: 3"),
+        ((1, b"", b"ConnectionRefusedError"), "n1: Working on the snapshot"),
+        (AnsibleConnectionFailure("too many sessions"), "n1: Working on the snapshot"),
+        (OSError("Cannot allocate memory"), "n1: Working on the snapshot"),
+    ],
+)
+def test_a_progress_query_always_gives_a_line(outcome, line):
+    action = mock.Mock()
+    action._execute_module.return_value = {"interpreter": "python3"}
+    host = SandboxHost(action, {"inventory_hostname": "n1"})
+    connection = mock.Mock(transport="ssh", exec_command=mock.Mock(side_effect=[outcome]))
+    assert host._progress(connection, types.SimpleNamespace(progress_name="name")) == line

@@ -1,0 +1,225 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Tests of the inventory that adopt writes, and of its decisions."""
+
+from __future__ import annotations
+
+import json
+import pathlib
+import subprocess
+import sys
+
+import pytest
+import yaml
+
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.adopt import steps as adopt
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import check_adoption
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import JUDGED, Servers, members, plan, step
+
+ALL = ["n1", "n2", "n3"]
+SECRET = "s3cr3t {{ 6 * 7 }}"
+TEMPLATE = "https://{{ GetPrivateIP }}:8200"
+AUDIT = {"file/": {"type": "file", "options": {"file_path": "/var/log/vault/audit.log", "token": "hash"}}}
+PROVEN = {"seal_type": "shamir", "shares": {"status": "proven", "reason": ""}}
+
+
+def old_host(name, **variables):
+    address = f"192.0.2.{name[1]}"
+    server_variables = {
+        "holdfast_node_id": name,
+        "holdfast_node_api_addr": f"https://{address}:8200",
+        "holdfast_node_listen_address": f"{address}:8200",
+        "holdfast_node_settings": {"ui": True, "telemetry": None},
+        "holdfast_seal": {"transit": {"token": f"{SECRET} {name}"}},
+        **variables,
+    }
+    return {
+        "ansible_host": address,
+        "ansible_become_password": SECRET,
+        "holdfast_service": "vault",
+        "holdfast_config": [],
+        "_hf_old_server": {"variables": server_variables, "obstacles": []},
+    }
+
+
+def export(path, hosts):
+    run = plan("adopt", hosts=hosts, holdfast_service="vault", holdfast_export_file=str(path))
+    servers = Servers(raft_info=members(*ALL), audit_devices={"present": AUDIT})
+    return step("adopt", "write_inventory")(run, servers, {})
+
+
+@pytest.mark.slow
+def test_ansible_reads_each_value_as_the_server_has_it(tmp_path):
+    settings = {"ui": True, "telemetry": None, "api_addr": TEMPLATE}
+    hosts = {"n1": old_host("n1"), "n2": old_host("n2", holdfast_node_settings=settings)}
+    export(tmp_path / "new.yml", hosts)
+    values = "[holdfast_seal, holdfast_node_settings, holdfast_node_listen_address, ansible_become_password]"
+    command = [str(pathlib.Path(sys.executable).with_name("ansible")), "-i", str(tmp_path / "new.yml"), "n2"]
+    arguments = f"dest={tmp_path}/values.json content='{{{{ {values} | to_json }}}}'"
+    command += ["-c", "local", "-e", json.dumps({"ansible_python_interpreter": sys.executable})]
+    command += ["-m", "copy", "-a", arguments]
+    done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done.stdout + done.stderr
+    seal = {"transit": {"token": f"{SECRET} n2"}}
+    assert json.loads((tmp_path / "values.json").read_text()) == [seal, settings, "192.0.2.2:8200", SECRET]
+
+
+def test_the_group_has_what_a_new_host_needs_and_no_secret(tmp_path):
+    path = tmp_path / "new.yml"
+    hosts = {name: old_host(name) for name in ALL}
+    result = export(path, hosts)
+    group = yaml.safe_load(path.read_text())["holdfast"]
+    assert group["vars"]["holdfast_node_listen_address"] == "{{ ansible_host }}:8200"
+    assert group["vars"]["holdfast_audit"] == [
+        {"type": "file", "path": "file", "options": {"file_path": "/var/log/vault/audit.log"}, "declare": False}
+    ]
+    assert group["hosts"]["n1"] == {"ansible_host": "192.0.2.1", "holdfast_node_id": "n1"}
+    assert "holdfast_service" not in group["vars"]
+    assert "s3cr3t" not in path.read_text() + str(result)
+    assert (tmp_path / "new.secrets.yml").stat().st_mode & 0o777 == 0o600
+    assert "copy these variables yourself, if you still need them: holdfast_config" in result["summary"]
+
+    assert not export(path, hosts)["changed"]
+    path.write_text("edited")
+    with pytest.raises(RaftError, match="was not replaced"):
+        export(path, hosts)
+
+
+def test_no_inventory_is_written_for_servers_that_were_not_understood(tmp_path):
+    hosts = {name: old_host(name) for name in ALL}
+    hosts["n2"]["_hf_old_server"] = {"variables": {}, "obstacles": ["a container"]}
+    hosts["n3"]["_hf_old_server"] = {"msg": "no Python"}
+    with pytest.raises(RaftError, match=r"n2: a container\nn3: it was not read: no Python"):
+        export(tmp_path / "new.yml", hosts)
+    assert list(tmp_path.iterdir()) == []
+
+
+@pytest.mark.parametrize(
+    ("variables", "error"),
+    [
+        ({"holdfast_service": "vault"}, "holdfast_export_file=FILE"),
+        ({"holdfast_service": "vault", "holdfast_export_file": "/new.yml"}, ""),
+        ({}, "neither holdfast_service nor holdfast_release"),
+        ({"holdfast_release": "vault 2.0.1"}, "holdfast_confirm=holdfast"),
+        ({"holdfast_release": "vault 2.0.1", "check_mode": True}, ""),
+        ({"holdfast_release": "vault 2.0.1", "check_mode": True, "holdfast_confirm": "other"}, "holdfast_confirm="),
+        ({"holdfast_release": "vault 2.0.1", "holdfast_confirm": "holdfast"}, ""),
+        ({"holdfast_release": "vault 2.0.1", "holdfast_confirm": "holdfast", "limit": ["n1"]}, "without --limit"),
+    ],
+)
+def test_each_run_needs_its_inventory_and_its_confirmation(variables, error):
+    message = check_adoption(plan("adopt", **variables))
+    assert error in message if error else not message
+
+
+def report(*names, stage="old", obstacles=(), outdated=False):
+    differences = [{"name": name, "old": "1", "new": "2"} for name in names]
+    return {"stage": stage, "obstacles": list(obstacles), "differences": differences, "outdated": outdated}
+
+
+@pytest.mark.parametrize(
+    ("name", "direction", "accepted", "is_allowed"),
+    [
+        ("ui", "adopt", [], False),
+        ("ui", "adopt", ["ui"], True),
+        ("ui_path", "adopt", ["ui"], False),
+        ("telemetry.disable_hostname", "adopt", ["telemetry"], True),
+        ("seal.transit.key_name", "adopt", ["seal"], False),
+        ("storage.raft.path", "adopt", ["storage"], False),
+        ("audit.file.a.options.file_path", "adopt", ["audit"], False),
+        ("ui", "undo", [], True),
+        ("api_addr", "undo", [], False),
+        ("listener.[::]:8200.address", "undo", [], False),
+        ("cluster_addr", "undo", ["cluster_addr"], False),
+        ("seal.static.current_key", "undo", [], False),
+    ],
+)
+def test_only_some_differences_can_be_accepted(name, direction, accepted, is_allowed):
+    errors, notes = adopt.judge(report(name), direction, accepted)
+    assert (len(errors), len(notes)) == ((0, 1) if is_allowed else (1, 0))
+
+
+def serving(*dead_mounts):
+    observed = {"dead_mounts": [{"path": path} for path in dead_mounts]}
+    return {**members(*ALL), "observed": observed, "not_answering": []}
+
+
+def planned(reports=None, answers=None, restarting=ALL, **variables):
+    hosts = {}
+    for name in ALL:
+        inspection = {"server": "Vault 2.0.1", "running": True, "restart": name in restarting, "change": "adopt"}
+        hosts[name] = {"_holdfast_node_seen": {**inspection, "adoption": (reports or {}).get(name, report())}}
+    run = plan("adopt", hosts=hosts, holdfast_release="vault 2.0.1", holdfast_force=True, **variables)
+    defaults = {
+        "raft_info": serving(),
+        "raft_keys_info": PROVEN,
+        "audit_devices": {"present": {}},
+        "raft_preflight": {**JUDGED, "restarting": list(restarting)},
+    }
+    return step("adopt", "plan")(run, Servers(**{**defaults, **(answers or {})}), {})
+
+
+def test_a_snapshot_comes_first_and_an_adopted_server_leads_before_the_last_one_is_switched():
+    result = planned()
+    assert (result["saving_first"], result["handing_over"], result["undoable"]) == (["n1"], ["n3"], ["n1", "n2"])
+    with pytest.raises(RaftError, match="the snapshot was not saved: denied"):
+        step("adopt", "report_rollback_snapshot")(plan("adopt", result={"msg": "denied"}), Servers(), result)
+
+
+def test_a_repeated_run_can_also_roll_back_the_servers_of_the_first():
+    result = planned({"n1": report(stage="adopted")}, restarting=["n2", "n3"])
+    assert (result["undoable"], "saving_first" in result) == (["n1", "n2"], False)
+    with pytest.raises(RaftError, match="n1: it was adopted with other settings"):
+        planned({"n1": report(stage="adopted", outdated=True)})
+
+
+def test_all_go_back_if_the_adopted_leader_does_not_serve_a_mount():
+    earlier = planned(answers={"raft_info": serving("old/")})
+    step("adopt", "check_mounts")(plan("adopt"), Servers(raft_info=serving("old/")), earlier)
+    servers = Servers(raft_info=serving("old/", "plugin/"))
+    with pytest.raises(RaftError, match=r"does not serve plugin/$") as error:
+        step("adopt", "check_mounts")(plan("adopt"), servers, earlier)
+    failure = {"msg": str(error.value), "stepping_down": False, "checking_mounts": True}
+    assert step("adopt", "plan_rollback")(plan("adopt", result=failure), servers, earlier)["undoing"] == ["n1", "n2"]
+
+
+def test_one_error_has_all_reasons():
+    answers = {
+        "raft_info": {**serving(), **members(*ALL, "n4"), "nodes": [{"version": "1.21.4"}]},
+        "raft_keys_info": {**PROVEN, "shares": {"status": "unproven", "reason": "no file"}},
+        "audit_devices": {"present": AUDIT},
+    }
+    with pytest.raises(RaftError) as error:
+        planned({"n1": report("ui"), "n2": report("ui", obstacles=["a drop-in"])}, answers)
+    beginnings = [
+        "Nothing was changed",
+        "n1, n2: ui would change from 1 to 2",
+        "n2: a drop-in",
+        "the inventory lacks the members n4",
+        "the servers run 1.21.4, and holdfast_release is 2.0.1",
+        "n1, n2, n3: holdfast_audit lacks the audit device file/",
+        "the unseal keys are not proven: no file",
+    ]
+    for line, beginning in zip(str(error.value).splitlines(), beginnings, strict=True):
+        assert line.startswith(beginning)
+
+
+def test_hosts_that_were_added_later_are_not_given_back():
+    reports = {"n1": report(stage="adopted"), "n2": report(stage="old"), "n3": report(stage="managed")}
+    result = planned(reports, restarting=["n1"], holdfast_undo_adoption=True)
+    assert (result["adoption"], result["returned"]) == ("undo", ["n1", "n2"])
+
+
+@pytest.mark.parametrize(
+    ("variables", "listener", "is_own"),
+    [
+        ({"holdfast_pki": False}, {"tls_cert_file": "/a"}, True),
+        ({"holdfast_pki": False}, {"tls_disable": "true"}, True),
+        ({"holdfast_pki": False}, {"tls_disable": False}, False),
+        ({}, {"tls_cert_file": "/a"}, False),
+    ],
+)
+def test_a_host_with_its_own_certificate_gets_none(variables, listener, is_own):
+    values = {"holdfast_node_listener_settings": listener}
+    hosts = {"n1": values, "n2": {**values, "holdfast_tls_cert": "/n2.pem"}}
+    assert plan(hosts=hosts, **variables).own_certificates == (["n1"] if is_own else [])

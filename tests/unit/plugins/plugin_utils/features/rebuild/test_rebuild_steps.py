@@ -1,0 +1,192 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Tests of the refusals and the phases of a rebuild."""
+
+from __future__ import annotations
+
+import pytest
+
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import shell_file
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import first_error
+from ansible_collections.holdfast.raft.tests.unit.plugins.guards import OVERRIDES, expecting, record_owners
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import Servers, plan, step
+
+SNAPSHOT = {"product": "holdfast", "seal_type": "shamir", "secret_shares": 2, "secret_threshold": 2}
+NEWEST = "holdfast-1a2b3c4d-20200102T000000Z.snap"
+
+
+def write(home, files):
+    for name, text in files.items():
+        (home / name).parent.mkdir(parents=True, exist_ok=True)
+        (home / name).write_text(text)
+
+
+@pytest.fixture
+def rebuild(tmp_path):
+    snapshots = (f"snapshots/{NEWEST}", "snapshots/holdfast-1a2b3c4d-20200101T000000Z.snap")
+    write(tmp_path, {"secrets/init.json": "saved", **dict.fromkeys(snapshots, "")})
+
+    def make_plan(has_data=False, damage="", **variables):
+        hosts = {name: {"_hf_data": {"members": ["n1"] * has_data, "damage": damage}} for name in ("n1", "n2")}
+        hosts["retired"] = {}
+        variables = {"holdfast_home": str(tmp_path), "holdfast_confirm": "holdfast", **variables}
+        return plan("rebuild", hosts=hosts, groups={"holdfast_retired": ["retired"]}, **variables)
+
+    return make_plan
+
+
+def phases(run, snapshot=None, accepts=False):
+    servers = Servers(raft_snapshot=SNAPSHOT | (snapshot or {}), raft_info={"members": ["n1"] * accepts})
+    return step("rebuild", "plan_phases")(run, servers, step("rebuild", "plan")(run, servers, {}))["rebuild"]
+
+
+@pytest.mark.parametrize(
+    ("variables", "error"),
+    [
+        ({"holdfast_confirm": ""}, "set holdfast_confirm=holdfast"),
+        ({"holdfast_confirm": "other"}, "set holdfast_confirm=holdfast"),
+        ({"holdfast_confirm": "other", "check_mode": True}, "set holdfast_confirm=holdfast"),
+        ({"holdfast_storage": "postgresql"}, "needs Raft storage"),
+        ({"holdfast_shares_file": "/missing.json"}, "missing.json from your backup"),
+        ({"holdfast_snapshot_schedule": {"to": "/a"}, "holdfast_restore_from": "old"}, "must be latest"),
+        ({"holdfast_service": "vault"}, "servers that this collection installs"),
+        ({"limit": ["n1"]}, "without --limit"),
+        ({"holdfast_leave_sealed": True}, "key holders"),
+        ({"holdfast_seal": {"static": {}}}, "seal.key from your backup"),
+        ({"holdfast_restore_shares_file": "other.json"}, "never replaces the saved keys"),
+        ({"holdfast_snapshot_file": "/missing.snap"}, "There is no file /missing.snap"),
+    ],
+)
+def test_refusals_from_the_inventory(rebuild, variables, error):
+    assert error in first_error(rebuild(**variables))
+    assert error in first_error(rebuild(**variables, **OVERRIDES))
+
+
+@pytest.mark.parametrize("variables", [{}, {"holdfast_confirm": "", "check_mode": True}])
+def test_a_confirmed_or_predicted_rebuild_may_run(rebuild, variables):
+    assert first_error(rebuild(**variables)) == ""
+
+
+def test_the_empty_cluster_gets_neither_the_saved_keys_nor_a_configuration(rebuild, tmp_path):
+    variables = phases(rebuild())["variables"]
+    assert variables["restore"]["holdfast_snapshot_file"] == str(tmp_path / "snapshots" / NEWEST)
+    assert variables["build"]["holdfast_secret_threshold"] == 2
+    for replaced in variables.values():
+        run = rebuild(**{"holdfast_config": [{"path": "a"}], "holdfast_snapshot_schedule": {"to": "/a"}, **replaced})
+        assert (run.has_config, run.schedule_state) == (False, "")
+        assert run.paths.keys.shares_file == str(tmp_path / "unfinished-rebuild" / "keys.json")
+
+
+def test_an_ambiguous_snapshot_must_be_named(rebuild, tmp_path):
+    write(tmp_path, {"snapshots/holdfast-ffffffff-20200103T000000Z.snap": ""})
+    with pytest.raises(RaftError, match="ambiguous"):
+        phases(rebuild())
+    variables = phases(rebuild(holdfast_restore_from="1a2b3c4d"))["variables"]
+    assert variables["restore"]["holdfast_snapshot_file"].endswith(NEWEST)
+
+
+@pytest.mark.parametrize(
+    ("files", "has_data", "accepts", "first_phase"),
+    [
+        ({"keys.json": "empty"}, True, False, "build"),
+        ({"keys.json": "empty", "old-keys/a": ""}, True, False, "restore"),
+        ({"keys.json.pending": ""}, True, False, "build"),
+        ({"keys.json": "empty"}, True, True, "finish"),
+        ({"keys.json": "saved"}, True, False, "finish"),
+        ({"keys.json": "saved"}, False, False, "build"),
+    ],
+)
+def test_an_interrupted_rebuild_never_restores_twice(rebuild, tmp_path, files, has_data, accepts, first_phase):
+    write(tmp_path / "unfinished-rebuild", files)
+    result = phases(rebuild(has_data), accepts=accepts)
+    assert (result["phases"][0], result["starts_over"]) == (first_phase, not has_data)
+
+
+@pytest.mark.parametrize("override", [{}, {"holdfast_force": True}, {"holdfast_take_over": True}])
+@pytest.mark.parametrize("host", [{"has_data": True}, {"damage": "its log cannot be read"}])
+def test_a_host_with_any_data_is_not_rebuilt(rebuild, host, override):
+    assert phases(rebuild(**override))["phases"] == ["build", "restore", "finish"]
+    with pytest.raises(RaftError, match=r"n1, n2.*data"):
+        phases(rebuild(**host, **override))
+
+
+@pytest.mark.parametrize(("seal_type", "reloading"), [("static", ["n1", "n2"]), ("shamir", [])])
+def test_a_resumed_rebuild_repeats_the_restarts_of_the_takeover(rebuild, tmp_path, seal_type, reloading):
+    write(tmp_path, {"unfinished-rebuild/keys.json": "saved"})
+    statuses = {"nodes": [{"product": "OpenBao", "seal_type": seal_type}] * 2}
+    servers = Servers(raft_snapshot=SNAPSHOT, raft_info={"members": ["n1"]}, statuses=statuses)
+    planned = step("rebuild", "plan_phases")(rebuild(has_data=True), servers, {"restored_file": "a.snap"})
+    assert (planned["rebuild"]["phases"], planned["reloading"]) == (["finish"], reloading)
+
+
+@pytest.mark.parametrize(
+    ("host", "status", "is_resumed", "is_refused"),
+    [
+        ("n2", {}, False, True),
+        ("n2", {"sealed": True}, False, True),
+        ("n2", {"initialized": False}, False, False),
+        ("n2", {}, True, False),
+        ("retired", {}, False, True),
+        ("retired", {}, True, True),
+        ("key-owner", {}, False, True),
+        ("in-env", {}, False, True),
+        ("[fd00::1]", {}, False, True),
+    ],
+)
+def test_no_old_server_may_respond_at_a_known_address(rebuild, tmp_path, host, status, is_resumed, is_refused):
+    key_file = tmp_path / "secrets/init.json"
+    record_owners(key_file, "https://gone:8200", "https://key-owner:8200")
+    client_host = host if ":" in host else "in-env"  # The file has an IPv6 address in quotes.
+    api = {"url": [f"https://{client_host}:8200"], "ca_cert": "", "token_file": str(key_file), "token_command": []}
+    write(tmp_path, {"env": shell_file.render(str(tmp_path), api, "")})
+    if is_resumed:
+        write(tmp_path, {"unfinished-rebuild/keys.json.pending": ""})
+    old_server = {"url": f"https://{host}:8200", "reachable": True, "initialized": True, "sealed": False, **status}
+
+    def run_module(_module, url, **_options):
+        return {"nodes": [old_server] if old_server["url"] in url else []}
+
+    for overrides in ({}, OVERRIDES):
+        with expecting("The old cluster still answers" if is_refused else ""):
+            step("rebuild", "plan")(rebuild(is_resumed, **overrides), run_module, {})
+
+
+ON_VAULT = {"holdfast_release": "vault 2.0.1"}
+CONVERSION = ["holdfast_convert", "holdfast_leave_behind"]
+
+
+@pytest.mark.parametrize(
+    ("variables", "snapshot", "error", "lifted_by"),
+    [
+        ({"holdfast_seal": {"transit": {}}}, {"seal_type": "transit"}, "", []),
+        ({"holdfast_seal": {"transit": {"disabled": True}}}, {}, "", []),
+        ({"holdfast_seal": {"transit": {}}}, {}, "has the seal shamir", ["holdfast_force"]),
+        ({}, {"seal_type": "transit"}, "has the seal transit", ["holdfast_force"]),
+        ({}, {"product": ""}, "", []),  # The restore refuses it.
+        ({}, {"product": "Vault"}, "Set holdfast_release", CONVERSION),
+        (ON_VAULT, {}, "Set holdfast_release", CONVERSION),
+        (ON_VAULT, {"product": "Vault"}, "take_over=true", ["holdfast_take_over", *CONVERSION]),
+        (
+            {"holdfast_node_archive": "/v.zip"},
+            {"product": "Vault"},
+            "take_over=true",
+            ["holdfast_take_over", *CONVERSION],
+        ),
+    ],
+)
+def test_the_snapshot_must_fit_the_inventory(rebuild, variables, snapshot, error, lifted_by):
+    with expecting(error):
+        phases(rebuild(**variables), snapshot)
+    for name, value in {**OVERRIDES, "holdfast_convert": True, "holdfast_leave_behind": ["kv/"]}.items():
+        with expecting("" if name in lifted_by else error):
+            phases(rebuild(**variables, **{name: value}), snapshot)
+
+
+@pytest.mark.parametrize(
+    ("with_own_token", "with_saved_token", "error"),
+    [([], [], ""), (["n1"], [], "the old cluster's data"), ([], ["n1"], "the old cluster's data")],
+)
+def test_only_the_empty_cluster_is_overwritten(rebuild, with_own_token, with_saved_token, error):
+    servers = Servers(raft_info=[{"members": with_own_token}, {"members": with_saved_token}])
+    with expecting(error):
+        step("rebuild", "check_empty")(rebuild(**OVERRIDES), servers, {})

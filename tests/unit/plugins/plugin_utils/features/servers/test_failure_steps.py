@@ -1,0 +1,92 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Tests of the steps that follow a failure: quoting the servers' logs, and repairing followers after a restore."""
+
+from __future__ import annotations
+
+import pytest
+
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import URLS, Servers, members, plan, step
+
+TIMEOUT = "timed out after 9 s waiting for n2"
+
+
+@pytest.mark.parametrize(
+    ("message", "variables", "inspecting"),
+    [
+        (TIMEOUT, {}, ["n1", "n2", "n3"]),
+        ("https://n1:8200/v1/sys/unseal answered 500: internal error", {}, ["n1", "n2", "n3"]),
+        (TIMEOUT, {"holdfast_status_hosts": "false"}, []),
+        ("https://n1:8200 refused the unseal keys", {}, []),
+    ],
+)
+def test_logs_are_read_only_if_they_may_explain_the_failure(message, variables, inspecting):
+    hosts = {"n1": {}, "n2": {"ansible_failed_result": {"msg": message}}, "n3": {}}
+    assert step("build", "find_logs")(plan(hosts=hosts, **variables), None, {}) == {
+        "fault": message,
+        "inspecting": inspecting,
+    }
+
+
+def test_a_given_error_counts_before_that_of_a_task():
+    hosts = {"n1": {"ansible_failed_result": {"msg": "later"}}}
+    assert step("build", "find_logs")(plan(hosts=hosts, result={"msg": "first"}), None, {})["fault"] == "first"
+
+
+@pytest.mark.parametrize(
+    ("inspecting", "said"),
+    [(["n1", "n2", "n3"], f"{TIMEOUT}. The log of n1, n2 says: a. The log of n2 says: b"), ([], f"{TIMEOUT}.")],
+)
+def test_each_logged_error_is_quoted_once(inspecting, said):
+    hosts = {
+        "n1": {"_hf_host": {"errors": ["a"]}},
+        "n2": {"_hf_host": {"errors": ["a", "b"]}},
+        "n3": {"_hf_host": {"error": "no login"}},
+    }
+    with pytest.raises(RaftError) as raised:
+        step("build", "fail")(plan(hosts=hosts, result={"fault": f"{TIMEOUT}.", "inspecting": inspecting}), None, {})
+    assert str(raised.value) == said
+
+
+RUNNING = {"_hf_host": {"pid": 7, "has_data": True}}
+EARLIER = {"source": {}, "has_token": True, "own_token": True}
+
+
+def repair(n3=None, **result):
+    hosts = {
+        "n1": RUNNING,
+        "n2": RUNNING,
+        "n3": {"_hf_host": {**RUNNING["_hf_host"], "node_id": "generated", **(n3 or {})}},
+    }
+    given = plan("restore", hosts=hosts, result={"msg": "the steps", "leader": URLS[0], **result})
+    return step("restore", "plan_repair")(given, Servers(raft_info=members("n1")), EARLIER)
+
+
+def test_only_a_follower_without_the_snapshot_is_emptied():
+    found = repair(restart=[URLS[1]], rejoin=[URLS[2]])
+    assert [found[key] for key in ("rejoining", "reopened", "emptied", "joining")] == [
+        ["n2", "n3"],
+        ["n2"],
+        ["n3"],
+        ["n3"],
+    ]
+    assert (found["leaving"], found["voters"], found["first"], found["own_token"]) == (
+        ["generated"],
+        ["generated"],
+        URLS[0],
+        True,
+    )
+
+
+@pytest.mark.parametrize(
+    ("n3", "result", "ending"),
+    [
+        ({"pid": 0}, {"rejoin": [URLS[2]]}, "finds their servers"),
+        ({"has_data": None}, {"rejoin": [URLS[2]]}, "finds their servers"),
+        ({}, {"restart": ["https://elsewhere:8200"]}, "finds their servers"),
+        ({"errors": ["no audit"]}, {}, "The log of n3 says: no audit"),
+    ],
+)
+def test_a_repair_that_is_impossible_is_left_to_the_operator(n3, result, ending):
+    with pytest.raises(RaftError, match=f"^the steps. The snapshot's keys are valid.*{ending}$"):
+        repair(n3, **result)

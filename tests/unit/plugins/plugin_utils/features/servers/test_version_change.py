@@ -1,0 +1,148 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Tests of the snapshot and the report of a run that changes the version."""
+
+from __future__ import annotations
+
+import pathlib
+
+import pytest
+
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers import version_change
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import installed
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import HOME, JUDGED, Servers, plan, step
+
+OLD, NEW = "vault-1.19.0", "vault-2.0.1"
+ALL = ["n1", "n2", "n3"]
+
+
+def host(previous=OLD, version=NEW, running=True, server="Vault 2.0.1"):
+    inspection = {"previous_version": previous, "version": version, "running": running, "server": server}
+    return {"_holdfast_node_seen": {**inspection, "has_data": bool(previous), "storage": "raft" if previous else ""}}
+
+
+def planned(playbook="build", hosts=None, preflight=None, **variables):
+    run = plan(playbook, hosts={**dict.fromkeys(ALL, host()), **(hosts or {})}, **variables)
+    servers = Servers(
+        raft_preflight={**JUDGED, "restarting": ALL, "versions": ["1.19.0"], **(preflight or {})},
+        raft_info={"nodes": [{"cluster_id": "1a2b3c4d-5e6f"}]},
+    )
+    return step(playbook, "plan")(run, servers, {})
+
+
+@pytest.mark.parametrize(
+    ("previous", "version", "description"),
+    [
+        (OLD, NEW, "1.19.0 -> 2.0.1"),
+        (NEW, OLD, "2.0.1 -> 1.19.0"),
+        (NEW, NEW, ""),
+        ("", NEW, ""),
+        ("0.3.0-aa-cpython-311-x86_64", "0.4.0-bb-cpython-311-x86_64", "0.3.0 -> 0.4.0"),
+        ("0.4.0-aa-cpython-311-x86_64", "0.4.0-bb-cpython-311-x86_64", "0.4.0-aa -> 0.4.0-bb"),
+        ("0.4.0-aa-cpython-311-x86_64", "0.4.0-aa-cpython-313-x86_64", ""),
+    ],
+)
+def test_another_build_is_a_change_and_another_python_is_not(previous, version, description):
+    change = version_change.detect(plan(hosts={"n1": host(previous, version)}), ["n1"])
+    assert (change.describe() if change.hosts else "") == description
+
+
+@pytest.mark.parametrize("playbook", ["build", "grow", "rotate_certificates", "rolling_restart"])
+def test_every_playbook_saves_a_new_file_first(playbook):
+    result = planned(playbook, holdfast_snapshot_file="/to-restore.snap")
+    assert result["saving_first"] == ["n1"]
+    assert result["rollback_snapshot"]["path"].startswith(f"{HOME}/prod/snapshots/holdfast-1a2b3c4d-")
+    assert (result["versions"], result["rollback_snapshot"]["obstacle"]) == (["1.19.0"], "")
+
+
+@pytest.mark.parametrize(
+    "arguments",
+    [
+        {"playbook": "upgrade"},
+        {"preflight": {"restarting": [], "waiting": ALL}},
+        {"hosts": dict.fromkeys(ALL, host(version=OLD))},
+    ],
+    ids=["saved already", "postponed", "same version"],
+)
+def test_other_runs_save_nothing(arguments):
+    result = planned(**arguments)
+    assert "rollback_snapshot" not in result
+    assert result["versions"] == ["1.19.0"]
+
+
+@pytest.mark.parametrize(("version", "saving"), [(NEW, ["n4"]), (OLD, None)])
+def test_a_new_member_counts_even_with_a_limit(version, saving):
+    hosts = {"n4": host(previous="", version=version, running=False)}
+    assert planned("grow", hosts, {"restarting": []}, limit=["n4"]).get("saving_first") == saving
+
+
+def test_a_reboot_may_reinstall_the_server():
+    assert planned("rolling_restart", holdfast_reboot=True)["saving_first"] == ["n1"]
+    not_installed = dict.fromkeys(ALL, host(previous=""))
+    assert "saving_first" not in planned("rolling_restart", not_installed, holdfast_reboot=True)
+
+
+def test_the_retention_spares_the_snapshot(tmp_path):
+    pathlib.Path(planned(holdfast_snapshot_dir=str(tmp_path))["rollback_snapshot"]["path"]).touch()
+    stem = f"{tmp_path}/holdfast-1a2b3c4d"
+    routine = [f"{stem}-2020010{day}T000000Z.snap" for day in (1, 2)]
+    for path in routine:
+        pathlib.Path(path).touch()
+    earlier = {"older": {"stem": stem, "ending": "snap", "keep": 1}}
+    assert step("snapshot", "report_snapshot")(plan("snapshot"), None, earlier)["surplus"] == routine[:1]
+
+
+def test_a_sealed_cluster_is_unsealed_first():
+    result = planned(preflight={"has_leader": False})
+    assert (result.get("saving_first"), result["saving_after_unseal"]) == (None, ["n1"])
+
+
+@pytest.mark.parametrize(("storage", "obstacle"), [("raft", "no leader responds"), ("postgresql", "")])
+def test_a_stopped_cluster_is_still_repaired(storage, obstacle):
+    preflight = {"has_leader": False, "restarting": [], "versions": []}
+    result = planned(hosts=dict.fromkeys(ALL, host(running=False)), preflight=preflight, holdfast_storage=storage)
+    assert result["rollback_snapshot"]["obstacle"] == obstacle
+    assert (result["installing"], result["saving_first"], result["versions"]) == (ALL, ["n1"], ["1.19.0"])
+
+
+def test_no_snapshot_goes_into_an_installed_collection(monkeypatch):
+    monkeypatch.setattr(installed, "write_error", lambda *_arguments: "inside")
+    assert "Set holdfast_snapshot_dir" in planned()["rollback_snapshot"]["obstacle"]
+
+
+def test_only_holdfast_has_policies_that_an_upgrade_widens():
+    assert not planned()["checks_policies"]
+    assert planned(hosts=dict.fromkeys(ALL, host("0.3.0-aa", "0.4.0-bb", server="holdfast")))["checks_policies"]
+
+
+@pytest.mark.parametrize(
+    ("path", "obstacle", "arguments", "line", "cause"),
+    [
+        (__file__, "", {}, f"saved first: {__file__}", ""),
+        ("/missing", "", {"check_mode": True}, "would be saved", ""),
+        ("/missing", "", {"result": {"msg": "permission denied"}}, "without a snapshot", "permission denied"),
+        ("/missing", "no leader", {"check_mode": True}, "without a snapshot", "no leader"),
+    ],
+    ids=["saved", "check mode", "denied", "stopped"],
+)
+def test_the_report_names_the_file_or_warns(path, obstacle, arguments, line, cause):
+    earlier = {"rollback_snapshot": {"path": path, "versions": "1 -> 2", "obstacle": obstacle}}
+    report = step("build", "report_rollback_snapshot")(plan(**arguments), None, earlier)
+    assert "1 -> 2" in report["line"]
+    assert line in report["line"]
+    assert [cause in warning for warning in report.get("warnings", ())] == ([True] if cause else [])
+
+
+@pytest.mark.parametrize(
+    ("arguments", "first", "after_unseal"),
+    [
+        *(({"playbook": name}, ALL, None) for name in ("build", "grow", "upgrade", "rolling_restart")),
+        ({"preflight": {"has_leader": False}}, None, ALL),
+        ({"preflight": {"has_leader": False}, "check_mode": True}, ALL, None),
+        ({"hosts": dict.fromkeys(ALL, host("0.3.0-aa", "0.4.0-bb", server="holdfast"))}, ["n1"], None),
+        ({"hosts": dict.fromkeys(ALL, host(version=OLD))}, None, None),
+        ({"holdfast_force": True}, None, None),
+    ],
+)
+def test_a_new_version_is_asked_for_its_types(arguments, first, after_unseal):
+    result = planned(**arguments)
+    assert (result.get("checking_types"), result.get("checking_after_unseal")) == (first, after_unseal)

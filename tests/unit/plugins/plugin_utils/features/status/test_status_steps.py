@@ -1,0 +1,99 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Tests of when the playbook status fails, and of what it sends to the servers.
+
+The real modules run on a fake cluster.
+"""
+
+from __future__ import annotations
+
+import importlib
+import json
+import shutil
+from unittest import mock
+
+import pytest
+
+from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.controller import with_api_defaults
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status import show
+from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import run_module
+from ansible_collections.holdfast.raft.tests.unit.plugins.fake_state import Seal
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import HOSTS, plan, step
+
+
+@pytest.fixture
+def cluster(lab, tmp_path, monkeypatch):
+    """Provide a healthy cluster, whose keys and CA are on the controller."""
+    # The settings of Ansible's output exist only in a playbook run.
+    monkeypatch.setattr(show, "constants", mock.Mock())
+    found = lab.cluster(*HOSTS)
+    for directory in ("secrets", "pki"):
+        (tmp_path / directory).mkdir()
+    store_keys(tmp_path, found.shares, found.token)
+    shutil.copy(lab.tls / "ca.pem", tmp_path / "pki")
+    return found
+
+
+def store_keys(home, shares, token):
+    (home / "secrets" / "init.json").write_text(json.dumps({"keys_base64": shares, "root_token": token}))
+
+
+def shown(lab, home, playbook="status", **variables):
+    """Run a playbook's planning step, if it is status, and the step `show`. Return the results of both."""
+    hosts = {host: {"holdfast_node_api_addr": lab.nodes[host].url} for host in HOSTS}
+    run = plan(playbook, hosts=hosts, holdfast_home=str(home), **variables)
+
+    def module(name, tolerate=False, **options):
+        main = importlib.import_module(f"ansible_collections.holdfast.raft.plugins.modules.{name}").main
+        options.update({"probe": False} if name == "raft_info" else {})  # A fake server has no cluster port.
+        return run_module(
+            main,
+            {key: value for key, value in with_api_defaults(name, options, run.api()).items() if value is not None},
+        )
+
+    planned = {
+        **run.described(),
+        **(step(playbook, "plan")(run, module, {}) if playbook == "status" else {}),
+    }
+    return {**planned, **step(playbook, "show")(run, module, planned)}
+
+
+def test_status_fails_only_with_a_problem(lab, cluster, tmp_path):
+    healthy = shown(lab, tmp_path)
+    assert (healthy["fault"], healthy["shell"], healthy["inspecting"]) == ("", "", list(HOSTS))
+    lab.nodes["n3"].sealed = True
+    found = shown(lab, tmp_path, holdfast_status_hosts=False)
+    assert ("n3" in found["fault"], "sealed" in found["fault"], found["inspecting"]) == (True, True, [])
+
+
+def test_wrong_keys_fail_status_and_a_restore(lab, cluster, tmp_path):
+    assert shown(lab, tmp_path, "restore")["key_fault"] == ""
+    store_keys(tmp_path, Seal.make(5, 3).shares, cluster.token)
+    assert "unseal keys" in shown(lab, tmp_path)["fault"]
+    assert "so it could not be recovered" in shown(lab, tmp_path, "restore")["key_fault"]
+
+
+def test_no_token_goes_to_servers_that_cannot_be_verified(lab, cluster, tmp_path):
+    (tmp_path / "pki" / "ca.pem").unlink()
+    assert shown(lab, tmp_path)["info"]["initialized"]
+    assert cluster.authorized == []
+
+
+@pytest.mark.parametrize(
+    ("content", "variables", "reason"),
+    [
+        (None, {}, "init.json is not on this controller"),
+        ("-----BEGIN PGP MESSAGE-----\n", {}, "status does not run GnuPG"),
+        (None, {"holdfast_shares_command": "false"}, "status does not run holdfast_shares_command"),
+    ],
+)
+def test_keys_and_a_snapshot_that_were_not_tried_are_listed(lab, cluster, tmp_path, content, variables, reason):
+    key_file = tmp_path / "secrets" / "init.json"
+    key_file.unlink()
+    if content:
+        key_file.write_text(content)
+    (tmp_path / "token").write_text(cluster.token)
+    cluster.denied.add("sys/storage/raft/snapshot")
+    lines = shown(lab, tmp_path, holdfast_token_file=str(tmp_path / "token"), **variables)["said"]
+    (unchecked,) = [line for line in lines if line.startswith("not checked: ")]
+    assert reason in unchecked
+    assert "saving a snapshot: the token may not read" in unchecked

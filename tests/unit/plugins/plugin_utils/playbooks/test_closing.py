@@ -1,0 +1,193 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Tests of the closing check of each playbook, from the cluster's state before and after a run."""
+
+from __future__ import annotations
+
+import dataclasses
+
+import pytest
+
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.migrate.clusters import old_plan
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status import show
+from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks import closing
+from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.runner import run_step
+from ansible_collections.holdfast.raft.tests.unit.plugins.clusters import (
+    FOLLOWER,
+    NO_LEADER,
+    SEALED,
+    STOPPED,
+    URL,
+    evidence,
+)
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import Servers, plan
+
+NAMES = ["n1", "n2", "n3"]
+CHANGED = {"changed": True}
+NO_WORK = {
+    **{key: [] for key in ("installing", "unsettled", "waiting", "connecting", "leaving", "wiped", "pruning")},
+    "initialized": True,
+    "switchover": "",
+    "rotating": [],
+    "asked": list(URL.values()),
+}
+
+
+def cluster(**changes):
+    """Return the result of raft_info for three servers, with any facts changed."""
+    facts = evidence(**changes)
+    nodes = [dataclasses.replace(node, leader_address=facts.observed.leader).as_dict() for node in facts.nodes]
+    return {"nodes": nodes, "observed": dataclasses.asdict(facts.observed)}
+
+
+HEALTHY = cluster()
+DEAD = cluster(observed=NO_LEADER, n1=STOPPED, n2=STOPPED, n3=STOPPED)
+ALL_SEALED = cluster(observed=NO_LEADER, n1=SEALED, n2=SEALED, n3=SEALED)
+ONE_UNSEALED = cluster(observed=NO_LEADER, n1=FOLLOWER, n2=SEALED, n3=SEALED)
+NO_ELECTION = cluster(observed=NO_LEADER, n1=FOLLOWER)
+SPLIT = cluster(n3={"node": {"is_leader": True, "active_time": "later"}})
+N3_DEAD = cluster(n3=STOPPED)
+N3_STALE = cluster(n3={"probe": {"client_error": "it lacks the mount kv/"}})
+N3_CUT_OFF = cluster(n3={"probe": {"behind": True}})
+RESTARTS = {"planned": {"restarting": NAMES}}
+RENEWS = {"planned": {"installing": NAMES}, "registered": {"_holdfast_node_seen": CHANGED}}
+RECOVERS = {"planned": {"starting": ["n1", "n2"], "survivor": {"node_id": "n1"}}}
+UNUSED_DATABASE = {"planned": {"restored_file": "dump"}, "registered": {"_hf_outcome": {"unused_database": True}}}
+
+
+def responding(status):
+    return cluster(observed={"view": None, "membership_status": status})
+
+
+@pytest.fixture(autouse=True)
+def pauses(clock):
+    return clock.pauses
+
+
+def begin(playbook, before, planned=None, registered=None, **variables):
+    """Return the inventory and the last plan of a run that has begun in the state `before`."""
+    hosts = {name: {"holdfast_node_api_addr": URL[name], **(registered or {})} for name in NAMES}
+    run = plan(playbook, hosts=hosts, holdfast_wait_timeout=2, **variables)
+    nodes = closing.leaders.read_nodes(run, Servers(statuses=before), NAMES)
+    return run, {**run.described(), **closing.plan_check(run, nodes), **NO_WORK, **(planned or {})}
+
+
+def check(playbook, before, after, **options):
+    run, planned = begin(playbook, before, **options)
+    servers = Servers(raft_info=after)
+    run_step(run, "check_result", planned, servers)
+    return [arguments for _module, arguments in servers.asked]
+
+
+@pytest.mark.parametrize(
+    ("playbook", "before", "after", "options"),
+    [
+        ("build", DEAD, DEAD, {"check_mode": True}),
+        ("build", DEAD, ALL_SEALED, {"holdfast_leave_sealed": True, "planned": {"installing": NAMES}}),
+        ("build", DEAD, ONE_UNSEALED, {"limit": ["n1"], "planned": {"installing": NAMES}}),
+        ("build", N3_DEAD, N3_DEAD, {"limit": ["n1", "n2"], "planned": {"installing": NAMES}}),
+        ("unseal", ALL_SEALED, ALL_SEALED, {"holdfast_partial": True}),
+        ("unseal", ALL_SEALED, ONE_UNSEALED, {"limit": ["n1"]}),
+        ("unseal", SPLIT, SPLIT, {"limit": ["n2"]}),
+        ("shrink", HEALTHY, N3_DEAD, {"holdfast_remove": "n3"}),
+        ("recover_quorum", DEAD, SPLIT, {"holdfast_remove": "n3", **RECOVERS}),
+        ("restore", N3_DEAD, N3_DEAD, {}),
+        ("restore", HEALTHY, ALL_SEALED, {"holdfast_leave_sealed": True}),
+        ("restore", DEAD, DEAD, UNUSED_DATABASE),
+        ("rolling_restart", N3_STALE, HEALTHY, RESTARTS),
+        ("rolling_restart", N3_STALE, N3_STALE, {"limit": ["n2"], **RESTARTS}),
+        ("renew_certificates", ALL_SEALED, ALL_SEALED, RENEWS),
+        ("renew_certificates", N3_DEAD, N3_DEAD, RENEWS),
+        ("snapshot_schedule", NO_ELECTION, NO_ELECTION, {}),
+        ("rekey", HEALTHY, responding(403), {}),
+        ("configure", HEALTHY, responding(404), {}),
+        ("configure", HEALTHY, responding(429), {}),
+    ],
+)
+def test_a_run_succeeds_at_once(playbook, before, after, options, pauses):
+    assert len(check(playbook, before, after, **options)) <= 1
+    assert pauses == []
+
+
+@pytest.mark.parametrize(
+    ("playbook", "before", "after", "options", "error"),
+    [
+        ("shrink", HEALTHY, DEAD, {"planned": {"leaving": ["n4"]}}, "finds no leader.*This run removed n4"),
+        ("shrink", HEALTHY, SPLIT, {}, "n1 and n3 each lead.*This run changed nothing"),
+        ("shrink", HEALTHY, DEAD, {"holdfast_remove": "n1", "limit": ["n1"]}, "finds no leader"),
+        ("shrink", HEALTHY, ALL_SEALED, {"holdfast_leave_sealed": True}, "n1 is sealed"),
+        ("build", DEAD, N3_DEAD, {"planned": {"installing": NAMES}}, "n3 does not respond.*joined n1, n2, n3"),
+        ("build", HEALTHY, N3_DEAD, {"planned": {"installing": ["n3"]}}, "updated the files of n3"),
+        ("build", HEALTHY, N3_STALE, {"_hf_rebuilt": True}, "restored the snapshot on new servers"),
+        ("upgrade", HEALTHY, N3_DEAD, {"registered": {"_hf_finished": CHANGED}}, "enabled the new data format"),
+        ("rotate_certificates", HEALTHY, N3_DEAD, {"registered": {"_hf_rotated": CHANGED}}, "replaced the CA"),
+        ("unseal", ALL_SEALED, ONE_UNSEALED, {"limit": ["n1", "n2"]}, "n2 is sealed.*unsealed n1, n2"),
+        ("unseal", ONE_UNSEALED, NO_ELECTION, {"limit": ["n2"]}, "no leader that is active"),
+        ("restore", HEALTHY, N3_STALE, {"limit": ["n1"]}, "n3 fails its clients: it lacks.*replaced the data"),
+        ("restore", ALL_SEALED, N3_DEAD, {}, "n3 does not respond"),
+        ("rolling_restart", HEALTHY, N3_CUT_OFF, RESTARTS, "does not receive the Raft log.*restarted n1, n2, n3"),
+        ("recover_quorum", DEAD, DEAD, RECOVERS, "recovered n1, n2 with the data of n1"),
+        ("renew_certificates", HEALTHY, N3_DEAD, RENEWS, "renewed the certificates"),
+        ("rekey", HEALTHY, cluster(n3=SEALED), {}, "n3 is sealed.*replaced the keys in"),
+        ("migrate", HEALTHY, N3_STALE, {"holdfast_migrate_from": "old"}, "stopped the servers of the group old"),
+        ("configure", HEALTHY, responding(500), {"registered": {"_hf_configured": CHANGED}}, "audit.*holdfast_config"),
+        ("policies", HEALTHY, responding(0), {}, "the leader does not serve a read"),
+    ],
+)
+def test_a_run_fails_after_the_wait(playbook, before, after, options, error, pauses):
+    with pytest.raises(RaftError, match=error):
+        check(playbook, before, after, **options)
+    assert sum(pauses) == 2
+
+
+@pytest.mark.parametrize(("before", "is_compared"), [(N3_DEAD, True), (HEALTHY, False), (DEAD, False)])
+def test_the_policies_and_keys_of_a_server_that_was_down_are_compared(before, is_compared):
+    (arguments,) = check("rolling_restart", before, HEALTHY, holdfast_service="openbao", **RESTARTS)
+    assert arguments["read_metrics"] == is_compared
+
+
+def test_an_election_may_end_during_the_wait():
+    assert len(check("shrink", HEALTHY, [DEAD, NO_ELECTION, SPLIT, HEALTHY])) == 4
+
+
+def test_the_wait_of_the_summary_is_not_repeated(pauses):
+    with pytest.raises(RaftError):
+        check("shrink", HEALTHY, NO_ELECTION, planned={"made": 1}, registered={"_hf_summary": {"timed_out_at": 2}})
+    assert len(pauses) == 1
+
+
+def test_the_summary_leaves_an_outage_to_the_closing_check():
+    run, planned = begin("restore", HEALTHY, result={"check_follows": True})
+    assert show._serving(run, Servers(raft_info=NO_ELECTION), planned) == NO_ELECTION
+    with pytest.raises(RaftError, match=r"no leader.*replaced the data"):
+        show._serving(dataclasses.replace(run, result={}), Servers(raft_info=NO_ELECTION), planned)
+
+
+def test_a_state_that_cannot_be_read_is_a_failure():
+    def run_module(_module, **_options):
+        raise RaftError("the token command has failed")
+
+    run, planned = begin("restore", HEALTHY)
+    with pytest.raises(RaftError, match=r"the token command has failed.*replaced the data"):
+        closing.check_result(run, run_module, planned)
+
+
+@pytest.mark.parametrize("playbook", ["unseal", "renew_certificates", "snapshot_schedule", "policies"])
+def test_only_a_playbook_that_needs_a_token_sends_one(playbook):
+    (arguments,) = check(playbook, HEALTHY, HEALTHY, holdfast_ca_cert=__file__)
+    assert (arguments.get("token_file") == "") == (playbook != "policies")
+
+
+def test_a_migration_that_is_rolled_back_checks_the_old_cluster():
+    hosts = {name: {"holdfast_node_api_addr": url} for name, url in URL.items()}
+    run = plan("migrate", hosts=hosts, groups={"old": NAMES}, holdfast_migrate_from="old", holdfast_back=True)
+    planned = {**run.described(), **closing.plan_check(run, {}), "old_plan": old_plan(run).described()}
+    servers = Servers(raft_info=[N3_DEAD, HEALTHY])
+    closing.check_result(run, servers, planned)
+    assert [arguments["url"] for _module, arguments in servers.asked] == [[URL[name] for name in NAMES]] * 2
+
+
+def test_later_plans_keep_the_state_before_the_run_and_the_next_import_does_not():
+    run, planned = begin("unseal", ALL_SEALED)
+    assert run_step(run, "verify", planned, Servers(statuses=HEALTHY))["before"]["leaders"] == []
+    assert run_step(run, "read", planned, Servers(statuses=HEALTHY))["before"]["leaders"] == ["n1"]

@@ -1,0 +1,41 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Tests of which runs take the lock of a cluster."""
+
+from __future__ import annotations
+
+import pytest
+
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import lock
+from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks import runner
+from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.declarations import PLAYBOOKS
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import HOME, plan
+
+NEVER_WAITING = {"status", "seal", "unseal", "export_config"}
+
+
+@pytest.fixture
+def locked(monkeypatch):
+    homes = []
+    monkeypatch.setattr(lock, "hold", homes.append)
+    return homes
+
+
+@pytest.mark.parametrize("in_awx", [False, True])
+@pytest.mark.parametrize("name", PLAYBOOKS)
+def test_every_playbook_that_writes_takes_the_lock(monkeypatch, locked, name, in_awx):
+    monkeypatch.setattr(runner, "in_execution_environment", lambda: in_awx)
+    runner.take_lock(plan(name))
+    without_lock = NEVER_WAITING if in_awx else {*NEVER_WAITING, "drill", "snapshot"}
+    assert locked == ([] if name in without_lock else [f"{HOME}/prod"])
+
+
+def test_check_mode_takes_no_lock(locked):
+    runner.take_lock(plan("restore", check_mode=True))
+    assert locked == []
+
+
+@pytest.mark.parametrize(("name", "homes"), [("migrate", ["/a", f"{HOME}/prod"]), ("build", [f"{HOME}/prod"])])
+def test_a_migration_locks_both_clusters_in_order(locked, name, homes):
+    hosts = {"n1": {}, "old1": {"holdfast_home": "/a"}}
+    runner.take_lock(plan(name, hosts=hosts, groups={"old": ["old1"]}, holdfast_migrate_from="old"))
+    assert locked == homes

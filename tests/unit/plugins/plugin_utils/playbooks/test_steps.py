@@ -1,0 +1,621 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Tests of the steps that are planned for each host from the servers' responses."""
+
+from __future__ import annotations
+
+import pathlib
+import re
+import typing as t
+
+import pytest
+
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.key_sources import seal_key_from_file
+from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.key_files import generate_seal_key
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.clean import steps as clean
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.drill import steps as drill
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.rekey import steps as rekey
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.restore import steps as restore
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers import build, shrink
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.snapshot import steps as snapshot
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status import steps as status
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult
+from ansible_collections.holdfast.raft.tests.unit.plugins.guards import OVERRIDES, expecting, record_owners
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import (
+    HOSTS,
+    JUDGED,
+    URLS,
+    Servers,
+    members,
+    plan,
+    step,
+)
+
+
+@pytest.mark.parametrize(
+    ("judged", "given", "unsettled", "joining", "voters"),
+    [
+        ({}, {}, 3, ["n1", "n2", "n3"], 3),
+        ({"settled": True}, {}, 0, ["n1", "n2", "n3"], 3),
+        ({"initialized": False, "shares": False, "token": False}, {}, 3, ["n1", "n2", "n3"], 3),
+        ({"shares": False}, {}, 0, ["n1", "n2", "n3"], 3),  # No step needs the keys, or preflight would have failed.
+        ({"shares": False, "joining": ["n3"]}, {"holdfast_leave_sealed": "yes"}, 3, ["n3"], 2),
+        ({"token": False}, {}, 3, [], 0),
+        ({"asked": URLS[1:]}, {}, 3, ["n2", "n3"], 3),
+        ({"asked": []}, {}, 0, [], 3),
+        ({}, {"check_mode": True}, 3, [], 3),  # No server is running yet.
+        ({}, {"limit": ["n2"]}, 1, ["n2"], 1),
+    ],
+)
+def test_joining_servers_are_selected(
+    judged: ModuleResult, given: dict[str, t.Any], unsettled: int, joining: list[str], voters: int
+) -> None:
+    found = build.build(plan(**given), Servers(raft_preflight={**JUDGED, **judged}), {})
+    assert (len(found["unsettled"]), found["joining"], len(found["voters"])) == (unsettled, joining, voters)
+
+
+@pytest.mark.parametrize(
+    ("server", "given", "at_once"),
+    [
+        ("holdfast", {}, True),
+        ("Vault 2.0.1", {}, False),
+        ("holdfast", {"holdfast_shares_command": ["pass", "keys"]}, False),
+        ("holdfast", {"holdfast_token_command": ["pass", "token"]}, False),
+    ],
+)
+def test_only_holdfast_servers_join_in_parallel(server: str, given: dict[str, t.Any], at_once: bool) -> None:
+    planned = plan(hosts={"n1": {"_holdfast_node_seen": {"server": server}}}, **given)
+    assert build.build(planned, Servers(raft_preflight=JUDGED), {})["joins_at_once"] is at_once
+
+
+@pytest.mark.parametrize(
+    ("seen", "certificates_due", "installs"),
+    [
+        ({"running": True, "planned": [], "restart": False}, False, False),
+        ({"running": True, "planned": [], "restart": False}, True, True),
+        ({"running": True, "planned": ["reload"], "restart": False}, False, True),
+        ({"running": True, "planned": [], "restart": True}, False, True),
+        ({"running": False, "planned": [], "restart": False}, False, True),
+    ],
+)
+def test_a_host_that_is_up_to_date_is_not_visited_again(
+    seen: ModuleResult, certificates_due: bool, installs: bool
+) -> None:
+    servers = Servers(raft_preflight={**JUDGED, "certificates_due": certificates_due})
+    found = build.build(plan(hosts={"n1": {"_holdfast_node_seen": seen}}), servers, {})
+    assert ("n1" in found["installing"]) is installs
+
+
+@pytest.mark.parametrize("certificates_due", [False, True])
+def test_the_summary_reads_the_servers_again_if_a_host_changes(certificates_due: bool) -> None:
+    servers = Servers(raft_preflight={**JUDGED, "settled": True, "certificates_due": certificates_due})
+    hosts = {host: {"_holdfast_node_seen": {"running": True}} for host in plan().members}
+    assert build.build(plan(hosts=hosts), servers, {})["settled"] is not certificates_due
+
+
+def test_a_cluster_that_does_not_exist_cannot_grow() -> None:
+    judged = {**JUDGED, "initialized": False}
+    assert build.build(plan(), Servers(raft_preflight=judged), {})["api"]["token_file"].endswith("init.json")
+    with pytest.raises(RaftError, match="No server of the inventory is initialised; build the cluster first"):
+        step("grow", "plan")(plan("grow"), Servers(raft_preflight=judged), {})
+
+
+@pytest.mark.parametrize(
+    ("rotate", "force", "options"),
+    [
+        ("", "", {"new_keys": True, "older_than": 1}),
+        ("certificates", "yes", {"new_keys": True, "older_than": 0}),
+        ("ca_begin", "", {"ca_rotation": "begin"}),
+    ],
+)
+def test_the_rotation_mode_selects_the_certificates_to_reissue(rotate: str, force: str, options: ModuleResult) -> None:
+    run_module = Servers(raft_preflight=JUDGED)
+    found = build.build(plan("rotate_certificates", holdfast_rotate=rotate, holdfast_force=force), run_module, {})
+    assert {
+        name: found["pki"].get(name) for name in ("new_keys", "older_than", "ca_rotation") if name in found["pki"]
+    } == options
+    assert run_module.asked[0][1]["pki"] == found["pki"]
+
+
+UNIT = {"_hf_unit": {"status": {"LoadState": "loaded", "ActiveState": "active", "UnitFileState": "enabled"}}}
+OTHERS: dict[str, dict[str, t.Any]] = {"n1": UNIT, "n2": UNIT}
+
+
+@pytest.mark.parametrize(
+    ("judged", "given", "text"),
+    [
+        ({}, {}, ""),
+        ({"joining": ["n2"]}, {}, "n2: not members yet. Nothing was restarted; use the playbook build first"),
+        ({"joining": ["n2"]}, {"holdfast_service": "bao", "hosts": OTHERS}, "let them join first"),
+        ({"unsealing": ["n2"]}, {}, ""),
+        (
+            {"unsealing": ["n2"]},
+            {"holdfast_service": "bao", "hosts": OTHERS},
+            "start bao there and unseal the server first",
+        ),
+        ({"unsealing": ["n2"]}, {"holdfast_service": "bao", "hosts": OTHERS, "holdfast_leave_sealed": "yes"}, ""),
+        (
+            {"restarting": ["n2"], "seal_errors": {"n2": "403"}},
+            {},
+            "n2: the seal does not work, so a restart would leave the server sealed",
+        ),
+        ({"restarting": ["n2"], "seal_errors": {"n2": "403"}}, {"holdfast_force": "yes"}, ""),
+        ({}, {"holdfast_service": "bao", "hosts": {"n1": UNIT, "n2": {}}}, "n2: the service bao cannot be inspected"),
+    ],
+)
+def test_restart_prerequisites_are_checked(judged: ModuleResult, given: dict[str, t.Any], text: str) -> None:
+    def restart() -> ModuleResult:
+        return build.rolling_restart(plan("rolling_restart", **given), Servers(raft_preflight={**JUDGED, **judged}), {})
+
+    if not text:
+        assert restart()["restart_tasks"] == ("restart_service" if "holdfast_service" in given else "restart")
+        return
+    with pytest.raises(RaftError, match=text):
+        restart()
+
+
+def test_the_restart_lock_covers_the_start_of_a_reboot() -> None:
+    found = build.rolling_restart(plan("rolling_restart", holdfast_reboot="yes"), Servers(raft_preflight=JUDGED), {})
+    assert (found["restart_tasks"], found["turn"]["seconds"]) == ("restart", 60)
+
+
+@pytest.mark.parametrize(
+    ("there", "given", "leaving", "wiped"),
+    [
+        (("n1", "n2", "n3"), {"holdfast_remove": "n3"}, ["n3"], ["n3"]),
+        (("n1", "n2", "n3"), {"holdfast_remove": "n3", "holdfast_wipe": "no"}, ["n3"], []),
+        (("n1", "n2", "n3", "n4"), {}, ["n4"], []),
+        (("n1", "n2", "n3", "n4"), {"holdfast_remove": "n3"}, ["n3"], ["n3"]),
+        (("n1", "n2", "n3"), {"holdfast_remove": "n2, n3", "holdfast_confirm": "holdfast"}, ["n2", "n3"], ["n2", "n3"]),
+    ],
+)
+def test_shrink_selects_the_servers_to_remove_and_wipe(
+    there: tuple[str, ...], given: dict[str, t.Any], leaving: list[str], wiped: list[str]
+) -> None:
+    found = shrink.shrink(plan("shrink", **given), Servers(raft_info=members(*there)), {})
+    assert (found["leaving"], found["wiped"], found["asked"]) == (leaving, wiped, URLS)
+    assert all("/var/lib/holdfast/default" in found["left_behind"][host] for host in wiped)
+
+
+@pytest.mark.parametrize(
+    ("noted", "known", "keeps"),
+    [("https://n1:8200", False, False), ("https://m1:8200", False, True), ("", False, True), ("", True, False)],
+    ids=["noted", "of another cluster", "unknown", "tried"],
+)
+def test_clean_keeps_keys_that_belong_to_another_cluster(
+    tmp_path: pathlib.Path, noted: str, known: bool, keeps: bool
+) -> None:
+    shares = tmp_path / "init.json"
+    shares.touch()
+    if noted:
+        record_owners(shares, noted)
+    (tmp_path / "ca.pem").touch()
+    given = {
+        "holdfast_shares_file": str(shares),
+        "holdfast_ca_cert": str(tmp_path / "ca.pem"),
+        "holdfast_home": str(tmp_path),
+    }
+    run_module = Servers(
+        raft_info=[members("n1") if known else {}, {"nodes": []}] if noted != "https://n1:8200" else {"nodes": []}
+    )
+    found = clean.clean(plan("clean", **given), run_module, {"all_hosts": ["n1", "n2", "n3"]})
+    assert found["keeps"] == keeps
+    left = clean.list_controller_files(plan("clean", **given), run_module, found)
+    assert (str(shares) in left.get("files", ())) == (not keeps)
+    assert ("They were left there" in left.get("kept", "")) == keeps
+
+
+def test_only_the_playbooks_own_snapshots_are_pruned(tmp_path: pathlib.Path) -> None:
+    names = ["a-12345678-20260101T000000Z.snap", "a-12345678-20260102T000000Z.snap", "a-12345678-20260103T000000Z.snap"]
+    for name in (*names, "a-87654321-20250101T000000Z.snap", "a-12345678-20250101T000000Z.dump", "mine.snap"):
+        (tmp_path / name).touch()
+    named = plan("snapshot", holdfast_cluster_name="a", holdfast_snapshot_dir=str(tmp_path), holdfast_snapshot_keep="1")
+    found = snapshot.snapshot(named, Servers(raft_info={"nodes": [{"cluster_id": "12345678-90ab"}]}), {})
+    assert found["snapshot_file"].startswith(f"{tmp_path}/a-12345678-2")
+    assert snapshot.report_snapshot(named, Servers(), found)["surplus"] == [str(tmp_path / name) for name in names[:2]]
+    silent = snapshot.snapshot(named, Servers(raft_info={"failed": True}), {})
+    assert silent["older"]["keep"] == 0, "whose they are is not known"
+
+
+@pytest.mark.parametrize(
+    ("given", "answers", "kept", "own"),
+    [
+        ({}, [members("n1")], False, False),
+        ({"holdfast_token": "s.a"}, [members("n1")], False, True),
+        ({"holdfast_token": "s.a"}, [{**members(), "token_known": False}, members("n1")], True, False),
+        # A policy's denial is not bypassed with another token.
+        ({"holdfast_token": "s.a"}, [{**members(), "token_known": True}], False, False),
+        ({"holdfast_token": "s.a"}, [{"failed": True}], False, False),
+    ],
+)
+def test_a_restore_selects_the_token_to_continue_with(
+    given: dict[str, t.Any], answers: list[ModuleResult], kept: bool, own: bool
+) -> None:
+    found = restore.restore(plan("restore", **given), Servers(raft_info=list(answers)), {})
+    assert (found["kept_token"], found["own_token"]) == (kept, own)
+    assert found["api"]["token_file"].endswith("init.json") == (kept or not given)
+    after = restore.restore(plan("restore"), Servers(raft_info=members()), found)
+    assert after["lost_token"] == found["has_token"]
+
+
+def test_the_seal_key_is_generated_once(tmp_path: pathlib.Path) -> None:
+    wish = {"holdfast_secrets_dir": str(tmp_path), "holdfast_seal": {"static": {}}}
+    new, there = Servers(raft_preflight=JUDGED), Servers(raft_preflight={**JUDGED, "automatic": True})
+    assert build.build(plan(**wish), new, {})["seal_key_due"], "also where the servers had shares until now"
+    with pytest.raises(
+        RaftError, match=r"seal\.key is not on this controller, .* Copy it from the controller that built the cluster"
+    ):
+        build.build(plan(**wish), there, {})
+    assert build.build(plan(**wish), Servers(raft_preflight={**JUDGED, "automatic": True, "seal_type": "transit"}), {})[
+        "seal_key_due"
+    ]
+    path = str(tmp_path / "seal.key")
+    assert generate_seal_key(False, path)
+    key = seal_key_from_file(path)
+    for check_mode, force, is_kept in ((False, False, True), (True, True, True), (False, True, False)):
+        generate_seal_key(check_mode, path, force=force)
+        assert (seal_key_from_file(path) == key) == is_kept
+    assert not build.build(plan(**wish), new, {})["seal_key_due"]
+    assert not build.build(plan(**wish), there, {})["seal_key_due"]
+    for other in ({}, {"static": {"current_key": "k"}}, {"awskms": {}}):
+        assert plan(holdfast_seal=other).seal_key == ""
+
+
+@pytest.mark.parametrize(
+    ("server", "given", "initialized", "audited"),
+    [
+        ("Vault 2.0.1", {}, False, True),
+        ("OpenBao 2.6.2", {}, True, False),  # Its configuration declares the device.
+        ("Vault 2.0.1", {"holdfast_audit": []}, True, False),
+        ("Vault 2.0.1", {"check_mode": True}, False, False),  # No server is running.
+        ("Vault 2.0.1", {"holdfast_leave_sealed": "yes"}, False, False),
+    ],
+)
+def test_audit_devices_are_enabled_through_the_api_only_where_needed(
+    server: str, given: dict[str, t.Any], initialized: bool, audited: bool
+) -> None:
+    seen = {"n1": {"_holdfast_node_seen": {"server": server}}}
+    wish = plan(**{"holdfast_audit": [{"type": "file"}], "hosts": seen, **given})
+    assert build.build(wish, Servers(raft_preflight={**JUDGED, "initialized": initialized}), {})["audited"] is audited
+
+
+@pytest.mark.parametrize(
+    ("result", "resumed", "name"),
+    [
+        ({"backup_file": "/s/before-restore-1.snap"}, False, r"before-restore-1\.snap"),
+        ({"backup_file": "/s/before-restore-1.snap"}, True, r"before-restore-\d{8}T\d{6}Z"),
+        ({"backup_file": None}, False, r"before-restore-\d{8}T\d{6}Z"),
+    ],
+)
+def test_replaced_keys_are_named_after_the_backup_that_they_open(
+    result: dict[str, t.Any], resumed: bool, name: str
+) -> None:
+    found = restore.report_restore(plan("restore", result=result), Servers(), {"resumed": resumed})
+    assert re.fullmatch(rf".*/old-keys/{name}\.keys\.json", found["old_keys_file"])
+
+
+def test_check_mode_saves_no_backup_in_a_directory_that_it_did_not_create(tmp_path: pathlib.Path) -> None:
+    directory = tmp_path / "snapshots"
+
+    def planned(check_mode: bool) -> tuple[list[str], bool]:
+        run = plan("restore", holdfast_snapshot_dir=str(directory), check_mode=check_mode)
+        found = restore.restore(run, Servers(raft_info=members("n1")), {})
+        return found["directories"], found["backup"]
+
+    assert planned(check_mode=False) == ([str(directory)], True)
+    assert planned(check_mode=True) == ([str(directory)], False)
+    directory.mkdir()
+    assert planned(check_mode=True) == ([str(directory)], True)
+
+
+@pytest.mark.parametrize(
+    ("value", "disabled"), [(True, True), ("True", True), (1, True), ("t", True), (False, False), (None, False)]
+)
+def test_the_plan_reads_a_disabled_seal_as_the_servers_do(value: t.Any, disabled: bool) -> None:
+    assert plan(holdfast_seal={"transit": {"disabled": value}}).described()["leaves_a_seal"] is disabled
+
+
+@pytest.mark.parametrize(
+    ("result", "said"),
+    [
+        ({"index": 7, "size": 90}, "/s/a: index 7, 90 bytes of state"),
+        ({"entries": 4}, "/s/a: 4 entries"),
+        ({"changed": True}, ""),
+    ],
+    ids=["snapshot", "dump", "check mode"],
+)
+def test_a_saved_file_is_described(result: dict[str, t.Any], said: str) -> None:
+    earlier = {"snapshot_file": "/s/a", "older": {"stem": "/s/prod", "ending": "snap", "keep": 0}}
+    assert snapshot.report_snapshot(plan("snapshot", result=result), Servers(), earlier) == {
+        "summary": said,
+        "surplus": [],
+    }
+
+
+@pytest.mark.parametrize(
+    ("files", "advice"),
+    [(["/a", "/b"], "their encrypted share: /a, /b."), ([], "one of the unseal keys in /home/ada/prod/secrets/")],
+)
+def test_key_holders_are_told_where_their_keys_are(files: list[str], advice: str) -> None:
+    earlier = {"first": URLS[0], "new_cluster": {"secret_threshold": 3}}
+    said = build.instruct_key_holders(plan(result={"share_files": files}), Servers(), earlier)["summary"]
+    assert f"{URLS[0]} is sealed: 0 of 3 shares. Give each key holder {advice}" in said
+
+
+def test_a_rekey_says_where_the_keys_are_even_if_it_cannot_prove_them() -> None:
+    def unreachable(*_module: str, **_options: t.Any) -> ModuleResult:
+        raise RaftError("no CA")
+
+    found = rekey.prove_keys(plan("rekey", result={"former_shares_file": "/old.json"}), unreachable, {"rotating": []})
+    assert "The old ones are in /old.json" in found["summary"][0]
+    assert found["key_fault"] == "no CA"
+
+
+@pytest.mark.parametrize(
+    ("given", "description", "timeout"),
+    [
+        ({"awx_job_id": 7}, "job 7 of AWX", 120),
+        ({"_hf_user": "ada", "holdfast_wait_timeout": 5}, "a playbook of ada on ", 40),
+    ],
+)
+def test_the_restart_lock_names_the_run_and_outlasts_another_run(
+    given: dict[str, t.Any], description: str, timeout: int
+) -> None:
+    turn = build.build(plan(**given), Servers(raft_preflight=JUDGED), {})["turn"]
+    assert turn["description"].startswith(description)
+    assert turn["timeout"] == timeout
+
+
+@pytest.mark.parametrize(
+    ("given", "shares_file"), [({}, "/home/ada/prod/secrets/init.json"), ({"holdfast_leave_sealed": True}, "")]
+)
+def test_joining_servers_get_no_keys_if_the_key_holders_unseal(given: dict[str, t.Any], shares_file: str) -> None:
+    assert build.build(plan(**given), Servers(raft_preflight=JUDGED), {})["join_keys"]["shares_file"] == shares_file
+
+
+@pytest.mark.parametrize(
+    ("content", "given", "tried"),
+    [
+        ("{}", {}, True),
+        ("{}", {"holdfast_token": "s.x"}, True),
+        ("{}", {"holdfast_shares_command": "pass"}, False),
+        ("-----BEGIN PGP MESSAGE-----\n", {}, False),
+    ],
+)
+def test_status_tries_only_keys_that_need_no_prompt(
+    tmp_path: pathlib.Path, content: str, given: dict[str, str], tried: bool
+) -> None:
+    path = tmp_path / "init.json"
+    path.write_text(content)
+    assert status._keys_without_prompt(plan("status", holdfast_shares_file=str(path), **given)).shares == (
+        str(path) if tried else ""
+    )
+
+
+def test_shrink_removes_nothing_if_two_hosts_are_the_same_member() -> None:
+    run = plan("shrink", hosts={**HOSTS, "old": {"holdfast_node_id": "n3"}}, groups={"holdfast_retired": ["old"]})
+    assert shrink.all_hosts(run, Servers(), {}) == {"all_hosts": [*HOSTS, "old"]}
+    with pytest.raises(RaftError, match=r"old and n3 of the inventory are the same member\. Nothing was removed"):
+        shrink.shrink(run, Servers(raft_info=members(*HOSTS)), {})
+
+
+@pytest.mark.parametrize(
+    ("there", "given", "warnings"),
+    [
+        (("n1", "n2", "n3"), {"holdfast_remove": "n3"}, []),
+        (("n1", "n2"), {"holdfast_remove": "n2", "hosts": {"n1": {}, "n2": {}}}, []),
+        (
+            ("n1", "n2", "n3"),
+            {"holdfast_remove": "n3", "holdfast_wipe": False},
+            ["n3 leaves the cluster, but holdfast_wipe is false"],
+        ),
+        (("n1", "n2", "n3", "n4"), {}, ["n4 (n4:8201) leaves the cluster but is not in the inventory"]),
+    ],
+)
+def test_shrink_warns_about_data_that_stays(
+    there: tuple[str, ...], given: dict[str, t.Any], warnings: list[str]
+) -> None:
+    found = shrink.shrink(plan("shrink", **given), Servers(raft_info=members(*there)), {})
+    assert [warning.partition(", so ")[0] for warning in found["removal_warnings"]] == [
+        f"WARNING: {text}" for text in warnings
+    ]
+    assert bool(found["still_listed"]) == ("holdfast_remove" in given)
+
+
+@pytest.mark.parametrize(
+    ("given", "warns"),
+    [({}, True), ({"holdfast_service": "bao"}, False), ({"holdfast_service": "bao", "holdfast_wipe": False}, True)],
+)
+def test_shrink_warns_about_a_removed_server_that_keeps_answering(given: dict[str, t.Any], warns: bool) -> None:
+    info = {**members(*HOSTS), "nodes": [{"url": URLS[2], "reachable": True, "sealed": False, "product": "OpenBao"}]}
+    found = shrink.shrink(plan("shrink", holdfast_remove="n3", **given), Servers(raft_info=info), {})
+    assert any("goes on answering" in warning for warning in found["removal_warnings"]) is warns
+
+
+@pytest.mark.parametrize(
+    ("given", "inspecting"),
+    [
+        ({}, ["n1", "n2", "n3"]),
+        ({"holdfast_remove": "n1"}, ["n2", "n3"]),
+        ({"holdfast_drill_host": "n2"}, ["n2"]),
+        ({"holdfast_leave_sealed": True, "holdfast_restore_shares_file": "/keys"}, ["n1", "n2", "n3"]),
+    ],
+)
+def test_the_hosts_that_may_run_a_drill(given: dict[str, t.Any], inspecting: list[str]) -> None:
+    assert drill.read_drill(plan("drill", **given), Servers(), {}) == {"no_drill": "", "inspecting": inspecting}
+
+
+@pytest.mark.parametrize("given", [{"holdfast_storage": "postgresql"}, {"holdfast_leave_sealed": True}])
+def test_an_impossible_drill_fails_except_in_a_workflow(given: dict[str, t.Any]) -> None:
+    with pytest.raises(RaftError, match="No drill is possible"):
+        drill.read_drill(plan("drill", **given), Servers(), {})
+    assert drill.read_drill(plan("drill", holdfast_result_snapshot="/a.snap", **given), Servers(), {})["no_drill"]
+
+
+def drilled(failing: str = "", third_id: str = "a", **given: t.Any) -> ModuleResult:
+    """Plan a drill on a cluster in which n1 leads, n2 is down and n3 is a standby.
+
+    The hosts in `failing` allow no login.
+    """
+    hosts = {host: {"_hf_host": {"error": "no login"} if host in failing else {}, **given} for host in HOSTS}
+    nodes = [
+        {"is_leader": True, "reachable": True, "cluster_id": "a"},
+        {"is_leader": False, "reachable": False, "cluster_id": ""},
+        {"is_leader": False, "reachable": True, "cluster_id": third_id},
+    ]
+    return dict(
+        drill.plan_drill(
+            plan("drill", hosts=hosts, **given), Servers(raft_info={"nodes": nodes}), {"inspecting": list(HOSTS)}
+        )
+    )
+
+
+def test_a_drill_spares_the_leader_and_does_not_guess_the_cluster() -> None:
+    assert [drilled(failing)["drilling"] for failing in ("", "n3", "n2 n3")] == ["n3", "n2", "n1"]
+    assert [drilled(third_id=identity)["drill"]["cluster_id"] for identity in "ab"] == ["a", ""]
+    with pytest.raises(RaftError, match="no host can run the drill: n1: no login"):
+        drilled("n1 n2 n3")
+
+
+SCHEDULED = {"holdfast_snapshot_schedule": {"to": "/backups"}}
+
+
+@pytest.mark.parametrize(
+    ("given", "options"),
+    [
+        (
+            {},
+            {"path": "/home/ada/prod/snapshots", "shares_file": "/home/ada/prod/secrets/init.json", "package": "auto"},
+        ),
+        (SCHEDULED, {"path": ""}),
+        ({**SCHEDULED, "holdfast_snapshot_file": "/a.snap"}, {"path": "/a.snap"}),
+        ({"holdfast_result_snapshot": "/a.snap"}, {"path": "/a.snap"}),
+        (
+            {"holdfast_result_snapshot": "/a.snap", "holdfast_drill_from": "b"},
+            {"path": "/home/ada/prod/snapshots", "snapshot": "b"},
+        ),
+        ({"holdfast_shares_command": "pass"}, {"shares_file": "", "shares_command": ["pass"]}),
+        (
+            {"holdfast_shares_command": "pass", "holdfast_restore_shares_file": "/keys"},
+            {"shares_file": "/keys", "shares_command": []},
+        ),
+        ({"holdfast_service": "bao"}, {"package": ""}),
+        ({"holdfast_extras": ["aws"]}, {"extras": ["aws"]}),
+        (
+            {"holdfast_extras": ["aws"], "holdfast_node_extras": ["gcp"], "holdfast_pgp_keys": ["/a"]},
+            {"extras": ["gcp", "pgp"]},
+        ),
+        ({"holdfast_release": "/bao.zip"}, {"package": "/bao.zip"}),
+    ],
+)
+def test_the_snapshot_keys_and_version_of_a_drill(given: dict[str, t.Any], options: dict[str, t.Any]) -> None:
+    found = drilled(**given)["drill"]
+    assert {name: found[name] for name in options} == options
+
+
+def test_a_retired_host_that_is_still_in_the_group_is_not_wiped() -> None:
+    run = plan("shrink", groups={"holdfast": list(HOSTS), "holdfast_retired": ["n3"]})
+    found = shrink.shrink(run, Servers(raft_info=members(*HOSTS)), {})
+    assert (found["leaving"], found["wiped"]) == ([], [])
+
+
+@pytest.mark.parametrize(
+    ("given", "file", "keep", "can_save"),
+    [
+        ({}, r"/home/ada/prod/snapshots/holdfast-12345678-\w+\.snap", 0, True),
+        ({"holdfast_storage": "postgresql"}, r".*/holdfast-12345678-\w+\.dump", 0, True),
+        ({"holdfast_snapshot_file": "/a.snap", "holdfast_snapshot_keep": 2}, r"/a\.snap", 2, True),
+        ({"holdfast_snapshot_file": "/a.snap", "check_mode": True}, r"/a\.snap", 0, True),
+        ({"check_mode": True}, r".*\.snap", 0, False),
+    ],
+)
+def test_where_a_snapshot_is_saved(given: dict[str, t.Any], file: str, keep: int, can_save: bool) -> None:
+    servers = Servers(raft_info={"nodes": [{"cluster_id": ""}, {"cluster_id": "12345678-90ab"}]})
+    found = snapshot.snapshot(plan("snapshot", **given), servers, {})
+    assert re.fullmatch(file, found["snapshot_file"])
+    assert (found["older"]["keep"], found["can_save"]) == (keep, can_save)
+
+
+@pytest.mark.parametrize("keep", [-1, 0, 1, 2])
+def test_a_snapshot_from_the_future_does_not_displace_the_new_one(tmp_path: pathlib.Path, keep: int) -> None:
+    old, _new, _future = files = [tmp_path / f"prod-{year}0101T000000Z.snap" for year in (2020, 2021, 2999)]
+    for file in files:
+        file.touch()
+    earlier = {"older": {"stem": f"{tmp_path}/prod", "ending": "snap", "keep": keep}}
+    surplus = snapshot.report_snapshot(plan("snapshot"), Servers(), earlier)["surplus"]
+    assert surplus == ([str(old)] if keep == 1 else [])
+
+
+@pytest.mark.parametrize("name", ["secrets/init.json", "secrets/seal.key", "pki/ca.key", "pki/n1.pem"])
+def test_a_snapshot_never_replaces_the_clusters_keys(tmp_path, name):
+    path = tmp_path / name
+    path.parent.mkdir()
+    path.touch()
+    variables = {"holdfast_home": str(tmp_path), "holdfast_seal": {"static": {}}, "holdfast_force": True}
+    with pytest.raises(RaftError, match="is a key, token or certificate file of this cluster"):
+        step("snapshot", "plan")(plan("snapshot", holdfast_snapshot_file=str(path), **variables), None, {})
+
+
+@pytest.mark.parametrize(
+    ("member_ids", "variables", "error"),
+    [
+        ((), {}, "The membership cannot be read: nobody leads"),
+        ((), {"holdfast_confirm": "holdfast"}, "The membership cannot be read"),
+        (HOSTS, {}, "only n1 would be left, so that one lost disk"),
+        (HOSTS, {"holdfast_confirm": "other"}, "only n1 would be left"),
+        (HOSTS, {"holdfast_wipe": False}, "only n1 would be left"),
+        (("n1", "n2", "x"), {"holdfast_confirm": "holdfast"}, "it is not known whether n3"),
+    ],
+)
+def test_unsafe_removals_are_refused(member_ids, variables, error):
+    for overrides in ({}, OVERRIDES):
+        run = plan("shrink", holdfast_remove="n2 n3", **variables, **overrides)
+        with expecting(error):
+            shrink.shrink(run, Servers(raft_info=members(*member_ids)), {})
+
+
+@pytest.mark.parametrize(
+    ("server", "variables", "error"),
+    [
+        ({"initialized": False}, {}, ""),
+        ({}, {}, "n3:8200: an initialised server still responds"),
+        ({"sealed": True}, {}, "still responds"),
+        ({"url": "https://other-group:8200"}, {}, "still responds"),
+        ({}, OVERRIDES, "still responds"),
+        ({}, {"check_mode": True}, ""),
+    ],
+)
+def test_keys_that_a_server_still_needs_are_kept(tmp_path, server, variables, error):
+    record_owners(tmp_path / "secrets/init.json", URLS[0], "https://other-group:8200")
+    node = {"url": URLS[2], "initialized": True, "sealed": False, **server}
+
+    def run_module(_module, url, **_options):
+        return {"nodes": [node] if node["url"] in url else []}
+
+    run = plan("clean", holdfast_home=str(tmp_path), **variables)
+    with expecting(error):
+        clean.list_controller_files(run, run_module, clean.clean(run, run_module, {"all_hosts": list(HOSTS)}))
+
+
+def deleted_files(**variables):
+    earlier = {"key_user_urls": URLS, "keeps": False}
+    return clean.list_controller_files(plan("clean", **variables), Servers(raft_info={"nodes": []}), earlier)["files"]
+
+
+@pytest.mark.parametrize(("file", "stays"), [("log/m1/a", False), ("run/m1/state.json", True), ("lib/m1/raft", True)])
+def test_a_state_directory_stays_while_other_servers_use_it(tmp_path, file, stays):
+    (tmp_path / file).parent.mkdir(parents=True)
+    (tmp_path / file).touch()
+    assert (str(tmp_path) not in deleted_files(holdfast_state_dir=str(tmp_path))) == stays
+
+
+@pytest.mark.parametrize(
+    ("name", "owners", "stays"), [("own.json", [], True), ("own.json", URLS, False), ("secrets/init.json", [], False)]
+)
+def test_a_key_file_from_before_an_adoption_stays(tmp_path, name, owners, stays):
+    path = tmp_path / name
+    record_owners(path, *owners)
+    path.touch()
+    adopted = {"n1": {"holdfast_node_storage_path": "/opt/vault"}}
+    files = deleted_files(hosts=adopted, holdfast_home=str(tmp_path), holdfast_shares_file=str(path))
+    assert (str(path) not in files) == stays
