@@ -15,30 +15,15 @@ from __future__ import annotations
 
 from ansible.plugins.action.normal import ActionModule as NormalAction
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions import forecast
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.controller import (
-    Templated,
-    Values,
-    use_controller,
-    with_api_defaults,
-)
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.progress import showing_meters
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.proxy.action import (
-    routes_despite_become,
-    uses_proxy,
-)
-from ansible_collections.holdfast.raft.plugins.plugin_utils._ansible.vault_files import (
-    can_serve_cipher,
-    serve_cipher,
-    with_decrypted_files,
-)
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.migrate import converter
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.values import RunVariables
-from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.api import (
-    add_needed_policies,
-    moves_to_controller,
-)
+from ..module_utils._base.errors import RaftError
+from ..plugin_utils._actions import forecast
+from ..plugin_utils._actions.controller import Templated, Values, use_controller, with_api_defaults
+from ..plugin_utils._actions.progress import showing_meters
+from ..plugin_utils._actions.proxy.action import routes_despite_become, uses_proxy
+from ..plugin_utils._ansible.vault_files import can_serve_cipher, serve_cipher, with_decrypted_files
+from ..plugin_utils._features.migrate import converter
+from ..plugin_utils._plan.inventory.values import RunVariables
+from ..plugin_utils._playbooks.api import add_needed_policies, moves_to_controller
 
 
 class ActionModule(NormalAction):  # type: ignore[misc]

@@ -12,39 +12,21 @@ import typing as t
 from ansible.errors import AnsibleError
 from ansible.plugins.action import ActionBase
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.modules.cluster_plan import SPEC
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.controller import (
-    Templated,
-    Values,
-    run_module,
-    use_controller,
-    with_api_defaults,
-)
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.proxy.action import uses_proxy
-from ansible_collections.holdfast.raft.plugins.plugin_utils._ansible.forked import preload
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import installed
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.generated import GeneratedFiles
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.local import (
-    HostsWithLocalDefaults,
-    WithLocalDefaults,
-    without_role_defaults,
-)
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.values import RunVariables
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.policies import with_needed_policies
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import PlanResult, with_released_keys
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.task_variables import TaskVariables
-from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.declarations import (
-    find_playbook,
-    variables_of_run,
-)
-from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.runner import (
-    is_first_step,
-    returns_plan,
-    run_step,
-    take_lock,
-)
+from ..module_utils._base.errors import RaftError
+from ..modules.cluster_plan import SPEC
+from ..plugin_utils._actions.controller import Templated, Values, run_module, use_controller, with_api_defaults
+from ..plugin_utils._actions.proxy.action import uses_proxy
+from ..plugin_utils._ansible.forked import preload
+from ..plugin_utils._plan import installed
+from ..plugin_utils._plan.inventory.generated import GeneratedFiles
+from ..plugin_utils._plan.inventory.local import HostsWithLocalDefaults, WithLocalDefaults, without_role_defaults
+from ..plugin_utils._plan.inventory.values import RunVariables
+from ..plugin_utils._plan.plan import Plan
+from ..plugin_utils._plan.policies import with_needed_policies
+from ..plugin_utils._plan.result import PlanResult, with_released_keys
+from ..plugin_utils._plan.task_variables import TaskVariables
+from ..plugin_utils._playbooks.declarations import find_playbook, variables_of_run
+from ..plugin_utils._playbooks.runner import is_first_step, returns_plan, run_step, take_lock
 
 # Every playbook begins with this plugin, which Ansible imports before it starts any worker. These modules run for each
 # server.

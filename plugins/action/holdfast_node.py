@@ -11,23 +11,14 @@ import os
 
 from ansible.plugins.action import ActionBase
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.modules.holdfast_node import SPEC
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.controller import (
-    Values,
-    is_controller,
-    run_module,
-    use_controller,
-)
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.packages import (
-    check_offered,
-    install_package,
-    package_offered,
-)
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.proxy.action import serving_routes
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.release import installations
-from ansible_collections.holdfast.raft.plugins.plugin_utils._ansible.forked import fork_modules
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers.role.node import NodeTask
+from ..module_utils._base.errors import RaftError
+from ..modules.holdfast_node import SPEC
+from ..plugin_utils._actions.controller import Values, is_controller, run_module, use_controller
+from ..plugin_utils._actions.packages import check_offered, install_package, package_offered
+from ..plugin_utils._actions.proxy.action import serving_routes
+from ..plugin_utils._actions.release import installations
+from ..plugin_utils._ansible.forked import fork_modules
+from ..plugin_utils._features.servers.role.node import NodeTask
 
 MODULE = "holdfast.raft.holdfast_node"
 

@@ -10,8 +10,8 @@ import typing as t
 
 from ansible.plugins.action.normal import ActionModule as NormalAction
 
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.proxy.action import uses_proxy
-from ansible_collections.holdfast.raft.plugins.plugin_utils._ansible.vault_files import serve_cipher
+from ..plugin_utils._actions.proxy.action import uses_proxy
+from ..plugin_utils._ansible.vault_files import serve_cipher
 
 
 class ActionModule(NormalAction):  # type: ignore[misc]

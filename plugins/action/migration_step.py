@@ -10,15 +10,15 @@ import copy
 import functools
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.action.cluster_plan import ActionModule as PlanAction
-from ansible_collections.holdfast.raft.plugins.modules.migration_step import SPEC
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.controller import Values, run_module
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.progress import showing_meters
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.drill.sandbox_host import SandboxHost
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.migrate import action as migration
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.migrate.clusters import Clusters
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import PlanResult
+from ..modules.migration_step import SPEC
+from ..plugin_utils._actions.controller import Values, run_module
+from ..plugin_utils._actions.progress import showing_meters
+from ..plugin_utils._features.drill.sandbox_host import SandboxHost
+from ..plugin_utils._features.migrate import action as migration
+from ..plugin_utils._features.migrate.clusters import Clusters
+from ..plugin_utils._plan.plan import Plan
+from ..plugin_utils._plan.result import PlanResult
+from .cluster_plan import ActionModule as PlanAction
 
 
 class ActionModule(PlanAction):

@@ -8,13 +8,13 @@ from __future__ import annotations
 
 from ansible.plugins.action import ActionBase
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import KeyStoreError
-from ansible_collections.holdfast.raft.plugins.modules.on_controller import SPEC
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.controller import Values, use_controller
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.key_files import KEY_OPERATIONS
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.proxy.action import uses_proxy
-from ansible_collections.holdfast.raft.plugins.plugin_utils._ansible.forked import fork_modules
-from ansible_collections.holdfast.raft.plugins.plugin_utils._ansible.vault_files import serve_cipher
+from ..module_utils._base.errors import KeyStoreError
+from ..modules.on_controller import SPEC
+from ..plugin_utils._actions.controller import Values, use_controller
+from ..plugin_utils._actions.key_files import KEY_OPERATIONS
+from ..plugin_utils._actions.proxy.action import uses_proxy
+from ..plugin_utils._ansible.forked import fork_modules
+from ..plugin_utils._ansible.vault_files import serve_cipher
 
 MODULES = {"command": "ansible.builtin.command", "file": "ansible.builtin.file", "pki": "holdfast.raft.holdfast_pki"}
 

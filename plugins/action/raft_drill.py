@@ -10,11 +10,11 @@ import functools
 
 from ansible.plugins.action import ActionBase
 
-from ansible_collections.holdfast.raft.plugins.modules.raft_drill import SPEC
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.controller import Templated, Values
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.drill.action import run_drill
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.drill.sandbox_host import SandboxHost
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.values import RunVariables
+from ..modules.raft_drill import SPEC
+from ..plugin_utils._actions.controller import Templated, Values
+from ..plugin_utils._features.drill.action import run_drill
+from ..plugin_utils._features.drill.sandbox_host import SandboxHost
+from ..plugin_utils._plan.inventory.values import RunVariables
 
 
 class ActionModule(ActionBase):  # type: ignore[misc]

@@ -9,10 +9,10 @@ from __future__ import annotations
 from ansible.errors import AnsibleError
 from ansible.plugins.action import ActionBase
 
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.controller import Values, is_controller
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.host_python import explain_old_python
-from ansible_collections.holdfast.raft.plugins.plugin_utils._ansible.forked import fork_modules
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status.host_info import without_failure
+from ..plugin_utils._actions.controller import Values, is_controller
+from ..plugin_utils._actions.host_python import explain_old_python
+from ..plugin_utils._ansible.forked import fork_modules
+from ..plugin_utils._features.status.host_info import without_failure
 
 
 class ActionModule(ActionBase):  # type: ignore[misc]

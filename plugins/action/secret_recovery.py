@@ -16,29 +16,18 @@ import typing as t
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
 from ansible.plugins.action import ActionBase
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import Forbidden, RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster import module_base
-from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_secrets.live import LiveCluster
-from ansible_collections.holdfast.raft.plugins.modules.secret_recovery import SPEC
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.controller import (
-    Templated,
-    Values,
-    with_api_defaults,
-)
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.progress import showing_meters
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.proxy.action import uses_proxy
-from ansible_collections.holdfast.raft.plugins.plugin_utils._ansible import vault_files
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.drill.sandbox_host import SandboxHost
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.recover_secrets.action import (
-    RecoveryTask,
-    search_inputs,
-)
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.recover_secrets.snapshot_search import (
-    Opener,
-    Snapshot,
-    search,
-)
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.values import RunVariables
+from ..module_utils._base.errors import Forbidden, RaftError
+from ..module_utils._cluster import module_base
+from ..module_utils._features.recover_secrets.live import LiveCluster
+from ..modules.secret_recovery import SPEC
+from ..plugin_utils._actions.controller import Templated, Values, with_api_defaults
+from ..plugin_utils._actions.progress import showing_meters
+from ..plugin_utils._actions.proxy.action import uses_proxy
+from ..plugin_utils._ansible import vault_files
+from ..plugin_utils._features.drill.sandbox_host import SandboxHost
+from ..plugin_utils._features.recover_secrets.action import RecoveryTask, search_inputs
+from ..plugin_utils._features.recover_secrets.snapshot_search import Opener, Snapshot, search
+from ..plugin_utils._plan.inventory.values import RunVariables
 
 MAX_SNAPSHOTS = 24
 

@@ -12,13 +12,13 @@ import time
 
 from ansible.plugins.action import ActionBase
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup.schedule import Schedule
-from ansible_collections.holdfast.raft.plugins.modules.snapshot_fetch import SPEC
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.controller import Values
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.host_python import explain_old_python
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.packages import install_package
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.restore.snapshot_fetch import fetch_snapshot
+from ..module_utils._base.errors import RaftError
+from ..module_utils._cluster.backup.schedule import Schedule
+from ..modules.snapshot_fetch import SPEC
+from ..plugin_utils._actions.controller import Values
+from ..plugin_utils._actions.host_python import explain_old_python
+from ..plugin_utils._actions.packages import install_package
+from ..plugin_utils._features.restore.snapshot_fetch import fetch_snapshot
 
 
 class ActionModule(ActionBase):  # type: ignore[misc]

@@ -13,18 +13,13 @@ import typing as t
 
 from ansible.plugins.action import ActionBase
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.modules.snapshot_job import SPEC
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.controller import (
-    Values,
-    run_module,
-    use_controller,
-    with_api_defaults,
-)
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.host_python import explain_old_python
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.packages import install_package
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.proxy.action import uses_proxy
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.snapshot.action import apply_job
+from ..module_utils._base.errors import RaftError
+from ..modules.snapshot_job import SPEC
+from ..plugin_utils._actions.controller import Values, run_module, use_controller, with_api_defaults
+from ..plugin_utils._actions.host_python import explain_old_python
+from ..plugin_utils._actions.packages import install_package
+from ..plugin_utils._actions.proxy.action import uses_proxy
+from ..plugin_utils._features.snapshot.action import apply_job
 
 POLICY = pathlib.Path(__file__).resolve().parents[2] / "playbooks" / "files" / "policies" / "snapshot.hcl"
 

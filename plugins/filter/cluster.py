@@ -9,12 +9,12 @@ from __future__ import annotations
 import dataclasses
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import ephemeral as ephemeral_paths
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.command_line import options
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory import hosts as inventory_hosts
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.hosts import Member
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.local import HostsWithLocalDefaults
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.values import absolute, argv, flag, names
+from ..module_utils._base import ephemeral as ephemeral_paths
+from ..plugin_utils._plan.command_line import options
+from ..plugin_utils._plan.inventory import hosts as inventory_hosts
+from ..plugin_utils._plan.inventory.hosts import Member
+from ..plugin_utils._plan.inventory.local import HostsWithLocalDefaults
+from ..plugin_utils._plan.inventory.values import absolute, argv, flag, names
 
 
 def members(hostvars: t.Mapping[str, t.Any], hosts: t.Sequence[str], playbook: bool = False) -> list[dict[str, t.Any]]:

@@ -125,19 +125,14 @@ from urllib.parse import urlsplit
 from ansible.errors import AnsibleParserError
 from ansible.plugins.inventory import BaseInventoryPlugin, Cacheable, Constructable
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.address import own_api_addresses, shared_addresses
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import Forbidden, RaftError, Unreachable
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import NON_VOTER, ClusterView, role_of
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.key_sources import (
-    describe_missing,
-    from_file,
-    token_in,
-    word,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.session import Cluster, read_nodes
-from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client, Settings
-from ansible_collections.holdfast.raft.plugins.module_utils._http.proxy.url import Proxy
-from ansible_collections.holdfast.raft.plugins.plugin_utils._ansible import vault_files
+from ..module_utils._base.address import own_api_addresses, shared_addresses
+from ..module_utils._base.errors import Forbidden, RaftError, Unreachable
+from ..module_utils._cluster.models import NON_VOTER, ClusterView, role_of
+from ..module_utils._cluster.seal.key_sources import describe_missing, from_file, token_in, word
+from ..module_utils._cluster.session import Cluster, read_nodes
+from ..module_utils._http.client import Client, Settings
+from ..module_utils._http.proxy.url import Proxy
+from ..plugin_utils._ansible import vault_files
 
 Host = t.Dict[str, t.Any]
 ENDINGS = ("holdfast.yml", "holdfast.yaml")

@@ -69,8 +69,8 @@ from ansible.plugins.lookup import LookupBase
 from ansible.release import __version__
 from ansible.utils.display import Display
 
-from ansible_collections.holdfast.raft.plugins.plugin_utils._ansible.bytecode import use_cache
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.lock import hold
+from ..plugin_utils._ansible.bytecode import use_cache
+from ..plugin_utils._plan.lock import hold
 
 RUNTIME = pathlib.Path(__file__).parents[2] / "meta" / "runtime.yml"
 PLAYBOOKS = pathlib.Path(__file__).parents[2] / "playbooks"
@@ -145,9 +145,9 @@ class LookupModule(LookupBase):  # type: ignore[misc]
         use_cache()  # Every playbook begins with this lookup.
         # Imported after the version check, because these modules need features that an old ansible-core lacks.
         # pylint: disable=import-outside-toplevel
-        from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.extra_vars import refusal_of
-        from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.invocation import read_invocation
-        from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.unmanaged import group_of
+        from ..plugin_utils._plan.inventory.extra_vars import refusal_of
+        from ..plugin_utils._plan.inventory.invocation import read_invocation
+        from ..plugin_utils._plan.inventory.unmanaged import group_of
 
         play_variables = variables or {}
         groups: dict[str, list[str]] = play_variables.get("groups") or {}

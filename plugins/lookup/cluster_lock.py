@@ -52,12 +52,12 @@ import typing as t
 from ansible.errors import AnsibleError
 from ansible.plugins.lookup import LookupBase
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.ephemeral import in_execution_environment
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.controller import Templated
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.local import WithLocalDefaults
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.paths import home_of
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.values import RunVariables
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.lock import hold, holder
+from ..module_utils._base.ephemeral import in_execution_environment
+from ..plugin_utils._actions.controller import Templated
+from ..plugin_utils._plan.inventory.local import WithLocalDefaults
+from ..plugin_utils._plan.inventory.paths import home_of
+from ..plugin_utils._plan.inventory.values import RunVariables
+from ..plugin_utils._plan.lock import hold, holder
 
 
 class LookupModule(LookupBase):  # type: ignore[misc]

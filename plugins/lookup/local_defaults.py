@@ -35,8 +35,8 @@ import typing as t
 
 from ansible.plugins.lookup import LookupBase
 
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.controller import Templated
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory import local
+from ..plugin_utils._actions.controller import Templated
+from ..plugin_utils._plan.inventory import local
 
 
 class LookupModule(LookupBase):  # type: ignore[misc]

@@ -95,11 +95,11 @@ from urllib.parse import quote, unquote
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import progress
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import NotFound, RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._base.policy_tokens import tokens
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster import capabilities, module_base
-from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client
+from ..module_utils._base import progress
+from ..module_utils._base.errors import NotFound, RaftError
+from ..module_utils._base.policy_tokens import tokens
+from ..module_utils._cluster import capabilities, module_base
+from ..module_utils._http.client import Client
 
 
 def desired_policies(params: dict[str, t.Any]) -> dict[str, str | None]:

@@ -57,13 +57,13 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._features.adopt import unit
-from ansible_collections.holdfast.raft.plugins.module_utils._features.adopt.old_server import DROP_INS, OldServer
-from ansible_collections.holdfast.raft.plugins.module_utils._features.adopt.variables import variables_of
-from ansible_collections.holdfast.raft.plugins.module_utils._host import config, replaced_unit
-from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import text_of
-from ansible_collections.holdfast.raft.plugins.module_utils._host.service import Systemd, parse_properties
+from ..module_utils._base.errors import RaftError
+from ..module_utils._features.adopt import unit
+from ..module_utils._features.adopt.old_server import DROP_INS, OldServer
+from ..module_utils._features.adopt.variables import variables_of
+from ..module_utils._host import config, replaced_unit
+from ..module_utils._host.facts import text_of
+from ..module_utils._host.service import Systemd, parse_properties
 
 
 def describe(module: AnsibleModule) -> dict[str, t.Any]:

@@ -141,11 +141,11 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster import module_base
-from ansible_collections.holdfast.raft.plugins.module_utils._features.configure import entries, pruning
-from ansible_collections.holdfast.raft.plugins.module_utils._features.configure.change import Change
-from ansible_collections.holdfast.raft.plugins.module_utils._features.configure.namespaces import Namespace
+from ..module_utils._base.errors import RaftError
+from ..module_utils._cluster import module_base
+from ..module_utils._features.configure import entries, pruning
+from ..module_utils._features.configure.change import Change
+from ..module_utils._features.configure.namespaces import Namespace
 
 
 class QuietModule(AnsibleModule):  # type: ignore[misc]

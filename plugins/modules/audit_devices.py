@@ -84,15 +84,10 @@ from urllib.parse import quote
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import progress
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster import capabilities, module_base
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.audit import (
-    SPEC,
-    check_unchanged,
-    devices_in,
-    masked,
-)
+from ..module_utils._base import progress
+from ..module_utils._base.errors import RaftError
+from ..module_utils._cluster import capabilities, module_base
+from ..module_utils._cluster.audit import SPEC, check_unchanged, devices_in, masked
 
 
 def run(module: AnsibleModule) -> dict[str, object]:

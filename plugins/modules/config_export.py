@@ -72,13 +72,13 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import durable
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError, Refused
-from ansible_collections.holdfast.raft.plugins.module_utils._base.text import shortened
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster import module_base
-from ansible_collections.holdfast.raft.plugins.module_utils._features.export_config import document
-from ansible_collections.holdfast.raft.plugins.module_utils._features.export_config.reading import Reading
-from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.reader import Reader
+from ..module_utils._base import durable
+from ..module_utils._base.errors import RaftError, Refused
+from ..module_utils._base.text import shortened
+from ..module_utils._cluster import module_base
+from ..module_utils._features.export_config import document
+from ..module_utils._features.export_config.reading import Reading
+from ..module_utils._features.migrate.reader import Reader
 
 MAX_LISTED_PATHS = 5
 

@@ -84,9 +84,9 @@ stale:
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import progress
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._host.network import rules
+from ..module_utils._base import progress
+from ..module_utils._base.errors import RaftError
+from ..module_utils._host.network import rules
 
 
 def main() -> None:

@@ -585,19 +585,19 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import progress
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._base.hcl import redact
-from ansible_collections.holdfast.raft.plugins.module_utils._base.lists import tidy
-from ansible_collections.holdfast.raft.plugins.module_utils._base.results import Inspection, NetworkFacts
-from ansible_collections.holdfast.raft.plugins.module_utils._features.adopt.node import AdoptingNode, ReturningNode
-from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_quorum.directory import DataDirectory
-from ansible_collections.holdfast.raft.plugins.module_utils._features.upgrade.managed import check_types
-from ansible_collections.holdfast.raft.plugins.module_utils._host import rejection
-from ansible_collections.holdfast.raft.plugins.module_utils._host.config import NAMED
-from ansible_collections.holdfast.raft.plugins.module_utils._host.install_holdfast import NoPython
-from ansible_collections.holdfast.raft.plugins.module_utils._host.instance import ArchiveNeeded, Node
-from ansible_collections.holdfast.raft.plugins.module_utils._host.network import rules
+from ..module_utils._base import progress
+from ..module_utils._base.errors import RaftError
+from ..module_utils._base.hcl import redact
+from ..module_utils._base.lists import tidy
+from ..module_utils._base.results import Inspection, NetworkFacts
+from ..module_utils._features.adopt.node import AdoptingNode, ReturningNode
+from ..module_utils._features.recover_quorum.directory import DataDirectory
+from ..module_utils._features.upgrade.managed import check_types
+from ..module_utils._host import rejection
+from ..module_utils._host.config import NAMED
+from ..module_utils._host.install_holdfast import NoPython
+from ..module_utils._host.instance import ArchiveNeeded, Node
+from ..module_utils._host.network import rules
 
 TEXT = {"type": "str"}
 SWITCH = {"type": "bool", "default": False}

@@ -136,10 +136,10 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import progress
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster import module_base
-from ansible_collections.holdfast.raft.plugins.module_utils._host.pki import certificate as pki_certificate
-from ansible_collections.holdfast.raft.plugins.module_utils._host.pki import store, x509
+from ..module_utils._base import progress
+from ..module_utils._cluster import module_base
+from ..module_utils._host.pki import certificate as pki_certificate
+from ..module_utils._host.pki import store, x509
 
 
 def files_to_remove(directory: str, servers: t.Sequence[str]) -> list[str]:

@@ -62,8 +62,8 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster import module_base
-from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.canaries import Canaries
+from ..module_utils._cluster import module_base
+from ..module_utils._features.migrate.canaries import Canaries
 
 
 def run(module: AnsibleModule) -> dict[str, t.Any]:

@@ -179,10 +179,10 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster import module_base
-from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.check import Check
-from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.reader import Reader
-from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.tables import PRODUCTS
+from ..module_utils._cluster import module_base
+from ..module_utils._features.migrate.check import Check
+from ..module_utils._features.migrate.reader import Reader
+from ..module_utils._features.migrate.tables import PRODUCTS
 
 
 def run(module: AnsibleModule) -> dict[str, t.Any]:

@@ -98,12 +98,12 @@ import os
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import progress
-from ansible_collections.holdfast.raft.plugins.module_utils._base.products import KINDS
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster import module_base
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot import archive, conversion
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot.metadata import SnapshotContents
-from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.canaries import canary_token
+from ..module_utils._base import progress
+from ..module_utils._base.products import KINDS
+from ..module_utils._cluster import module_base
+from ..module_utils._cluster.snapshot import archive, conversion
+from ..module_utils._cluster.snapshot.metadata import SnapshotContents
+from ..module_utils._features.migrate.canaries import canary_token
 
 TARGETS = {kind.word: kind for kind in KINDS.values()}
 

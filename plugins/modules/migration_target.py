@@ -97,11 +97,11 @@ rotations:
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import kv, progress
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster import module_base
-from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate import target
-from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.inventory import mounts_of
-from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.reader import Reader
+from ..module_utils._base import kv, progress
+from ..module_utils._cluster import module_base
+from ..module_utils._features.migrate import target
+from ..module_utils._features.migrate.inventory import mounts_of
+from ..module_utils._features.migrate.reader import Reader
 
 
 def run(module: AnsibleModule) -> dict[str, object]:

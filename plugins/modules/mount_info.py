@@ -57,10 +57,10 @@ notes:
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._base.text import shortened
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster import module_base
-from ansible_collections.holdfast.raft.plugins.module_utils._features.upgrade.mounts import MountSurvey
+from ..module_utils._base.errors import RaftError
+from ..module_utils._base.text import shortened
+from ..module_utils._cluster import module_base
+from ..module_utils._features.upgrade.mounts import MountSurvey
 
 MAX_NAMES = 10
 UNCHECKED = "The new version may lack the type of a mount, because"

@@ -74,10 +74,10 @@ from concurrent.futures import ThreadPoolExecutor
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.address import endpoint
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._host.network import ports, routes
-from ansible_collections.holdfast.raft.plugins.module_utils._host.network.firewalld import Firewalld
+from ..module_utils._base.address import endpoint
+from ..module_utils._base.errors import RaftError
+from ..module_utils._host.network import ports, routes
+from ..module_utils._host.network.firewalld import Firewalld
 
 
 def failure(url: str) -> dict[str, str]:

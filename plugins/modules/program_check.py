@@ -46,9 +46,9 @@ replaced:
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._features.upgrade import unmanaged
-from ansible_collections.holdfast.raft.plugins.module_utils._host import location
+from ..module_utils._base.errors import RaftError
+from ..module_utils._features.upgrade import unmanaged
+from ..module_utils._host import location
 
 
 def main() -> None:

@@ -82,11 +82,11 @@ configuration:
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import progress
-from ansible_collections.holdfast.raft.plugins.module_utils._base.duration import seconds
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster import capabilities, module_base
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.session import RAFT, is_holdfast
+from ..module_utils._base import progress
+from ..module_utils._base.duration import seconds
+from ..module_utils._base.errors import RaftError
+from ..module_utils._cluster import capabilities, module_base
+from ..module_utils._cluster.session import RAFT, is_holdfast
 
 DURATIONS = ("last_contact_threshold", "dead_server_last_contact_threshold", "server_stabilization_time")
 NUMBERS = ("min_quorum", "max_trailing_logs")

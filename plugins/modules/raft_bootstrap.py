@@ -200,17 +200,12 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster import forecasting, module_base
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal import init as seal_init
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal import pgp
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.key_store import (
-    CommandKeyStore,
-    FileKeyStore,
-    KeyStore,
-    NoKeyStore,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client
+from ..module_utils._base.errors import RaftError
+from ..module_utils._cluster import forecasting, module_base
+from ..module_utils._cluster.seal import init as seal_init
+from ..module_utils._cluster.seal import pgp
+from ..module_utils._cluster.seal.key_store import CommandKeyStore, FileKeyStore, KeyStore, NoKeyStore
+from ..module_utils._http.client import Client
 
 
 def key_store_of(params: dict[str, t.Any]) -> KeyStore:

@@ -118,10 +118,10 @@ import os
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import ephemeral
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster import module_base
-from ansible_collections.holdfast.raft.plugins.module_utils._host.pki import certificate, x509
+from ..module_utils._base import ephemeral
+from ..module_utils._base.errors import RaftError
+from ..module_utils._cluster import module_base
+from ..module_utils._host.pki import certificate, x509
 
 
 def run(module: AnsibleModule) -> dict[str, object]:

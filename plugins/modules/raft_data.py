@@ -229,20 +229,12 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import progress
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError, Refused
-from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_quorum.directory import (
-    DataDirectory,
-    Record,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_quorum.log import (
-    Position,
-    RaftLog,
-    Unreadable,
-    Unsupported,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_quorum.server import Server, listening
-from ansible_collections.holdfast.raft.plugins.module_utils._host import audit, location
+from ..module_utils._base import progress
+from ..module_utils._base.errors import RaftError, Refused
+from ..module_utils._features.recover_quorum.directory import DataDirectory, Record
+from ..module_utils._features.recover_quorum.log import Position, RaftLog, Unreadable, Unsupported
+from ..module_utils._features.recover_quorum.server import Server, listening
+from ..module_utils._host import audit, location
 
 Result = t.Dict[str, t.Any]
 NO_LOG = RaftLog(Position(0, 0), ())

@@ -209,11 +209,11 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._base.products import HOLDFAST
-from ansible_collections.holdfast.raft.plugins.module_utils._host import location
-from ansible_collections.holdfast.raft.plugins.module_utils._host.install_holdfast import Python
-from ansible_collections.holdfast.raft.plugins.module_utils._host.sandbox import program
+from ..module_utils._base.errors import RaftError
+from ..module_utils._base.products import HOLDFAST
+from ..module_utils._host import location
+from ..module_utils._host.install_holdfast import Python
+from ..module_utils._host.sandbox import program
 
 SPEC: dict[str, dict[str, t.Any]] = {
     **location.SPEC,

@@ -160,22 +160,16 @@ import os
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import ephemeral
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import (
-    ArchiveError,
-    KeyStoreError,
-    RaftError,
-    Refused,
-    Unreachable,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster import module_base
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster import token as api_token
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.session import Cluster
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot import overwriting, transfer
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot.metadata import SnapshotContents
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot.pg_restore import Restore
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot.postgres import Database, Dump
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot.saving import publish, temporary_file_for
+from ..module_utils._base import ephemeral
+from ..module_utils._base.errors import ArchiveError, KeyStoreError, RaftError, Refused, Unreachable
+from ..module_utils._cluster import module_base
+from ..module_utils._cluster import token as api_token
+from ..module_utils._cluster.session import Cluster
+from ..module_utils._cluster.snapshot import overwriting, transfer
+from ..module_utils._cluster.snapshot.metadata import SnapshotContents
+from ..module_utils._cluster.snapshot.pg_restore import Restore
+from ..module_utils._cluster.snapshot.postgres import Database, Dump
+from ..module_utils._cluster.snapshot.saving import publish, temporary_file_for
 
 
 def as_dict(dump: Dump | None) -> dict[str, object]:

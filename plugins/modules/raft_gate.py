@@ -108,15 +108,10 @@ way_back:
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.waiter import Waiter
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster import forecasting, module_base
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft.restart_check import (
-    name_of,
-    observe,
-    wait_until_back,
-    wait_until_dispensable,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.session import Cluster
+from ..module_utils._base.waiter import Waiter
+from ..module_utils._cluster import forecasting, module_base
+from ..module_utils._cluster.raft.restart_check import name_of, observe, wait_until_back, wait_until_dispensable
+from ..module_utils._cluster.session import Cluster
 
 
 def _waiting_servers(module: AnsibleModule, cluster: Cluster) -> list[str]:

@@ -227,13 +227,13 @@ import time
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import NotPossible
-from ansible_collections.holdfast.raft.plugins.module_utils._base.results import HostInfo
-from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_quorum.directory import DataDirectory
-from ansible_collections.holdfast.raft.plugins.module_utils._host import facts, location, log
-from ansible_collections.holdfast.raft.plugins.module_utils._host.network.ports import connect_all
-from ansible_collections.holdfast.raft.plugins.module_utils._host.next_start.trial import Trial
-from ansible_collections.holdfast.raft.plugins.module_utils._host.probing import Probes
+from ..module_utils._base.errors import NotPossible
+from ..module_utils._base.results import HostInfo
+from ..module_utils._features.recover_quorum.directory import DataDirectory
+from ..module_utils._host import facts, location, log
+from ..module_utils._host.network.ports import connect_all
+from ..module_utils._host.next_start.trial import Trial
+from ..module_utils._host.probing import Probes
 
 LOG_LINES = 50
 CONNECT_TIMEOUT_S = 1.5
@@ -272,7 +272,7 @@ def inspect_seal(server: location.Installation, info: HostInfo) -> None:
     if server.settings.seal_type in ("shamir", "static"):
         return
     # Other servers need not pay for loading an HTTP client.
-    from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_quorum import seal  # pylint: disable=import-outside-toplevel
+    from ..module_utils._features.recover_quorum import seal  # pylint: disable=import-outside-toplevel
 
     info["seal_error"] = seal.key_service_error(server.settings, server.data_dir)
 

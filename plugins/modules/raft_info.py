@@ -258,12 +258,12 @@ import contextlib
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import Untrusted
-from ansible_collections.holdfast.raft.plugins.module_utils._base.results import ClusterInfo
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster import forecasting, module_base
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.key_checks import stored_keys
-from ansible_collections.holdfast.raft.plugins.module_utils._features.status import info as raft_info
-from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client
+from ..module_utils._base.errors import Untrusted
+from ..module_utils._base.results import ClusterInfo
+from ..module_utils._cluster import forecasting, module_base
+from ..module_utils._cluster.key_checks import stored_keys
+from ..module_utils._features.status import info as raft_info
+from ..module_utils._http.client import Client
 
 
 def info(module: AnsibleModule) -> ClusterInfo:

@@ -250,12 +250,12 @@ join_status:
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import KeyStoreError, RaftError, TimedOut
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster import forecasting, module_base
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft import join
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft.auto_join import secrets_in
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.session import Cluster, read_nodes
-from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client, Settings
+from ..module_utils._base.errors import KeyStoreError, RaftError, TimedOut
+from ..module_utils._cluster import forecasting, module_base
+from ..module_utils._cluster.raft import join
+from ..module_utils._cluster.raft.auto_join import secrets_in
+from ..module_utils._cluster.session import Cluster, read_nodes
+from ..module_utils._http.client import Client, Settings
 
 
 class JoinModule(AnsibleModule):  # type: ignore[misc]  # ansible-core has no types

@@ -98,8 +98,8 @@ seal_key_id:
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster import module_base
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.key_checks import stored_keys
+from ..module_utils._cluster import module_base
+from ..module_utils._cluster.key_checks import stored_keys
 
 
 def run(module: AnsibleModule) -> dict[str, object]:

@@ -146,16 +146,12 @@ leader:
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster import forecasting, module_base
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import NON_VOTER
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft.membership import (
-    as_lines,
-    informed_view,
-    reconcile,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft.near_misses import describe_near_misses
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft.planner import ABSENT
+from ..module_utils._base.errors import RaftError
+from ..module_utils._cluster import forecasting, module_base
+from ..module_utils._cluster.models import NON_VOTER
+from ..module_utils._cluster.raft.membership import as_lines, informed_view, reconcile
+from ..module_utils._cluster.raft.near_misses import describe_near_misses
+from ..module_utils._cluster.raft.planner import ABSENT
 
 
 def run(module: AnsibleModule) -> dict[str, object]:

@@ -384,7 +384,7 @@ import typing as t
 from ansible.module_utils.basic import AnsibleModule
 from ansible.module_utils.parsing.convert_bool import boolean
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import (
+from ..module_utils._base.errors import (
     Forbidden,
     KeyStoreError,
     MissingLibrary,
@@ -393,34 +393,26 @@ from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import 
     Refused,
     TimedOut,
 )
-from ansible_collections.holdfast.raft.plugins.module_utils._base.products import HOLDFAST, KINDS, OPENBAO
-from ansible_collections.holdfast.raft.plugins.module_utils._base.results import Preflight
-from ansible_collections.holdfast.raft.plugins.module_utils._base.waiter import Waiter
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster import audit, module_base
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.key_checks import shares as share_checks
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import Node
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft.restart_check import (
-    ClusterObservation,
-    observe,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal import blocks, pgp
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal import init as seal_init
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.health import seal_errors
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.key_sources import shares_in, token_in
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.key_store import CommandKeyStore, FileKeyStore
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.unseal import opens_by_restart
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.session import (
-    Cluster,
-    cut_off,
-    find_other_programs,
-    read_nodes,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot.present import present_state
-from ansible_collections.holdfast.raft.plugins.module_utils._features.servers import audit as audit_checks
-from ansible_collections.holdfast.raft.plugins.module_utils._features.servers import preflight as preflight_checks
-from ansible_collections.holdfast.raft.plugins.module_utils._features.status import info
-from ansible_collections.holdfast.raft.plugins.module_utils._host.pki import ca_checks, store
-from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client, Settings
+from ..module_utils._base.products import HOLDFAST, KINDS, OPENBAO
+from ..module_utils._base.results import Preflight
+from ..module_utils._base.waiter import Waiter
+from ..module_utils._cluster import audit, module_base
+from ..module_utils._cluster.key_checks import shares as share_checks
+from ..module_utils._cluster.models import Node
+from ..module_utils._cluster.raft.restart_check import ClusterObservation, observe
+from ..module_utils._cluster.seal import blocks, pgp
+from ..module_utils._cluster.seal import init as seal_init
+from ..module_utils._cluster.seal.health import seal_errors
+from ..module_utils._cluster.seal.key_sources import shares_in, token_in
+from ..module_utils._cluster.seal.key_store import CommandKeyStore, FileKeyStore
+from ..module_utils._cluster.seal.unseal import opens_by_restart
+from ..module_utils._cluster.session import Cluster, cut_off, find_other_programs, read_nodes
+from ..module_utils._cluster.snapshot.present import present_state
+from ..module_utils._features.servers import audit as audit_checks
+from ..module_utils._features.servers import preflight as preflight_checks
+from ..module_utils._features.status import info
+from ..module_utils._host.pki import ca_checks, store
+from ..module_utils._http.client import Client, Settings
 
 HOST_FIELDS = ("host", "node_id", "url", "non_voter", "present", "running", "state", "restart")
 ELECTION_WAIT_S = 15.0

@@ -108,17 +108,12 @@ share_files:
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import ephemeral, progress
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError, Refused
-from ansible_collections.holdfast.raft.plugins.module_utils._base.products import (
-    VAULT,
-    has_auto_unseal,
-    kind_of,
-    rekey_path,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster import capabilities, module_base
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal import pgp
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.rekey import KeyLocation, Rekey, rekey
+from ..module_utils._base import ephemeral, progress
+from ..module_utils._base.errors import RaftError, Refused
+from ..module_utils._base.products import VAULT, has_auto_unseal, kind_of, rekey_path
+from ..module_utils._cluster import capabilities, module_base
+from ..module_utils._cluster.seal import pgp
+from ..module_utils._cluster.seal.rekey import KeyLocation, Rekey, rekey
 
 ROTATE = "sys/rotate"  # rotates the data encryption key
 ROTATE_ROOT = "sys/rotate/root"

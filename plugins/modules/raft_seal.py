@@ -58,25 +58,16 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import progress
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import (
-    ApiError,
-    Forbidden,
-    OutcomeUnknown,
-    RaftError,
-    Unreachable,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._base.products import KINDS
-from ansible_collections.holdfast.raft.plugins.module_utils._base.waiter import Waiter
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster import capabilities, module_base
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import Node
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.unseal import (
-    OPENS_BY_RESTART,
-    opens_by_restart,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.session import POLL_INTERVAL_S, Cluster, read_nodes
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.workers import for_each
-from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client, Settings
+from ..module_utils._base import progress
+from ..module_utils._base.errors import ApiError, Forbidden, OutcomeUnknown, RaftError, Unreachable
+from ..module_utils._base.products import KINDS
+from ..module_utils._base.waiter import Waiter
+from ..module_utils._cluster import capabilities, module_base
+from ..module_utils._cluster.models import Node
+from ..module_utils._cluster.seal.unseal import OPENS_BY_RESTART, opens_by_restart
+from ..module_utils._cluster.session import POLL_INTERVAL_S, Cluster, read_nodes
+from ..module_utils._cluster.workers import for_each
+from ..module_utils._http.client import Client, Settings
 
 NEXT_LEADER_TIMEOUT_S = 20.0  # seconds to wait for the remaining servers to elect a leader
 

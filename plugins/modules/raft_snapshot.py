@@ -365,32 +365,18 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import ephemeral, progress
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import (
-    ArchiveError,
-    RaftError,
-    Refused,
-    TimedOut,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._base.products import OPENBAO, Product
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster import audit, forecasting, module_base
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster import token as api_token
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft import standbys
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.key_sources import (
-    seal_key_from_file,
-    share_bytes,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.session import Cluster, authorised, try_node
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot import archive as snapshot_archive
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot import (
-    compatibility,
-    conversion,
-    overwriting,
-    stalls,
-    transfer,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot.metadata import SnapshotContents
-from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client
+from ..module_utils._base import ephemeral, progress
+from ..module_utils._base.errors import ArchiveError, RaftError, Refused, TimedOut
+from ..module_utils._base.products import OPENBAO, Product
+from ..module_utils._cluster import audit, forecasting, module_base
+from ..module_utils._cluster import token as api_token
+from ..module_utils._cluster.raft import standbys
+from ..module_utils._cluster.seal.key_sources import seal_key_from_file, share_bytes
+from ..module_utils._cluster.session import Cluster, authorised, try_node
+from ..module_utils._cluster.snapshot import archive as snapshot_archive
+from ..module_utils._cluster.snapshot import compatibility, conversion, overwriting, stalls, transfer
+from ..module_utils._cluster.snapshot.metadata import SnapshotContents
+from ..module_utils._http.client import Client
 
 
 def as_dict(archive: snapshot_archive.Archive | None) -> dict[str, object]:

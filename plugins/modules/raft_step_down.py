@@ -55,9 +55,9 @@ leader:
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.waiter import Waiter
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster import forecasting, module_base
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft.membership import hand_over, informed_view
+from ..module_utils._base.waiter import Waiter
+from ..module_utils._cluster import forecasting, module_base
+from ..module_utils._cluster.raft.membership import hand_over, informed_view
 
 
 def run(module: AnsibleModule) -> dict[str, object]:

@@ -72,10 +72,10 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import progress
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import NotFound, RaftError, TimedOut
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster import module_base
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.session import RAFT, Cluster, authorised
+from ..module_utils._base import progress
+from ..module_utils._base.errors import NotFound, RaftError, TimedOut
+from ..module_utils._cluster import module_base
+from ..module_utils._cluster.session import RAFT, Cluster, authorised
 
 PATH = f"{RAFT}/tls"
 

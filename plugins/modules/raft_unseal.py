@@ -98,32 +98,15 @@ import time
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import (
-    KeyStoreError,
-    RaftError,
-    TimedOut,
-    Unreachable,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._base.products import HOLDFAST
-from ansible_collections.holdfast.raft.plugins.module_utils._base.waiter import Waiter
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster import forecasting, module_base
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import Node
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.unseal import (
-    add,
-    needed,
-    opens_by_restart,
-    submit,
-    takes_shares,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.session import (
-    ELECTION_TIMEOUT_S,
-    Cluster,
-    check_not_removed,
-    read_nodes,
-    try_node,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.workers import for_each, within
-from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client
+from ..module_utils._base.errors import KeyStoreError, RaftError, TimedOut, Unreachable
+from ..module_utils._base.products import HOLDFAST
+from ..module_utils._base.waiter import Waiter
+from ..module_utils._cluster import forecasting, module_base
+from ..module_utils._cluster.models import Node
+from ..module_utils._cluster.seal.unseal import add, needed, opens_by_restart, submit, takes_shares
+from ..module_utils._cluster.session import ELECTION_TIMEOUT_S, Cluster, check_not_removed, read_nodes, try_node
+from ..module_utils._cluster.workers import for_each, within
+from ..module_utils._http.client import Client
 
 AUTO_UNSEAL_TIMEOUT_S = 30.0  # seconds that auto-unseal may take, counted from the server's first response
 

@@ -86,10 +86,10 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import progress
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import NotFound
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster import module_base
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.session import RAFT, authorised
+from ..module_utils._base import progress
+from ..module_utils._base.errors import NotFound
+from ..module_utils._cluster import module_base
+from ..module_utils._cluster.session import RAFT, authorised
 
 
 def _report(policies: t.Sequence[t.Mapping[str, t.Any]], waiting: t.Sequence[str]) -> list[str]:

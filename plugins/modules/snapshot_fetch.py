@@ -100,12 +100,12 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError, Refused
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup import choice
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup.names import file_safe
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup.schedule import Schedule
-from ansible_collections.holdfast.raft.plugins.module_utils._features.snapshot import job
-from ansible_collections.holdfast.raft.plugins.module_utils._features.snapshot.target import Target
+from ..module_utils._base.errors import RaftError, Refused
+from ..module_utils._cluster.backup import choice
+from ..module_utils._cluster.backup.names import file_safe
+from ..module_utils._cluster.backup.schedule import Schedule
+from ..module_utils._features.snapshot import job
+from ..module_utils._features.snapshot.target import Target
 
 SPEC: dict[str, dict[str, t.Any]] = {
     "cluster_name": {"type": "str", "required": True},

@@ -134,10 +134,10 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import progress
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError, Sealed, Unreachable
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup.schedule import Schedule
-from ansible_collections.holdfast.raft.plugins.module_utils._features.snapshot import job, timer
+from ..module_utils._base import progress
+from ..module_utils._base.errors import RaftError, Sealed, Unreachable
+from ..module_utils._cluster.backup.schedule import Schedule
+from ..module_utils._features.snapshot import job, timer
 
 SPEC: dict[str, dict[str, t.Any]] = {
     "cluster_name": {"type": "str", "required": True},

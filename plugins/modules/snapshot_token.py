@@ -66,24 +66,14 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import kv
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import (
-    ApiError,
-    Forbidden,
-    NotFound,
-    RaftError,
-    Refused,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._base.waiter import Waiter
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster import module_base
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup import record
-from ansible_collections.holdfast.raft.plugins.module_utils._features.configure.entries import (
-    POLICIES,
-    Configuration,
-    Entry,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._features.configure.namespaces import Namespace
-from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client
+from ..module_utils._base import kv
+from ..module_utils._base.errors import ApiError, Forbidden, NotFound, RaftError, Refused
+from ..module_utils._base.waiter import Waiter
+from ..module_utils._cluster import module_base
+from ..module_utils._cluster.backup import record
+from ..module_utils._features.configure.entries import POLICIES, Configuration, Entry
+from ..module_utils._features.configure.namespaces import Namespace
+from ..module_utils._http.client import Client
 
 POLICY = "holdfast-snapshot"
 PERIOD = "768h"

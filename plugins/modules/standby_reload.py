@@ -78,12 +78,12 @@ import contextlib
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import KeyStoreError, RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster import module_base
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft import standbys
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.key_sources import seal_key_from_file
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot.present import read_start
-from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client
+from ..module_utils._base.errors import KeyStoreError, RaftError
+from ..module_utils._cluster import module_base
+from ..module_utils._cluster.raft import standbys
+from ..module_utils._cluster.seal.key_sources import seal_key_from_file
+from ..module_utils._cluster.snapshot.present import read_start
+from ..module_utils._http.client import Client
 
 
 def read_keys(module: AnsibleModule, leader: Client) -> standbys.Keys:

@@ -12,8 +12,8 @@ import os
 import tempfile
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import progress
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import KeyStoreError
+from . import progress
+from .errors import KeyStoreError
 
 # A directory cannot be synced without read permission, or on some network file systems.
 CANNOT_SYNC = (errno.EACCES, errno.EINVAL, errno.ENOTSUP)

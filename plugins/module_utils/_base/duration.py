@@ -10,7 +10,7 @@ import calendar
 import re
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from .errors import RaftError
 
 UNITS = {"": 1.0, "ms": 0.001, "s": 1.0, "m": 60.0, "h": 3600.0, "d": 86400.0, "us": 1e-6, "µs": 1e-6, "ns": 1e-9}
 RFC_3339 = re.compile(r"(\d{4})-(\d\d)-(\d\d)T(\d\d):(\d\d):(\d\d)(\.\d+)?(?:Z|([+-])(\d\d):(\d\d))")

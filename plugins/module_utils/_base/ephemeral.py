@@ -14,8 +14,8 @@ import re
 import tempfile
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import installed
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import KeyStoreError
+from . import installed
+from .errors import KeyStoreError
 
 EPHEMERAL_SIGNS = ("AWX_PRIVATE_DATA_DIR", "AWX_ISOLATED_DATA_DIR")
 ENTRYPOINT = "/opt/builder/bin/entrypoint"

@@ -15,7 +15,7 @@ import re
 import textwrap
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from .errors import RaftError
 
 MIN_SECRET_LENGTH = 4  # Masking shorter values would make messages unreadable.
 MAX_DEPTH = 50

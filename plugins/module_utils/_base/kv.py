@@ -10,8 +10,8 @@ import time
 import typing as t
 from urllib.parse import quote
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.duration import unix_time
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import ApiError
+from .duration import unix_time
+from .errors import ApiError
 
 T = t.TypeVar("T")
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 import os
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from .errors import RaftError
 
 UNKNOWN_HOME = "{} begins with a home directory that is not known here (HOME is not set, or there is no such user)"
 COMMAND_SUFFIX = "_command"  # the suffix of options that hold a command, where whitespace matters

@@ -9,7 +9,7 @@ from __future__ import annotations
 import json
 import re
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from .errors import RaftError
 
 # Strings, here documents, comments, punctuation and bare words.
 _TOKEN = re.compile(

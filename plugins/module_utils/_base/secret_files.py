@@ -16,8 +16,8 @@ import os
 import socket
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.durable import write_credential
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import KeyStoreError
+from .durable import write_credential
+from .errors import KeyStoreError
 
 VAULT_HEADER = b"$ANSIBLE_VAULT;"
 SOCKET_VARIABLE = "HOLDFAST_CIPHER_SOCKET"

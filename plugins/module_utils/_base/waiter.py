@@ -9,7 +9,7 @@ from __future__ import annotations
 import time
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import TimedOut, Untrusted
+from .errors import TimedOut, Untrusted
 
 T = t.TypeVar("T")
 

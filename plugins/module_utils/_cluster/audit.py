@@ -13,7 +13,7 @@ import os
 import re
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from .._base.errors import RaftError
 
 # The options of one device, in a module's argument specification.
 SPEC = {

@@ -8,8 +8,8 @@ from __future__ import annotations
 
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import Forbidden
-from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client
+from .._base.errors import Forbidden
+from .._http.client import Client
 
 UPDATE = ("update",)
 DELETE = ("delete",)

@@ -16,12 +16,12 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.address import endpoint
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import Untrusted
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import ClusterView, Node, Server
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.session import probe_nodes, read_nodes
-from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Settings
-from ansible_collections.holdfast.raft.plugins.module_utils._http.proxy.url import Proxy
+from .._base.address import endpoint
+from .._base.errors import Untrusted
+from .._http.client import Settings
+from .._http.proxy.url import Proxy
+from .models import ClusterView, Node, Server
+from .session import probe_nodes, read_nodes
 
 TLS_FILES = ("ca_cert", "ca_path", "client_cert", "client_key")
 JOINER_FILES = ("leader_client_cert_file", "leader_client_key_file")

@@ -13,9 +13,9 @@ from __future__ import annotations
 import dataclasses
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.address import endpoint
-from ansible_collections.holdfast.raft.plugins.module_utils._base.products import kind_of
-from ansible_collections.holdfast.raft.plugins.module_utils._base.results import NodeStatus
+from .._base.address import endpoint
+from .._base.products import kind_of
+from .._base.results import NodeStatus
 
 Json = t.Mapping[str, t.Any]
 

@@ -17,9 +17,9 @@ import typing as t
 from ansible.module_utils.basic import AnsibleModule, env_fallback, missing_required_lib
 from ansible.module_utils.errors import AnsibleFallbackNotFound
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import progress
-from ansible_collections.holdfast.raft.plugins.module_utils._base.duration import seconds
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import (
+from .._base import progress
+from .._base.duration import seconds
+from .._base.errors import (
     TOKEN_USED,
     Forbidden,
     KeyStoreError,
@@ -29,12 +29,14 @@ from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import 
     Unreachable,
     Untrusted,
 )
-from ansible_collections.holdfast.raft.plugins.module_utils._base.lists import UNKNOWN_HOME, tidy
-from ansible_collections.holdfast.raft.plugins.module_utils._base.secret_files import DECRYPTED
-from ansible_collections.holdfast.raft.plugins.module_utils._base.waiter import Waiter
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster import forecasting
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal import pgp
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.key_sources import (
+from .._base.lists import UNKNOWN_HOME, tidy
+from .._base.secret_files import DECRYPTED
+from .._base.waiter import Waiter
+from .._http.client import RATE_LIMIT_TIMEOUT_S, Settings
+from .._http.proxy.url import Proxy
+from . import forecasting
+from .seal import pgp
+from .seal.key_sources import (
     damaged_line,
     describe_missing,
     from_command,
@@ -46,9 +48,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.key_so
     token_in,
     word,
 )
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.session import ELECTION_TIMEOUT_S, Cluster
-from ansible_collections.holdfast.raft.plugins.module_utils._http.client import RATE_LIMIT_TIMEOUT_S, Settings
-from ansible_collections.holdfast.raft.plugins.module_utils._http.proxy.url import Proxy
+from .session import ELECTION_TIMEOUT_S, Cluster
 
 try:
     from ansible.module_utils.secrets import register_secrets

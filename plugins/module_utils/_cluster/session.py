@@ -14,25 +14,12 @@ import time
 import typing as t
 from concurrent.futures import ThreadPoolExecutor
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import (
-    ApiError,
-    NotFound,
-    ProxyError,
-    RaftError,
-    Sealed,
-    Unreachable,
-    Untrusted,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._base.products import HOLDFAST, kind_of
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster import capabilities
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import (
-    ClusterView,
-    Node,
-    parse_node,
-    parse_view,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.workers import for_each
-from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client, Settings
+from .._base.errors import ApiError, NotFound, ProxyError, RaftError, Sealed, Unreachable, Untrusted
+from .._base.products import HOLDFAST, kind_of
+from .._http.client import Client, Settings
+from . import capabilities
+from .models import ClusterView, Node, parse_node, parse_view
+from .workers import for_each
 
 # sys/health normally encodes the state in its status code. These parameters make it return 200 in every state.
 HEALTH = (

@@ -13,14 +13,8 @@ import contextlib
 import time
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import (
-    ApiError,
-    Forbidden,
-    NotFound,
-    Refused,
-    Unreachable,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client
+from .._base.errors import ApiError, Forbidden, NotFound, Refused, Unreachable
+from .._http.client import Client
 
 
 def renew(client: Client) -> None:

@@ -10,8 +10,8 @@ import dataclasses
 import typing as t
 from concurrent.futures import ThreadPoolExecutor
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.waiter import Waiter
-from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Settings
+from .._base.waiter import Waiter
+from .._http.client import Settings
 
 T = t.TypeVar("T")
 U = t.TypeVar("U")

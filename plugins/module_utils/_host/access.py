@@ -18,19 +18,11 @@ import pwd
 import re
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import hcl
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot.libpq import environment_of
-from ansible_collections.holdfast.raft.plugins.module_utils._host.config import (
-    InstancePaths,
-    Options,
-    Plugins,
-    added_items,
-    audit_directories,
-    variables,
-    writable_directories,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._host.removal import is_orphaned
-from ansible_collections.holdfast.raft.plugins.module_utils._host.writer import Writer
+from .._base import hcl
+from .._cluster.snapshot.libpq import environment_of
+from .config import InstancePaths, Options, Plugins, added_items, audit_directories, variables, writable_directories
+from .removal import is_orphaned
+from .writer import Writer
 
 # Hidden by the unit's ProtectHome and PrivateTmp.
 HIDDEN = ("/home", "/root", "/run/user", "/tmp", "/var/tmp")

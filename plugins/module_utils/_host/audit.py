@@ -11,12 +11,12 @@ import socket
 import typing as t
 import urllib.parse
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import hcl
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster import audit
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.audit import Device
-from ansible_collections.holdfast.raft.plugins.module_utils._host import access, config
-from ansible_collections.holdfast.raft.plugins.module_utils._host.audit_blocks import declared
-from ansible_collections.holdfast.raft.plugins.module_utils._host.writer import Writer
+from .._base import hcl
+from .._cluster import audit
+from .._cluster.audit import Device
+from . import access, config
+from .audit_blocks import declared
+from .writer import Writer
 
 CONNECT_TIMEOUT_S = 5
 PREFIXING = "allow_audit_log_prefixing"

@@ -8,9 +8,9 @@ from __future__ import annotations
 
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import hcl
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.audit import Device
+from .._base import hcl
+from .._base.errors import RaftError
+from .._cluster.audit import Device
 
 
 def declared(configuration: str) -> dict[str, dict[str, t.Any]]:

@@ -17,9 +17,9 @@ import time
 import typing as t
 from urllib.parse import urlsplit
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import NotPossible
-from ansible_collections.holdfast.raft.plugins.module_utils._base.products import KINDS
-from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import text_of
+from .._base.errors import NotPossible
+from .._base.products import KINDS
+from .facts import text_of
 
 METADATA = "http://169.254.169.254"
 METADATA_TIMEOUT_S = 2

@@ -11,8 +11,8 @@ import ssl
 import tempfile
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.address import covers
-from ansible_collections.holdfast.raft.plugins.module_utils._http.tls import PARTIAL_CHAIN
+from .._base.address import covers
+from .._http.tls import PARTIAL_CHAIN
 
 
 def shake_hands(server: ssl.SSLContext, ca_file: str) -> list[str]:

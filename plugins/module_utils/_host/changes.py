@@ -16,9 +16,9 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import durable, progress
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import text_of
+from .._base import durable, progress
+from .._base.errors import RaftError
+from .facts import text_of
 
 LIST = "files.json"
 BACKUP_ID = "id"

@@ -13,11 +13,11 @@ import json
 import re
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import hcl
-from ansible_collections.holdfast.raft.plugins.module_utils._base.address import endpoint, listener, url
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._base.products import HOLDFAST, TELEMETRY, Product
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.audit import Device, devices_in
+from .._base import hcl
+from .._base.address import endpoint, listener, url
+from .._base.errors import RaftError
+from .._base.products import HOLDFAST, TELEMETRY, Product
+from .._cluster.audit import Device, devices_in
 
 Options = t.Mapping[str, t.Any]
 

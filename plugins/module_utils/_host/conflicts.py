@@ -16,15 +16,11 @@ import socket
 import struct
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.address import Endpoint, endpoint, overlap
-from ansible_collections.holdfast.raft.plugins.module_utils._base.products import HOLDFAST
-from ansible_collections.holdfast.raft.plugins.module_utils._host.config import MANAGED, Addresses, InstancePaths
-from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import (
-    configuration_files_in,
-    has_state,
-    text_of,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._host.product import setting
+from .._base.address import Endpoint, endpoint, overlap
+from .._base.products import HOLDFAST
+from .config import MANAGED, Addresses, InstancePaths
+from .facts import configuration_files_in, has_state, text_of
+from .product import setting
 
 LISTENS = "0A"  # the LISTEN state in /proc/net/tcp
 # Files that identify the data of OpenBao and Vault (Raft or file storage) and of PostgreSQL.

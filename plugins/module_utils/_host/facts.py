@@ -15,7 +15,7 @@ import os
 import re
 import time
 
-from ansible_collections.holdfast.raft.plugins.module_utils._host import config
+from . import config
 
 LOST_AND_FOUND = "lost+found"  # exists at the root of many file systems, and is not node data
 

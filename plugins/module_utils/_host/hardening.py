@@ -12,9 +12,9 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import Refused
-from ansible_collections.holdfast.raft.plugins.module_utils._base.products import HOLDFAST, Product
-from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import text_of
+from .._base.errors import Refused
+from .._base.products import HOLDFAST, Product
+from .facts import text_of
 
 SELINUX = "/sys/fs/selinux/enforce"
 FIPS = "/proc/sys/crypto/fips_enabled"

@@ -13,12 +13,12 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import durable
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError, Refused
-from ansible_collections.holdfast.raft.plugins.module_utils._base.products import KINDS
-from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import Installed, in_use, text_of
-from ansible_collections.holdfast.raft.plugins.module_utils._host.installer import locked, make_current
-from ansible_collections.holdfast.raft.plugins.module_utils._host.release import Release, read
+from .._base import durable
+from .._base.errors import RaftError, Refused
+from .._base.products import KINDS
+from .facts import Installed, in_use, text_of
+from .installer import locked, make_current
+from .release import Release, read
 
 MARK = ".complete"
 CHECKSUM = ".checksum"

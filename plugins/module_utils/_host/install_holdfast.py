@@ -18,8 +18,8 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._host.installer import locked, make_current
+from .._base.errors import RaftError
+from .installer import locked, make_current
 
 MIN_PYTHON = (3, 11)
 DEFAULT_PYTHON = "python3"

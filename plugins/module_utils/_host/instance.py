@@ -31,58 +31,27 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import hcl, progress
-from ansible_collections.holdfast.raft.plugins.module_utils._base.address import covers, host_of
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError, Refused
-from ansible_collections.holdfast.raft.plugins.module_utils._base.products import HOLDFAST, KINDS, OPENBAO
-from ansible_collections.holdfast.raft.plugins.module_utils._base.results import Inspection
-from ansible_collections.holdfast.raft.plugins.module_utils._base.text import shortened
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal import blocks
-from ansible_collections.holdfast.raft.plugins.module_utils._host import (
-    audit,
-    audit_blocks,
-    config,
-    conflicts,
-    facts,
-    hardening,
-    logrotate,
-    replaced_unit,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._host.access import access_error
-from ansible_collections.holdfast.raft.plugins.module_utils._host.certificates import Certificate
-from ansible_collections.holdfast.raft.plugins.module_utils._host.changes import (
-    Changes,
-    Owner,
-    amend,
-    forget,
-    has_backup,
-    keep,
-    kept_text,
-    restore_backup,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._host.install_binary import Program
-from ansible_collections.holdfast.raft.plugins.module_utils._host.install_holdfast import Holdfast
-from ansible_collections.holdfast.raft.plugins.module_utils._host.installer import Server
-from ansible_collections.holdfast.raft.plugins.module_utils._host.ownership import (
-    CLUSTER,
-    LEFT,
-    reason_to_keep,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._host.product import check_kind, installed_product, setting
-from ansible_collections.holdfast.raft.plugins.module_utils._host.removal import (
-    SERVER_DATA,
-    drop,
-    is_orphaned,
-    removable,
-    remove,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._host.served import served
-from ansible_collections.holdfast.raft.plugins.module_utils._host.service import Process, Service, Start, Systemd
-from ansible_collections.holdfast.raft.plugins.module_utils._host.settings import Settings
-from ansible_collections.holdfast.raft.plugins.module_utils._host.startup import (
-    startup_error,
-    with_provided_certificate,
-)
+from .._base import hcl, progress
+from .._base.address import covers, host_of
+from .._base.errors import RaftError, Refused
+from .._base.products import HOLDFAST, KINDS, OPENBAO
+from .._base.results import Inspection
+from .._base.text import shortened
+from .._cluster.seal import blocks
+from . import audit, audit_blocks, config, conflicts, facts, hardening, logrotate, replaced_unit
+from .access import access_error
+from .certificates import Certificate
+from .changes import Changes, Owner, amend, forget, has_backup, keep, kept_text, restore_backup
+from .install_binary import Program
+from .install_holdfast import Holdfast
+from .installer import Server
+from .ownership import CLUSTER, LEFT, reason_to_keep
+from .product import check_kind, installed_product, setting
+from .removal import SERVER_DATA, drop, is_orphaned, removable, remove
+from .served import served
+from .service import Process, Service, Start, Systemd
+from .settings import Settings
+from .startup import startup_error, with_provided_certificate
 
 COMMANDS = "/usr/local/bin"  # also on sudo's PATH
 MAX_LISTED_PATHS = 5

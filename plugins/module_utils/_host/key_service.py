@@ -20,12 +20,12 @@ import time
 import typing as t
 from urllib.parse import quote, urlsplit
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import NotPossible, RaftError, Refused
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.blocks import KEY_SERVICES
-from ansible_collections.holdfast.raft.plugins.module_utils._host import aws
-from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import text_of
-from ansible_collections.holdfast.raft.plugins.module_utils._host.settings import Settings
-from ansible_collections.holdfast.raft.plugins.module_utils._http.tls import PARTIAL_CHAIN
+from .._base.errors import NotPossible, RaftError, Refused
+from .._cluster.seal.blocks import KEY_SERVICES
+from .._http.tls import PARTIAL_CHAIN
+from . import aws
+from .facts import text_of
+from .settings import Settings
 
 TIMEOUT_S = 10
 UNIX = "unix://"

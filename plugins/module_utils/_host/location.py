@@ -14,21 +14,12 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.audit import masked
-from ansible_collections.holdfast.raft.plugins.module_utils._host import audit_blocks, config, replaced_unit
-from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import text_of
-from ansible_collections.holdfast.raft.plugins.module_utils._host.product import product_of_service, setting
-from ansible_collections.holdfast.raft.plugins.module_utils._host.service import (
-    STATE_PROPERTIES,
-    Process,
-    Service,
-    Systemd,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._host.settings import (
-    UNIT_PROPERTIES,
-    Settings,
-    read_environment,
-)
+from .._cluster.audit import masked
+from . import audit_blocks, config, replaced_unit
+from .facts import text_of
+from .product import product_of_service, setting
+from .service import STATE_PROPERTIES, Process, Service, Systemd
+from .settings import UNIT_PROPERTIES, Settings, read_environment
 
 # The defaults of holdfast_node's options that say where a server is.
 DEFAULTS = {**config.NAMED, "instance": "default", "cluster_name": "holdfast", "service_manager": "auto"}

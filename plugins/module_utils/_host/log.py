@@ -11,7 +11,7 @@ import json
 import re
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.duration import unix_time
+from .._base.duration import unix_time
 
 RECENT_S = 900  # longer than the longest default wait
 EXIT_LINES = 8  # the last lines of a server that has exited, including those that systemd adds

@@ -15,9 +15,9 @@ import shlex
 import sys
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.audit import devices_in
-from ansible_collections.holdfast.raft.plugins.module_utils._host import config
-from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import text_of
+from .._cluster.audit import devices_in
+from . import config
+from .facts import text_of
 
 DIRECTORY = "/etc/logrotate.d"
 # The file is renamed, and the server writes to it until SIGHUP makes it create a new one. It is therefore compressed a

@@ -10,9 +10,9 @@ import http.client
 import json
 import time
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.address import endpoint
-from ansible_collections.holdfast.raft.plugins.module_utils._host.product import cluster_of, setting
-from ansible_collections.holdfast.raft.plugins.module_utils._http.tls import unverified_context
+from .._base.address import endpoint
+from .._http.tls import unverified_context
+from .product import cluster_of, setting
 
 ANY = "any"
 CLUSTER = "cluster"

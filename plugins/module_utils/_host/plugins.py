@@ -12,7 +12,7 @@ import json
 import os
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import hcl
+from .._base import hcl
 
 LIST_SETTINGS = ("args", "env")
 

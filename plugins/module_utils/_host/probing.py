@@ -9,13 +9,7 @@ from __future__ import annotations
 import contextlib
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import (
-    ApiError,
-    Forbidden,
-    MissingLibrary,
-    NotPossible,
-    RaftError,
-)
+from .._base.errors import ApiError, Forbidden, MissingLibrary, NotPossible, RaftError
 
 RATE_LIMITED = "a rate limit denies the request"
 

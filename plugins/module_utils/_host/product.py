@@ -10,16 +10,10 @@ import json
 import re
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import Refused
-from ansible_collections.holdfast.raft.plugins.module_utils._base.products import HOLDFAST, KINDS, Product
-from ansible_collections.holdfast.raft.plugins.module_utils._host.config import (
-    MANAGED,
-    OWNER,
-    InstancePaths,
-    Options,
-    named,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import text_of
+from .._base.errors import Refused
+from .._base.products import HOLDFAST, KINDS, Product
+from .config import MANAGED, OWNER, InstancePaths, Options, named
+from .facts import text_of
 
 
 def installed_product(options: Options) -> Product:

@@ -17,8 +17,8 @@ import typing as t
 import zipfile
 import zlib
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._base.products import OPENBAO, VAULT, Product
+from .._base.errors import RaftError
+from .._base.products import OPENBAO, VAULT, Product
 
 EXAMPLE = "openbao_2.6.2_linux_amd64.tar.gz"
 # ELF machine numbers, and the kernel's names for them.

@@ -18,7 +18,7 @@ import re
 import stat
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import LOST_AND_FOUND, text_of
+from .facts import LOST_AND_FOUND, text_of
 
 # The entries that a server and a recovery create in a data directory.
 SERVER_DATA = ("raft", "vault.db", "node-id", "identity", "before-recovery-*")

@@ -11,11 +11,11 @@ from __future__ import annotations
 
 import os
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import durable
-from ansible_collections.holdfast.raft.plugins.module_utils._host import changes
-from ansible_collections.holdfast.raft.plugins.module_utils._host.config import InstancePaths
-from ansible_collections.holdfast.raft.plugins.module_utils._host.conflicts import is_managed_unit
-from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import text_of
+from .._base import durable
+from . import changes
+from .config import InstancePaths
+from .conflicts import is_managed_unit
+from .facts import text_of
 
 
 def is_foreign(file: str) -> bool:

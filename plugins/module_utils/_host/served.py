@@ -10,8 +10,8 @@ import base64
 import hashlib
 import socket
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.address import endpoint
-from ansible_collections.holdfast.raft.plugins.module_utils._http.tls import unverified_context
+from .._base.address import endpoint
+from .._http.tls import unverified_context
 
 
 def served(listen: str) -> str:

@@ -16,9 +16,9 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import NotPossible, RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._host.config import InstancePaths, check, command
-from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import hash_of_process, text_of
+from .._base.errors import NotPossible, RaftError
+from .config import InstancePaths, check, command
+from .facts import hash_of_process, text_of
 
 STATE_PROPERTIES = "MainPID,UnitFileState,NeedDaemonReload,FragmentPath,DropInPaths,ActiveState,NRestarts,Environment"
 LINES = 5

@@ -12,10 +12,10 @@ import re
 import shlex
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import hcl
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._base.products import VAULT
-from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import configuration_files_in, text_of
+from .._base import hcl
+from .._base.errors import RaftError
+from .._base.products import VAULT
+from .facts import configuration_files_in, text_of
 
 UNIT_PROPERTIES = "ExecStart,Environment,EnvironmentFiles"
 # The variable that overrides a setting, without its prefix.

@@ -9,12 +9,12 @@ from __future__ import annotations
 import os
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import hcl
-from ansible_collections.holdfast.raft.plugins.module_utils._base.address import endpoint, overlap
-from ansible_collections.holdfast.raft.plugins.module_utils._base.products import HOLDFAST
-from ansible_collections.holdfast.raft.plugins.module_utils._host import config
-from ansible_collections.holdfast.raft.plugins.module_utils._host.conflicts import holder_of, is_local
-from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import text_of
+from .._base import hcl
+from .._base.address import endpoint, overlap
+from .._base.products import HOLDFAST
+from . import config
+from .conflicts import holder_of, is_local
+from .facts import text_of
 
 DEFAULT_ADDRESS = "127.0.0.1:8200"
 REGISTRATIONS = ("consul", "kubernetes")

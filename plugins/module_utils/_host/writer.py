@@ -13,7 +13,7 @@ import re
 import stat
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import text_of
+from .facts import text_of
 
 
 class Writer(t.NamedTuple):

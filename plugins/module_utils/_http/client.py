@@ -25,18 +25,11 @@ import typing as t
 from concurrent.futures import Future, ThreadPoolExecutor
 from urllib.parse import urljoin, urlsplit
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import (
-    ApiError,
-    MissingLibrary,
-    OutcomeUnknown,
-    Unreachable,
-    Untrusted,
-    api_error,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._http import tls as _tls
-from ansible_collections.holdfast.raft.plugins.module_utils._http.bulk import connection as bulk
-from ansible_collections.holdfast.raft.plugins.module_utils._http.proxy.connect import connect, has_routes
-from ansible_collections.holdfast.raft.plugins.module_utils._http.proxy.url import Proxy
+from .._base.errors import ApiError, MissingLibrary, OutcomeUnknown, Unreachable, Untrusted, api_error
+from . import tls as _tls
+from .bulk import connection as bulk
+from .proxy.connect import connect, has_routes
+from .proxy.url import Proxy
 
 MAX_REDIRECTS = 3
 RECENT_S = 2.0

@@ -15,9 +15,9 @@ import ssl
 import typing as t
 from urllib.parse import urlsplit
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import Unreachable, api_error
-from ansible_collections.holdfast.raft.plugins.module_utils._http.bulk.connection import HttpConnection
-from ansible_collections.holdfast.raft.plugins.module_utils._http.tls import PARTIAL_CHAIN
+from .._base.errors import Unreachable, api_error
+from .bulk.connection import HttpConnection
+from .tls import PARTIAL_CHAIN
 
 CHUNK = 1 << 18
 REDIRECT = 307

@@ -15,8 +15,8 @@ import re
 import ssl
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._base.secret_files import plaintext_path
+from .._base.errors import RaftError
+from .._base.secret_files import plaintext_path
 
 PARTIAL_CHAIN = getattr(ssl, "VERIFY_X509_PARTIAL_CHAIN", 0x80000)  # OpenSSL's flag, which has a name since Python 3.10
 # the file names from `openssl rehash`; OpenSSL ignores others in a CA directory

@@ -13,11 +13,11 @@ import typing as t
 from ansible.errors import AnsibleUndefinedVariable
 from ansible.plugins.action import ActionBase
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.plugin_utils._ansible.forked import fork_modules
-from ansible_collections.holdfast.raft.plugins.plugin_utils._ansible.vault_files import serve_cipher, use_passwords
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.paths import export_persistent_paths
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.values import RunVariables
+from ...module_utils._base.errors import RaftError
+from .._ansible.forked import fork_modules
+from .._ansible.vault_files import serve_cipher, use_passwords
+from .._plan.inventory.paths import export_persistent_paths
+from .._plan.inventory.values import RunVariables
 
 Values = t.Dict[str, t.Any]
 SHARES = ("shares_file", "shares_command")

@@ -10,7 +10,7 @@ import os
 import secrets
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import secret_files
+from ...module_utils._base import secret_files
 
 
 def copy_key(check_mode: bool, src: str, dest: str) -> bool:

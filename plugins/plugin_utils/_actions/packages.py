@@ -15,7 +15,7 @@ import typing as t
 
 from ansible.plugins.action import ActionBase
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import Refused
+from ...module_utils._base.errors import Refused
 
 OTHER_MANAGER = 99
 # needrestart must not act, because restarting every server at once would seal the cluster.

@@ -17,7 +17,7 @@ import typing as t
 from ansible import constants
 from ansible.utils.display import Display
 
-from ansible_collections.holdfast.raft.plugins.module_utils._http.bulk.meter import FILE_VARIABLE
+from ...module_utils._http.bulk.meter import FILE_VARIABLE
 
 INTERVAL_S = 10.0
 

@@ -16,9 +16,9 @@ import typing as t
 from ansible.errors import AnsibleError
 from ansible.parsing.vault import AnsibleVaultFormatError, VaultLib
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import secret_files
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import KeyStoreError
-from ansible_collections.holdfast.raft.plugins.plugin_utils._ansible.task_socket import serve, task_environment
+from ...module_utils._base import secret_files
+from ...module_utils._base.errors import KeyStoreError
+from .task_socket import serve, task_environment
 
 OPTIONS = ("shares_file", "cluster_shares_file", "token_file", "seal_key_file", "previous_seal_key_file")
 

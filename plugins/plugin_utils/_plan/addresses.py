@@ -8,13 +8,13 @@ from __future__ import annotations
 
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.address import covers, host_of
-from ansible_collections.holdfast.raft.plugins.module_utils._features.status.probes import describe_certificate
-from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import certificates
-from ansible_collections.holdfast.raft.plugins.module_utils._host.network.routes import is_loopback
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.hosts import are_on_several_machines
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.values import absolute
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
+from ...module_utils._base.address import covers, host_of
+from ...module_utils._features.status.probes import describe_certificate
+from ...module_utils._host.facts import certificates
+from ...module_utils._host.network.routes import is_loopback
+from .inventory.hosts import are_on_several_machines
+from .inventory.values import absolute
+from .plan import Plan
 
 
 def issues_certificate(plan: Plan, host: str) -> bool:

@@ -8,10 +8,10 @@ from __future__ import annotations
 
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.playbook import Change
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import PlanResult
+from ...module_utils._base.errors import RaftError
+from .plan import Plan
+from .playbook import Change
+from .result import PlanResult
 
 
 def of_run(plan: Plan, planned: PlanResult) -> list[Change]:

@@ -19,9 +19,9 @@ from ansible.errors import AnsibleError
 from ansible.parsing.dataloader import DataLoader
 from ansible.parsing.splitter import parse_kv
 
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.invocation import read_invocation
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.values import absolute
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.variables import LOCATION_VARIABLES
+from .inventory.invocation import read_invocation
+from .inventory.values import absolute
+from .inventory.variables import LOCATION_VARIABLES
 
 # The Makefile sets this variable when its targets work on the local cluster. Another Makefile has other targets.
 LOCAL_MAKE = "HOLDFAST_LOCAL_MAKE"

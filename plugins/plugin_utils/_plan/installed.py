@@ -16,14 +16,10 @@ import pathlib
 import shlex
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import ephemeral, installed
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.paths import (
-    DEFAULT_HOMES,
-    PLAYBOOK_DIRS,
-    playbook_dir_variants,
-)
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
+from ...module_utils._base import ephemeral, installed
+from ...module_utils._base.errors import RaftError
+from .inventory.paths import DEFAULT_HOMES, PLAYBOOK_DIRS, playbook_dir_variants
+from .plan import Plan
 
 PAGE = "docs/start/own-repository.md"
 SHIPPED_SUFFIXES = (".yml", ".hcl", ".sh", ".py", ".md")

@@ -10,13 +10,13 @@ import json
 import os
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import durable, ephemeral
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._base.results import NodeStatus
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule, raft_info
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.playbook import Home
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import PlanResult
+from ...module_utils._base import durable, ephemeral
+from ...module_utils._base.errors import RaftError
+from ...module_utils._base.results import NodeStatus
+from .modules import RunModule, raft_info
+from .plan import Plan
+from .playbook import Home
+from .result import PlanResult
 
 ADOPT = "run this job once with holdfast_adopt_home=true"
 

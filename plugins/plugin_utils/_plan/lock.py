@@ -26,7 +26,7 @@ from ansible import context
 from ansible.errors import AnsibleLookupError
 from ansible.utils.display import Display
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.ephemeral import in_execution_environment
+from ...module_utils._base.ephemeral import in_execution_environment
 
 POLL_INTERVAL_S = 0.5
 LOCK_TIMEOUT_S = 3600.0  # Longer than the longest build or restore.

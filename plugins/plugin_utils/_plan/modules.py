@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.results import ClusterInfo, Preflight
+from ...module_utils._base.results import ClusterInfo, Preflight
 
 # Runs a module on the controller with the given options, and returns its result. It raises RaftError if the module
 # fails. With `tolerate=True`, it returns only `failed` and `msg` instead.

@@ -15,27 +15,17 @@ import typing as t
 
 from ansible.errors import AnsibleError
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._base.hcl import TRUE
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup.schedule import Schedule
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.blocks import is_disabled
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.hosts import (
-    Member,
-    active_zone_of,
-    check_role_only_variables,
-    zone_of,
-)
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.paths import ControllerPaths, home_of
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.registered import Registered
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.unmanaged import group_of, unmanaged_error
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.values import (
-    RunVariables,
-    Variables,
-    absolute,
-    flag,
-)
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.playbook import Playbook
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import MemberEntry, Options, PlanResult
+from ...module_utils._base.errors import RaftError
+from ...module_utils._base.hcl import TRUE
+from ...module_utils._cluster.backup.schedule import Schedule
+from ...module_utils._cluster.seal.blocks import is_disabled
+from .inventory.hosts import Member, active_zone_of, check_role_only_variables, zone_of
+from .inventory.paths import ControllerPaths, home_of
+from .inventory.registered import Registered
+from .inventory.unmanaged import group_of, unmanaged_error
+from .inventory.values import RunVariables, Variables, absolute, flag
+from .playbook import Playbook
+from .result import MemberEntry, Options, PlanResult
 
 RETIRED = "holdfast_retired"
 RESTART_LOCK_S = 30  # A restart begins a few seconds after the restart check.

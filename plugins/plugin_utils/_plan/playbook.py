@@ -11,9 +11,9 @@ import enum
 import functools
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.variables import COMMON_VARIABLES
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import PlanResult
+from .inventory.variables import COMMON_VARIABLES
+from .modules import RunModule
+from .result import PlanResult
 
 PlanT = t.TypeVar("PlanT")  # This is always plan.Plan, which imports this file.
 Step = t.Callable[[PlanT, RunModule, PlanResult], t.Mapping[str, t.Any]]

@@ -8,8 +8,8 @@ from __future__ import annotations
 
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import TOKEN_USED
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.playbook import Playbook
+from ...module_utils._base.errors import TOKEN_USED
+from .playbook import Playbook
 
 
 def with_needed_policies(message: str, playbook: Playbook[t.Any]) -> str:

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.results import ClusterInfo
+from ...module_utils._base.results import ClusterInfo
 
 Options = t.Dict[str, t.Any]  # the arguments for a module
 ModuleResult = t.Dict[str, t.Any]

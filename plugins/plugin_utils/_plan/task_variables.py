@@ -13,17 +13,14 @@ import typing as t
 from ansible.parsing.dataloader import DataLoader
 from ansible.utils.vars import load_extra_vars
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.extra_vars import refusal_of
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.invocation import read_invocation
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.templates import check_templates
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.unknown import ignored_variable_warnings
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.unseen import (
-    UnseenVariables,
-    import_warnings,
-)
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.values import Variables
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
+from ...module_utils._base.errors import RaftError
+from .inventory.extra_vars import refusal_of
+from .inventory.invocation import read_invocation
+from .inventory.templates import check_templates
+from .inventory.unknown import ignored_variable_warnings
+from .inventory.unseen import UnseenVariables, import_warnings
+from .inventory.values import Variables
+from .plan import Plan
 
 
 @dataclasses.dataclass(frozen=True)

@@ -13,20 +13,15 @@ from __future__ import annotations
 import glob
 import os
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import ephemeral, secret_files
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import KeyStoreError, RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup import choice
-from ansible_collections.holdfast.raft.plugins.module_utils._features.configure import (
-    entries,
-    misplaced,
-    mounts,
-    pruning,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_secrets.names import Wanted, parse_time
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import addresses, jobs
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.hosts import conflicts
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.values import absolute
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
+from ...module_utils._base import ephemeral, secret_files
+from ...module_utils._base.errors import KeyStoreError, RaftError
+from ...module_utils._cluster.backup import choice
+from ...module_utils._features.configure import entries, misplaced, mounts, pruning
+from ...module_utils._features.recover_secrets.names import Wanted, parse_time
+from . import addresses, jobs
+from .inventory.hosts import conflicts
+from .inventory.values import absolute
+from .plan import Plan
 
 
 def check_managed_servers(plan: Plan) -> str:

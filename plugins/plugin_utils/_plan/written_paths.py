@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import os
 
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
+from .plan import Plan
 
 
 def of_new_cluster(plan: Plan) -> list[str]:

@@ -8,10 +8,10 @@ from __future__ import annotations
 
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.products import KINDS
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.hosts import active_zone_of
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.values import flag
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
+from ...module_utils._base.products import KINDS
+from .inventory.hosts import active_zone_of
+from .inventory.values import flag
+from .plan import Plan
 
 
 def check_zones(plan: Plan) -> str:

@@ -8,12 +8,9 @@ from __future__ import annotations
 
 from ansible.errors import AnsibleActionFail
 
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.controller import Values
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.policies import (
-    with_config_policy,
-    with_needed_policies,
-)
-from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.declarations import PLAYBOOKS, UPGRADE
+from .._actions.controller import Values
+from .._plan.policies import with_config_policy, with_needed_policies
+from .declarations import PLAYBOOKS, UPGRADE
 
 
 def moves_to_controller(is_delegated: bool, is_async: bool) -> bool:

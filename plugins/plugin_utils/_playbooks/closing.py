@@ -9,25 +9,21 @@ from __future__ import annotations
 import time
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import Node
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft.split_brain import rival_leaders
-from ansible_collections.holdfast.raft.plugins.module_utils._features.status.availability import outage
-from ansible_collections.holdfast.raft.plugins.module_utils._features.status.evidence import Evidence
-from ansible_collections.holdfast.raft.plugins.module_utils._features.status.rules import diagnose
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.migrate.clusters import old_plan
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status import leaders, verdict
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status.evidence import gather
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status.show import (
-    POLL_INTERVAL_S,
-    STATUS_TIMEOUT_S,
-    read_cluster,
-)
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.changes import of_run, timeout_error
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule, raft_info
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.playbook import Change, Repair
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, Options, PlanResult
+from ...module_utils._base.errors import RaftError
+from ...module_utils._cluster.models import Node
+from ...module_utils._cluster.raft.split_brain import rival_leaders
+from ...module_utils._features.status.availability import outage
+from ...module_utils._features.status.evidence import Evidence
+from ...module_utils._features.status.rules import diagnose
+from .._features.migrate.clusters import old_plan
+from .._features.status import leaders, verdict
+from .._features.status.evidence import gather
+from .._features.status.show import POLL_INTERVAL_S, STATUS_TIMEOUT_S, read_cluster
+from .._plan.changes import of_run, timeout_error
+from .._plan.modules import RunModule, raft_info
+from .._plan.plan import Plan
+from .._plan.playbook import Change, Repair
+from .._plan.result import ModuleResult, Options, PlanResult
 
 # The rules of the diagnosis that find an unsealed server which does not get the leader's log.
 CUT_OFF = ("other_cluster", "removed", "not_joined", "old_address", "no_log")

@@ -6,32 +6,26 @@
 
 from __future__ import annotations
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.adopt import export as adopt_export
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.adopt import steps as adopt
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.certificates import steps as renew_certificates
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.clean import steps as clean
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.drill import steps as drill
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.migrate import steps as migrate
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.rebuild import steps as rebuild
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.recover_quorum import failover
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.recover_quorum import steps as recover_quorum
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.rekey import steps as rekey
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.restore import steps as restore
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers import build, restarts, shrink, switchover
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.snapshot import steps as snapshot
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status import steps as status
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import (
-    addresses,
-    changes,
-    validation,
-    written_paths,
-    zones,
-)
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.variables import role_variables
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.playbook import Home, Lock, Playbook, Repair
-from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks import closing
+from ...module_utils._base.errors import RaftError
+from .._features.adopt import export as adopt_export
+from .._features.adopt import steps as adopt
+from .._features.certificates import steps as renew_certificates
+from .._features.clean import steps as clean
+from .._features.drill import steps as drill
+from .._features.migrate import steps as migrate
+from .._features.rebuild import steps as rebuild
+from .._features.recover_quorum import failover
+from .._features.recover_quorum import steps as recover_quorum
+from .._features.rekey import steps as rekey
+from .._features.restore import steps as restore
+from .._features.servers import build, restarts, shrink, switchover
+from .._features.snapshot import steps as snapshot
+from .._features.status import steps as status
+from .._plan import addresses, changes, validation, written_paths, zones
+from .._plan.inventory.variables import role_variables
+from .._plan.plan import Plan
+from .._plan.playbook import Home, Lock, Playbook, Repair
+from . import closing
 
 RELEASE_VARIABLES = ("holdfast_release", "holdfast_release_mirror", "holdfast_release_key", "holdfast_release_checksum")
 SERVER_VARIABLES = (

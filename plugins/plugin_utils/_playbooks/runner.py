@@ -8,26 +8,19 @@ from __future__ import annotations
 
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.ephemeral import in_execution_environment
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.migrate.clusters import old_plan
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.restore import standbys
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers import (
-    failure,
-    ports,
-    restarts,
-    rollback,
-    seal_check,
-    version_change,
-)
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status import leaders, show
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import installed, jobs, lock, written_paths
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.playbook import Lock, Playbook, Step
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import PlanResult
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import first_error
-from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks import closing
+from ...module_utils._base.ephemeral import in_execution_environment
+from ...module_utils._base.errors import RaftError
+from .._features.migrate.clusters import old_plan
+from .._features.restore import standbys
+from .._features.servers import failure, ports, restarts, rollback, seal_check, version_change
+from .._features.status import leaders, show
+from .._plan import installed, jobs, lock, written_paths
+from .._plan.modules import RunModule
+from .._plan.plan import Plan
+from .._plan.playbook import Lock, Playbook, Step
+from .._plan.result import PlanResult
+from .._plan.validation import first_error
+from . import closing
 
 
 def _add_nothing(_plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> PlanResult:

@@ -14,13 +14,8 @@ from __future__ import annotations
 import re
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import Refused
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup.names import (
-    CHECKSUM,
-    ID_LENGTH,
-    SnapshotName,
-    complete,
-)
+from ..._base.errors import Refused
+from .names import CHECKSUM, ID_LENGTH, SnapshotName, complete
 
 LATEST = "latest"
 CLUSTER_ID = re.compile(r"[0-9a-f]{8}(-[0-9a-f-]+)?")

@@ -12,7 +12,7 @@ from __future__ import annotations
 import dataclasses
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup.names import CLOCK_TOLERANCE_S
+from .names import CLOCK_TOLERANCE_S
 
 MOUNT = "holdfast"  # A KV version 1 mount.
 PATH = f"{MOUNT}/snapshot"

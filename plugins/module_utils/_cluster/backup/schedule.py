@@ -11,8 +11,8 @@ import difflib
 import re
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.duration import seconds
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ..._base.duration import seconds
+from ..._base.errors import RaftError
 
 KEYS = ("to", "every", "keep", "environment", "metrics_dir")
 SHORTEST_INTERVAL_S = 10

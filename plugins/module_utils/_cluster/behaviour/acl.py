@@ -12,8 +12,8 @@ import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any
 
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.behaviour import rows
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.behaviour.model import Difference
+from . import rows
+from .model import Difference
 
 _LIMITS = ("allowed_parameters", "denied_parameters", "required_parameters", "min_wrapping_ttl", "max_wrapping_ttl")
 # The capabilities for each value of the old attribute `policy`.

@@ -11,8 +11,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.behaviour import rows
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.behaviour.model import Difference
+from . import rows
+from .model import Difference
 
 # The fields of a role that may have identity templates, by the type of its mount.
 _TEMPLATE_FIELDS = {

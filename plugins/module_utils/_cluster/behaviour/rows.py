@@ -12,7 +12,7 @@ collection's migrate/differences.py, prove it in tests/servers/test_behaviour.py
 
 from __future__ import annotations
 
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.behaviour.model import (
+from .model import (
     OPENBAO,
     VAULT,
     Difference,

@@ -8,19 +8,13 @@ from __future__ import annotations
 
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import Forbidden, NotPossible, RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._base.products import (
-    HOLDFAST,
-    has_auto_unseal,
-    kind_of,
-    rekey_path,
-    version_numbers,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.key_sources import share_bytes
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.rekey import Rekey
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot.metadata import SnapshotContents
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot.present import read_start
-from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client
+from ..._base.errors import Forbidden, NotPossible, RaftError
+from ..._base.products import HOLDFAST, has_auto_unseal, kind_of, rekey_path, version_numbers
+from ..._http.client import Client
+from ..seal.key_sources import share_bytes
+from ..seal.rekey import Rekey
+from ..snapshot.metadata import SnapshotContents
+from ..snapshot.present import read_start
 
 FIRST_WITH_PARTIAL_SNAPSHOTS = (0, 3)
 

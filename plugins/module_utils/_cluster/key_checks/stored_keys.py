@@ -11,11 +11,11 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import KeyStoreError
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster import module_base
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.key_checks.shares import Proof, prove_keys
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.key_sources import seal_key_from_file
-from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client
+from ..._base.errors import KeyStoreError
+from ..._http.client import Client
+from .. import module_base
+from ..seal.key_sources import seal_key_from_file
+from .shares import Proof, prove_keys
 
 
 def options() -> module_base.Spec:

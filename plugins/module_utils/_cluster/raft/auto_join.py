@@ -13,7 +13,7 @@ from __future__ import annotations
 import re
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ..._base.errors import RaftError
 
 # A token is an equals sign, a quoted string or a bare word. Only spaces separate tokens, and a quote is special only at
 # the start.

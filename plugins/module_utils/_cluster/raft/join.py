@@ -10,46 +10,18 @@ import contextlib
 import dataclasses
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import progress
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import (
-    ApiError,
-    RaftError,
-    Refused,
-    Sealed,
-    TimedOut,
-    Unreachable,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._base.waiter import Waiter
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import (
-    LEARNER,
-    VOTER,
-    ClusterView,
-    Node,
-    Server,
-    role_of,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft.auto_join import settings_of
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft.join_status import (
-    JoinStatus,
-    read_join_status,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft.membership import (
-    HEALTH_TIMEOUT_S,
-    informed_view,
-    reconcile,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft.planner import ABSENT
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.key_sources import from_file
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.unseal import needed, unseal
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.session import (
-    NO_ACTIVE,
-    RAFT,
-    Cluster,
-    check_not_removed,
-    read_node,
-    try_node,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client, check_address
+from ..._base import progress
+from ..._base.errors import ApiError, RaftError, Refused, Sealed, TimedOut, Unreachable
+from ..._base.waiter import Waiter
+from ..._http.client import Client, check_address
+from ..models import LEARNER, VOTER, ClusterView, Node, Server, role_of
+from ..seal.key_sources import from_file
+from ..seal.unseal import needed, unseal
+from ..session import NO_ACTIVE, RAFT, Cluster, check_not_removed, read_node, try_node
+from .auto_join import settings_of
+from .join_status import JoinStatus, read_join_status
+from .membership import HEALTH_TIMEOUT_S, informed_view, reconcile
+from .planner import ABSENT
 
 MOVE = "stop it, move its data directory away, start it, and run again"
 NO_LEADER = "unable to fetch leadership entry"

@@ -9,9 +9,9 @@ from __future__ import annotations
 import dataclasses
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import ApiError, Unreachable
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.session import RAFT
-from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client
+from ..._base.errors import ApiError, Unreachable
+from ..._http.client import Client
+from ..session import RAFT
 
 CLASSES = {
     "no_answer": "no usable answer (not reachable, no TLS, or a certificate that is not trusted)",

@@ -10,40 +10,16 @@ import dataclasses
 import time
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import progress
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import (
-    ApiError,
-    OutcomeUnknown,
-    RaftError,
-    Refused,
-    Sealed,
-    TimedOut,
-    Unreachable,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._base.waiter import Waiter
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster import capabilities
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import ClusterView
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft.planner import (
-    ABSENT,
-    Step,
-    Wanted,
-    after,
-    check_transfer,
-    describe_unknown,
-    next_step,
-    plan,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft.replication import proven
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.session import (
-    POLL_INTERVAL_S,
-    RAFT,
-    Cluster,
-    check_not_removed,
-    read_nodes,
-    try_node,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.workers import MIN_REQUEST_TIMEOUT_S
-from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client
+from ..._base import progress
+from ..._base.errors import ApiError, OutcomeUnknown, RaftError, Refused, Sealed, TimedOut, Unreachable
+from ..._base.waiter import Waiter
+from ..._http.client import Client
+from .. import capabilities
+from ..models import ClusterView
+from ..session import POLL_INTERVAL_S, RAFT, Cluster, check_not_removed, read_nodes, try_node
+from ..workers import MIN_REQUEST_TIMEOUT_S
+from .planner import ABSENT, Step, Wanted, after, check_transfer, describe_unknown, next_step, plan
+from .replication import proven
 
 # OpenBao's errors for a member that already has the requested role.
 ALREADY = {"demote": "already a non-voter", "promote": "is not a non-voter"}

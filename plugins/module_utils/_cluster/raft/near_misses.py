@@ -10,7 +10,7 @@ import re
 import typing as t
 from urllib.parse import urlsplit
 
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import ClusterView, Server
+from ..models import ClusterView, Server
 
 # Whitespace, punctuation of lists, an escaped line break, and the invisible characters of copied text.
 SEPARATORS = re.compile(r"""\\[nrt]|[\s,;|'"()\[\]{}\ufeff\u200b]""")

@@ -23,8 +23,8 @@ from __future__ import annotations
 import dataclasses
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import Refused
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import NON_VOTER, VOTER, ClusterView, Server
+from ..._base.errors import Refused
+from ..models import NON_VOTER, VOTER, ClusterView, Server
 
 ABSENT = "absent"
 

@@ -13,8 +13,8 @@ from __future__ import annotations
 import dataclasses
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.products import KINDS
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import ClusterView, Node
+from ..._base.products import KINDS
+from ..models import ClusterView, Node
 
 
 class Host(t.NamedTuple):

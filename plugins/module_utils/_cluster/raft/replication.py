@@ -18,17 +18,12 @@ import typing as t
 
 from ansible.module_utils.common.warnings import warn
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import (
-    ApiError,
-    Forbidden,
-    TimedOut,
-    Unreachable,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._base.waiter import Waiter
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import ClusterView
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.session import Cluster
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.workers import for_each
-from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client
+from ..._base.errors import ApiError, Forbidden, TimedOut, Unreachable
+from ..._base.waiter import Waiter
+from ..._http.client import Client
+from ..models import ClusterView
+from ..session import Cluster
+from ..workers import for_each
 
 ENTRY = "cubbyhole/holdfast-check"  # private to the token, and allowed by the default policy
 NOTHING_APPLIED = -1  # the index of a server that fails to report one

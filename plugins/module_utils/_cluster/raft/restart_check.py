@@ -9,24 +9,14 @@ from __future__ import annotations
 import dataclasses
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import (
-    ApiError,
-    Forbidden,
-    Refused,
-    TimedOut,
-    Unreachable,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._base.products import HOLDFAST
-from ansible_collections.holdfast.raft.plugins.module_utils._base.waiter import Waiter
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import ClusterView, Node, hostport
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft.planner import check_restart, inabilities
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft.replication import proven
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.session import (
-    Cluster,
-    check_not_removed,
-    read_nodes,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.workers import within
+from ..._base.errors import ApiError, Forbidden, Refused, TimedOut, Unreachable
+from ..._base.products import HOLDFAST
+from ..._base.waiter import Waiter
+from ..models import ClusterView, Node, hostport
+from ..session import Cluster, check_not_removed, read_nodes
+from ..workers import within
+from .planner import check_restart, inabilities
+from .replication import proven
 
 NEXT = "Look at the log of that server and at the playbook status, remove the cause, and run again"
 

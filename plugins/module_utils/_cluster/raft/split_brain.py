@@ -10,9 +10,9 @@ import dataclasses
 import time
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import Node
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.session import POLL_INTERVAL_S, read_nodes
-from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Settings
+from ..._http.client import Settings
+from ..models import Node
+from ..session import POLL_INTERVAL_S, read_nodes
 
 STEP_DOWN_S = 4.0  # After an election, the last leader may need this long to notice it.
 

@@ -14,29 +14,19 @@ import contextlib
 import dataclasses
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import progress
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import (
-    ApiError,
-    Forbidden,
-    RaftError,
-    Unreachable,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._base.products import OPENBAO
-from ansible_collections.holdfast.raft.plugins.module_utils._base.waiter import Waiter
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster import capabilities
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import ClusterView, Node, Server
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft.membership import informed_view
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft.replication import ENTRY
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.unseal import SHAMIR, add
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.session import (
-    Cluster,
-    check_not_removed,
-    read_node,
-    read_nodes,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot.metadata import SnapshotContents
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot.transfer import routes
-from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client
+from ..._base import progress
+from ..._base.errors import ApiError, Forbidden, RaftError, Unreachable
+from ..._base.products import OPENBAO
+from ..._base.waiter import Waiter
+from ..._http.client import Client
+from .. import capabilities
+from ..models import ClusterView, Node, Server
+from ..seal.unseal import SHAMIR, add
+from ..session import Cluster, check_not_removed, read_node, read_nodes
+from ..snapshot.metadata import SnapshotContents
+from ..snapshot.transfer import routes
+from .membership import informed_view
+from .replication import ENTRY
 
 # For each standby, the reason why it cannot be resealed, or "". The key is its own API address, or else its node ID.
 Standbys = t.Dict[str, str]

@@ -13,7 +13,7 @@ import hashlib
 import re
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.key_sources import seal_key_in
+from .key_sources import seal_key_in
 
 PREVIOUS_KEY_FILE = "previous.seal.key"  # Beside seal.key. While it exists, the servers get its key as previous_key.
 KEY_SERVICES = ("transit", "awskms")  # the seals whose key services this collection can call

@@ -12,12 +12,12 @@ import secrets
 import time
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import ApiError, NotPossible, OutcomeUnknown
-from ansible_collections.holdfast.raft.plugins.module_utils._base.products import HOLDFAST
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import Node
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.session import RAFT
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.workers import for_each
-from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client, Settings
+from ..._base.errors import ApiError, NotPossible, OutcomeUnknown
+from ..._base.products import HOLDFAST
+from ..._http.client import Client, Settings
+from ..models import Node
+from ..session import RAFT
+from ..workers import for_each
 
 TIMEOUT_S = 15.0
 RETRY_DELAY_S = 0.5

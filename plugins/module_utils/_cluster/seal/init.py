@@ -11,29 +11,16 @@ import contextlib
 import dataclasses
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import progress
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import (
-    ApiError,
-    OutcomeUnknown,
-    RaftError,
-    Refused,
-    TimedOut,
-    Unreachable,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._base.waiter import Waiter
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import Node
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.key_sources import shares_in, token_in
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.key_store import KeyStore
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.unseal import unseal
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.session import (
-    RAFT,
-    check_not_removed,
-    read_node,
-    read_nodes,
-    try_node,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.workers import within
-from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client
+from ..._base import progress
+from ..._base.errors import ApiError, OutcomeUnknown, RaftError, Refused, TimedOut, Unreachable
+from ..._base.waiter import Waiter
+from ..._http.client import Client
+from ..models import Node
+from ..session import RAFT, check_not_removed, read_node, read_nodes, try_node
+from ..workers import within
+from .key_sources import shares_in, token_in
+from .key_store import KeyStore
+from .unseal import unseal
 
 SHAMIR = ("secret_shares", "secret_threshold", "pgp_keys")
 HAS_STATE = "cluster already has state"

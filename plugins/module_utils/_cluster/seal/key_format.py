@@ -13,8 +13,8 @@ import os
 import re
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import KeyStoreError
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.key_sources import (
+from ..._base.errors import KeyStoreError
+from .key_sources import (
     ESCAPES,
     RECOVERY_KEY_FIELDS,
     UNSEAL_KEY_FIELDS,

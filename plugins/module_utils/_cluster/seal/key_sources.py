@@ -15,8 +15,8 @@ import re
 import subprocess
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import secret_files
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import KeyStoreError
+from ..._base import secret_files
+from ..._base.errors import KeyStoreError
 
 COMMAND_TIMEOUT = 60  # seconds
 LONGEST_SHARE = 65  # bytes; a share is one byte longer than the key, and a PGP-encrypted share is far longer

@@ -21,15 +21,9 @@ import tempfile
 import time
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import durable, ephemeral, secret_files
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import KeyStoreError
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.key_sources import (
-    call,
-    describe_missing,
-    from_command,
-    parsed,
-    shares_in,
-)
+from ..._base import durable, ephemeral, secret_files
+from ..._base.errors import KeyStoreError
+from .key_sources import call, describe_missing, from_command, parsed, shares_in
 
 RESERVED_BYTES = 1 << 16  # bytes to reserve, far more than any response needs; padding with spaces keeps the JSON valid
 STORE_PAUSES = (1, 2, 4, 8)  # seconds between attempts to store a response that has no other copy yet

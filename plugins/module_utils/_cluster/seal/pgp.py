@@ -16,8 +16,8 @@ import subprocess
 import textwrap
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import ephemeral
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import KeyStoreError
+from ..._base import ephemeral
+from ..._base.errors import KeyStoreError
 
 KEY = "PUBLIC KEY BLOCK"
 MESSAGE = "MESSAGE"

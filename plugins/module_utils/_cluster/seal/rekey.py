@@ -15,27 +15,11 @@ import os
 import time
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import secret_files
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import (
-    ApiError,
-    Forbidden,
-    KeyStoreError,
-    RaftError,
-    Refused,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.key_format import (
-    check_replaceable,
-    replace_shares,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.key_sources import (
-    call,
-    from_command,
-    from_file,
-    saved_key_files,
-    share_bytes,
-    shares_in,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client
+from ..._base import secret_files
+from ..._base.errors import ApiError, Forbidden, KeyStoreError, RaftError, Refused
+from ..._http.client import Client
+from .key_format import check_replaceable, replace_shares
+from .key_sources import call, from_command, from_file, saved_key_files, share_bytes, shares_in
 
 BEFORE = "before-rekey-"  # the prefix of files with replaced keys
 

@@ -8,24 +8,14 @@ from __future__ import annotations
 
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import progress
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import (
-    ApiError,
-    KeyStoreError,
-    RaftError,
-    SharesRefused,
-    Unreachable,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._base.waiter import Waiter
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import Node
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.key_sources import share_bytes
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.session import (
-    SEAL_MIGRATION_ERROR,
-    check_not_removed,
-    read_node,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.workers import within
-from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client
+from ..._base import progress
+from ..._base.errors import ApiError, KeyStoreError, RaftError, SharesRefused, Unreachable
+from ..._base.waiter import Waiter
+from ..._http.client import Client
+from ..models import Node
+from ..session import SEAL_MIGRATION_ERROR, check_not_removed, read_node
+from ..workers import within
+from .key_sources import share_bytes
 
 # The errors with which Vault, OpenBao and holdfast reject a wrong key. Other errors are not caused by the keys.
 WRONG = ("message authentication failed", "invalid key", "combined key", "decrypting challenge")

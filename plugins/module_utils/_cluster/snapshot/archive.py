@@ -22,7 +22,7 @@ import typing as t
 import zlib
 from shlex import quote
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import ArchiveError
+from ..._base.errors import ArchiveError
 
 MEMBERS = ("meta.json", "state.bin", "SHA256SUMS", "SHA256SUMS.sealed")
 SMALL = 8192

@@ -8,10 +8,10 @@ from __future__ import annotations
 
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import Refused
-from ansible_collections.holdfast.raft.plugins.module_utils._base.products import OPENBAO, Product
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster import audit
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.audit import Device
+from ..._base.errors import Refused
+from ..._base.products import OPENBAO, Product
+from .. import audit
+from ..audit import Device
 
 DECLARED = "audit-config"  # The field `table` of a stored device that came from a block.
 LIKELY_CAUSE = (

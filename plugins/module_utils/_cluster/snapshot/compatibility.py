@@ -6,9 +6,9 @@
 
 from __future__ import annotations
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import Refused
-from ansible_collections.holdfast.raft.plugins.module_utils._base.products import HOLDFAST, OPENBAO, VAULT, Product
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot.metadata import SnapshotContents
+from ..._base.errors import Refused
+from ..._base.products import HOLDFAST, OPENBAO, VAULT, Product
+from .metadata import SnapshotContents
 
 SHAMIR = "shamir"
 OTHER_KEY = (

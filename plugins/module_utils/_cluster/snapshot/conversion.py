@@ -18,17 +18,13 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError, Refused
-from ansible_collections.holdfast.raft.plugins.module_utils._base.products import Product
-from ansible_collections.holdfast.raft.plugins.module_utils._base.text import shortened
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster import module_base
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.behaviour import rows
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.key_sources import (
-    from_file,
-    seal_key_from_file,
-    token_in,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot.metadata import SnapshotContents
+from ..._base.errors import RaftError, Refused
+from ..._base.products import Product
+from ..._base.text import shortened
+from .. import module_base
+from ..behaviour import rows
+from ..seal.key_sources import from_file, seal_key_from_file, token_in
+from .metadata import SnapshotContents
 
 Report = t.Dict[str, t.Any]
 MAX_LOGINS = 20

@@ -18,9 +18,9 @@ import tarfile
 import typing as t
 import zlib
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import ArchiveError
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot import archive
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot.metadata import LEADER_LOCK, records
+from ..._base.errors import ArchiveError
+from . import archive
+from .metadata import LEADER_LOCK, records
 
 # The start of the lock's record. The length of the holder's ID follows in one byte, and then the ID, which is not
 # encrypted.

@@ -10,7 +10,7 @@ import re
 import typing as t
 from urllib.parse import parse_qsl, unquote, urlsplit
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ..._base.errors import RaftError
 
 UNREADABLE = (
     "it cannot be read: it has the form postgres://user:password@host:5432/name?sslmode=verify-full, with %40 for an @ "

@@ -16,9 +16,9 @@ import dataclasses
 import re
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._base.text import shortened
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot.metadata import SnapshotContents
+from ..._base.errors import RaftError
+from ..._base.text import shortened
+from .metadata import SnapshotContents
 
 MOUNT_TABLE = re.compile(rb"core/(local-)?mounts(/.+)?")
 RECORD = re.compile(

@@ -17,9 +17,9 @@ import json
 import traceback
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import ArchiveError, MissingLibrary, Refused
-from ansible_collections.holdfast.raft.plugins.module_utils._base.products import HOLDFAST, OPENBAO, VAULT, Product
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.key_sources import share_bytes
+from ..._base.errors import ArchiveError, MissingLibrary, Refused
+from ..._base.products import HOLDFAST, OPENBAO, VAULT, Product
+from ..seal.key_sources import share_bytes
 
 SEAL_CONFIG = b"core/seal-config"
 ROOT_KEY = b"core/hsm/barrier-unseal-keys"

@@ -13,9 +13,9 @@ import typing as t
 
 from ansible.module_utils.common.warnings import warn
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import durable, progress
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import ArchiveError, Refused
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot.metadata import SnapshotContents
+from ..._base import durable, progress
+from ..._base.errors import ArchiveError, Refused
+from .metadata import SnapshotContents
 
 CREDENTIAL_FILES = (
     "token_file",

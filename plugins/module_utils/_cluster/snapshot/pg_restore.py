@@ -10,26 +10,20 @@ import contextlib
 import dataclasses
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import progress
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import (
-    ApiError,
-    RaftError,
-    Refused,
-    TimedOut,
-    Unreachable,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._base.products import OPENBAO, VAULT
-from ansible_collections.holdfast.raft.plugins.module_utils._base.waiter import Waiter
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import Node
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.unseal import unseal
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.session import RAFT, Cluster, read_nodes
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot.losses import KeyRecords, Losses, compare
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot.metadata import SnapshotContents
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot.postgres import Database, Dump
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot.saving import publish, temporary_file_for
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot.transfer import routes, unused
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.workers import for_each, within
-from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client, Settings
+from ..._base import progress
+from ..._base.errors import ApiError, RaftError, Refused, TimedOut, Unreachable
+from ..._base.products import OPENBAO, VAULT
+from ..._base.waiter import Waiter
+from ..._http.client import Client, Settings
+from ..models import Node
+from ..seal.unseal import unseal
+from ..session import RAFT, Cluster, read_nodes
+from ..workers import for_each, within
+from .losses import KeyRecords, Losses, compare
+from .metadata import SnapshotContents
+from .postgres import Database, Dump
+from .saving import publish, temporary_file_for
+from .transfer import routes, unused
 
 DATA_VISIBLE_TIMEOUT_S = 5.0  # seconds
 

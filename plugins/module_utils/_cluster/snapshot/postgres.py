@@ -19,13 +19,9 @@ import subprocess
 import tempfile
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import ArchiveError, RaftError, Refused
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot.libpq import environment_of, with_tls
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot.metadata import (
-    ROOT_KEY,
-    SEAL_CONFIG,
-    SnapshotContents,
-)
+from ..._base.errors import ArchiveError, RaftError, Refused
+from .libpq import environment_of, with_tls
+from .metadata import ROOT_KEY, SEAL_CONFIG, SnapshotContents
 
 PROGRAMS = ("pg_dump", "pg_restore", "psql")
 CONNECT = "10"  # seconds

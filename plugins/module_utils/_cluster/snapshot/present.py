@@ -9,17 +9,11 @@ from __future__ import annotations
 import contextlib
 import time
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import (
-    ArchiveError,
-    Forbidden,
-    NotFound,
-    NotPossible,
-    RaftError,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.session import RAFT
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot.archive import StateScanner, StopReading
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot.metadata import SnapshotContents
-from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client
+from ..._base.errors import ArchiveError, Forbidden, NotFound, NotPossible, RaftError
+from ..._http.client import Client
+from ..session import RAFT
+from .archive import StateScanner, StopReading
+from .metadata import SnapshotContents
 
 RETRY_DELAY_S = 1.0  # A leader takes no snapshot while it applies a change of the membership.
 

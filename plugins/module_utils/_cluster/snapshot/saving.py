@@ -10,8 +10,8 @@ import contextlib
 import os
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import durable
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import ArchiveError, KeyStoreError
+from ..._base import durable
+from ..._base.errors import ArchiveError, KeyStoreError
 
 
 @contextlib.contextmanager

@@ -11,8 +11,8 @@ from __future__ import annotations
 
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import Node
+from ..._base.errors import RaftError
+from ..models import Node
 
 FOLLOWER_WAIT_S = 30.0  # after the leader has opened, for a follower to seal
 SILENCE_S = 60.0  # after the upload, for a leader that does not respond

@@ -13,8 +13,8 @@ import os
 import time
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import progress
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import (
+from ..._base import progress
+from ..._base.errors import (
     ApiError,
     ArchiveError,
     Forbidden,
@@ -26,49 +26,21 @@ from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import 
     SharesRefused,
     Unreachable,
 )
-from ansible_collections.holdfast.raft.plugins.module_utils._base.products import (
-    HOLDFAST,
-    KINDS,
-    OPENBAO,
-    VAULT,
-    Product,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._base.waiter import Waiter
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.audit import Device
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import Node
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.blocks import PREVIOUS_KEY_FILE
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.health import seal_errors
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.key_sources import (
-    from_file,
-    saved_key_files,
-    seal_key_from_file,
-    shares_in,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.unseal import unseal
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.session import (
-    RAFT,
-    Cluster,
-    is_holdfast,
-    read_nodes,
-    try_node,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot import (
-    archive,
-    audit,
-    compatibility,
-    leader_lock,
-    losses,
-    overwriting,
-    stalls,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot.metadata import (
-    KEYS_ADVICE,
-    SnapshotContents,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot.present import present_state, read_whole
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot.saving import publish, temporary_file_for
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.workers import for_each, within
-from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client
+from ..._base.products import HOLDFAST, KINDS, OPENBAO, VAULT, Product
+from ..._base.waiter import Waiter
+from ..._http.client import Client
+from ..audit import Device
+from ..models import Node
+from ..seal.blocks import PREVIOUS_KEY_FILE
+from ..seal.health import seal_errors
+from ..seal.key_sources import from_file, saved_key_files, seal_key_from_file, shares_in
+from ..seal.unseal import unseal
+from ..session import RAFT, Cluster, is_holdfast, read_nodes, try_node
+from ..workers import for_each, within
+from . import archive, audit, compatibility, leader_lock, losses, overwriting, stalls
+from .metadata import KEYS_ADVICE, SnapshotContents
+from .present import present_state, read_whole
+from .saving import publish, temporary_file_for
 
 # Vault's and OpenBao's error for a snapshot whose sealed checksums this cluster cannot decrypt.
 OTHER_CLUSTER = "could not verify hash file"

@@ -10,17 +10,10 @@ import json
 import re
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import hcl
-from ansible_collections.holdfast.raft.plugins.module_utils._base.results import Difference
-from ansible_collections.holdfast.raft.plugins.module_utils._features.adopt import unit
-from ansible_collections.holdfast.raft.plugins.module_utils._features.adopt.setup import (
-    Block,
-    Data,
-    Setup,
-    address_of,
-    cluster_address_of,
-    is_true,
-)
+from ..._base import hcl
+from ..._base.results import Difference
+from . import unit
+from .setup import Block, Data, Setup, address_of, cluster_address_of, is_true
 
 # These may hold a secret under any name.
 PRIVATE = ("audit", "environment", "initialize", "plugin", "seal", "service_registration")

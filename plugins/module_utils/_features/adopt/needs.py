@@ -9,16 +9,10 @@ from __future__ import annotations
 import os
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._features.adopt import unit
-from ansible_collections.holdfast.raft.plugins.module_utils._features.adopt.comparison import effective
-from ansible_collections.holdfast.raft.plugins.module_utils._features.adopt.setup import (
-    Setup,
-    address_of,
-    cluster_address_of,
-    is_true,
-    port_of,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._host import access, config
+from ..._host import access, config
+from . import unit
+from .comparison import effective
+from .setup import Setup, address_of, cluster_address_of, is_true, port_of
 
 FIRST_UNPRIVILEGED_PORT = 1024
 # Root's files may belong to another account. The server sets the mode of an audit log, and the owner of a socket.

@@ -13,24 +13,18 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import hcl
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError, Refused
-from ansible_collections.holdfast.raft.plugins.module_utils._base.results import Adoption, Inspection, Stage
-from ansible_collections.holdfast.raft.plugins.module_utils._features.adopt import comparison
-from ansible_collections.holdfast.raft.plugins.module_utils._features.adopt.old_server import DROP_INS, OldServer
-from ansible_collections.holdfast.raft.plugins.module_utils._features.adopt.setup import Setup
-from ansible_collections.holdfast.raft.plugins.module_utils._host import (
-    changes,
-    config,
-    conflicts,
-    facts,
-    replaced_unit,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._host.install_binary import CopiedProgram
-from ansible_collections.holdfast.raft.plugins.module_utils._host.installer import Server
-from ansible_collections.holdfast.raft.plugins.module_utils._host.instance import Node
-from ansible_collections.holdfast.raft.plugins.module_utils._host.service import Start
-from ansible_collections.holdfast.raft.plugins.module_utils._host.settings import read_environment
+from ..._base import hcl
+from ..._base.errors import RaftError, Refused
+from ..._base.results import Adoption, Inspection, Stage
+from ..._host import changes, config, conflicts, facts, replaced_unit
+from ..._host.install_binary import CopiedProgram
+from ..._host.installer import Server
+from ..._host.instance import Node
+from ..._host.service import Start
+from ..._host.settings import read_environment
+from . import comparison
+from .old_server import DROP_INS, OldServer
+from .setup import Setup
 
 
 class _TransferredNode(Node):

@@ -17,15 +17,15 @@ import shutil
 import subprocess
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import hcl
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._base.products import KINDS, Product
-from ansible_collections.holdfast.raft.plugins.module_utils._features.adopt import needs, unit
-from ansible_collections.holdfast.raft.plugins.module_utils._features.adopt.setup import Setup
-from ansible_collections.holdfast.raft.plugins.module_utils._host import facts
-from ansible_collections.holdfast.raft.plugins.module_utils._host.account import switch_to
-from ansible_collections.holdfast.raft.plugins.module_utils._host.next_start.launch import PROGRAM
-from ansible_collections.holdfast.raft.plugins.module_utils._host.settings import Settings, read_environment
+from ..._base import hcl
+from ..._base.errors import RaftError
+from ..._base.products import KINDS, Product
+from ..._host import facts
+from ..._host.account import switch_to
+from ..._host.next_start.launch import PROGRAM
+from ..._host.settings import Settings, read_environment
+from . import needs, unit
+from .setup import Setup
 
 VERSION_TIMEOUT_S = 30
 SYSTEMD_PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"

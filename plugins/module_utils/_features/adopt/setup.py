@@ -9,10 +9,10 @@ from __future__ import annotations
 import dataclasses
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import hcl
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._base.products import VAULT, Product
-from ansible_collections.holdfast.raft.plugins.module_utils._host import config
+from ..._base import hcl
+from ..._base.errors import RaftError
+from ..._base.products import VAULT, Product
+from ..._host import config
 
 Data = t.Dict[str, t.Any]
 

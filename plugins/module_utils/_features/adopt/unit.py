@@ -11,9 +11,9 @@ import re
 import shlex
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import hcl
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._host import config
+from ..._base import hcl
+from ..._base.errors import RaftError
+from ..._host import config
 
 Directives = t.Dict[str, t.List[str]]
 

@@ -8,20 +8,12 @@ from __future__ import annotations
 
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import address as server_address
-from ansible_collections.holdfast.raft.plugins.module_utils._base import hcl
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._features.adopt.comparison import PRIVATE, has_secret
-from ansible_collections.holdfast.raft.plugins.module_utils._features.adopt.setup import (
-    Block,
-    Data,
-    Setup,
-    address_of,
-    cluster_address_of,
-    is_true,
-    port_of,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._host import config
+from ..._base import address as server_address
+from ..._base import hcl
+from ..._base.errors import RaftError
+from ..._host import config
+from .comparison import PRIVATE, has_secret
+from .setup import Block, Data, Setup, address_of, cluster_address_of, is_true, port_of
 
 # These have a variable of their own, or our configuration cannot have them. The comparison names the latter.
 NOT_SETTINGS = ("log_format", "log_level", "entropy", "hsm", "kms", "kms_library")

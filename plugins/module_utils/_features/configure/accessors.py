@@ -13,10 +13,10 @@ import dataclasses
 import re
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import kv
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._features.configure.entries import Entry, Fields, texts_in
-from ansible_collections.holdfast.raft.plugins.module_utils._features.configure.mounts import Table, containing
+from ..._base import kv
+from ..._base.errors import RaftError
+from .entries import Entry, Fields, texts_in
+from .mounts import Table, containing
 
 _BEFORE = r"(?<=identity\.entity\.aliases\.)"
 _AFTER = r"(?=\.(?:id\s*\}|name\s*\}|metadata\b|custom_metadata\b))"

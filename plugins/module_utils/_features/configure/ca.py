@@ -12,11 +12,11 @@ from __future__ import annotations
 import re
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._features.configure import key_facts, mounts
-from ansible_collections.holdfast.raft.plugins.module_utils._features.configure.change import Change
-from ansible_collections.holdfast.raft.plugins.module_utils._features.configure.entries import Entry, Fields
-from ansible_collections.holdfast.raft.plugins.module_utils._host.pki import x509
+from ..._base.errors import RaftError
+from ..._host.pki import x509
+from . import key_facts, mounts
+from .change import Change
+from .entries import Entry, Fields
 
 if t.TYPE_CHECKING:
     from cryptography.x509 import Certificate

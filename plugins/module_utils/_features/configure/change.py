@@ -10,8 +10,8 @@ import dataclasses
 import json
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._features.configure import passwords
-from ansible_collections.holdfast.raft.plugins.module_utils._features.configure.entries import Entry, Fields
+from . import passwords
+from .entries import Entry, Fields
 
 HIDDEN = "(hidden)"
 HIDDEN_NEW = "(hidden, written)"

@@ -14,9 +14,9 @@ import re
 import typing as t
 from urllib.parse import unquote
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import progress
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import ApiError, Forbidden
-from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client, Response, Settings
+from ..._base import progress
+from ..._base.errors import ApiError, Forbidden
+from ..._http.client import Client, Response, Settings
 
 # A shorter value is hidden only in quotes. Elsewhere it is likely a part of the message, and would be given away.
 SHORTEST_HIDDEN = 6

@@ -12,9 +12,9 @@ import json
 import re
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._base.policy_tokens import tokens
-from ansible_collections.holdfast.raft.plugins.module_utils._features.configure import passwords
+from ..._base.errors import RaftError
+from ..._base.policy_tokens import tokens
+from . import passwords
 
 Fields = t.Mapping[str, t.Any]
 

@@ -14,13 +14,13 @@ import dataclasses
 import re
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import kv
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import NotFound, RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._features.configure import values
-from ansible_collections.holdfast.raft.plugins.module_utils._features.configure.change import Change
-from ansible_collections.holdfast.raft.plugins.module_utils._features.configure.entries import Entry, Fields, suggestion
-from ansible_collections.holdfast.raft.plugins.module_utils._features.configure.mounts import Table
-from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client
+from ..._base import kv
+from ..._base.errors import NotFound, RaftError
+from ..._http.client import Client
+from . import values
+from .change import Change
+from .entries import Entry, Fields, suggestion
+from .mounts import Table
 
 PATH = re.compile(r"identity/(entity|group)/name/.+")
 ALIASES = "aliases"

@@ -11,11 +11,11 @@ import datetime
 import re
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.duration import seconds
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._features.configure import values
-from ansible_collections.holdfast.raft.plugins.module_utils._features.configure.entries import Fields, texts_in
-from ansible_collections.holdfast.raft.plugins.module_utils._host.pki import x509
+from ..._base.duration import seconds
+from ..._base.errors import RaftError
+from ..._host.pki import x509
+from . import values
+from .entries import Fields, texts_in
 
 with contextlib.suppress(ImportError):  # x509.require_library reports it.
     from cryptography.hazmat.primitives.asymmetric import ec, rsa

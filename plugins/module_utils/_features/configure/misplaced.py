@@ -11,11 +11,11 @@ from __future__ import annotations
 
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import kv
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._features.configure import mounts, values
-from ansible_collections.holdfast.raft.plugins.module_utils._features.configure.change import Change
-from ansible_collections.holdfast.raft.plugins.module_utils._features.configure.entries import Entry, Fields
+from ..._base import kv
+from ..._base.errors import RaftError
+from . import mounts, values
+from .change import Change
+from .entries import Entry, Fields
 
 KV2_FIELDS = ("data", "options", "cas")
 

@@ -12,12 +12,12 @@ from __future__ import annotations
 import re
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import kv
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import Forbidden, RaftError, Refused
-from ansible_collections.holdfast.raft.plugins.module_utils._features.configure import values
-from ansible_collections.holdfast.raft.plugins.module_utils._features.configure.change import Change
-from ansible_collections.holdfast.raft.plugins.module_utils._features.configure.entries import Entry, Fields, suggestion
-from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client
+from ..._base import kv
+from ..._base.errors import Forbidden, RaftError, Refused
+from ..._http.client import Client
+from . import values
+from .change import Change
+from .entries import Entry, Fields, suggestion
 
 Table = t.Mapping[str, Fields]  # The mounts by the prefix of their paths, such as `apps/` and `auth/userpass/`.
 

@@ -10,15 +10,15 @@ import contextlib
 import dataclasses
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import kv
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import Forbidden, NotFound, RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._base.waiter import Waiter
-from ansible_collections.holdfast.raft.plugins.module_utils._features.configure import entries, mounts, pruning
-from ansible_collections.holdfast.raft.plugins.module_utils._features.configure.change import Change
-from ansible_collections.holdfast.raft.plugins.module_utils._features.configure.client import ConfigClient
-from ansible_collections.holdfast.raft.plugins.module_utils._features.configure.entries import Configuration, Entry
-from ansible_collections.holdfast.raft.plugins.module_utils._features.configure.run import Run
-from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client
+from ..._base import kv
+from ..._base.errors import Forbidden, NotFound, RaftError
+from ..._base.waiter import Waiter
+from ..._http.client import Client
+from . import entries, mounts, pruning
+from .change import Change
+from .client import ConfigClient
+from .entries import Configuration, Entry
+from .run import Run
 
 NAMESPACES = "sys/namespaces/"
 

@@ -12,30 +12,16 @@ import re
 import time
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import kv
-from ansible_collections.holdfast.raft.plugins.module_utils._base.duration import seconds
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import (
-    ApiError,
-    Forbidden,
-    NotFound,
-    RaftError,
-    Refused,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._base.waiter import Waiter
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster import capabilities
-from ansible_collections.holdfast.raft.plugins.module_utils._features.configure import (
-    ca,
-    key_facts,
-    mounts,
-    objects,
-    path_help,
-    values,
-    writing,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._features.configure.change import Change
-from ansible_collections.holdfast.raft.plugins.module_utils._features.configure.client import ConfigClient
-from ansible_collections.holdfast.raft.plugins.module_utils._features.configure.entries import Entry, Fields, suggestion
-from ansible_collections.holdfast.raft.plugins.module_utils._host.pki import x509
+from ..._base import kv
+from ..._base.duration import seconds
+from ..._base.errors import ApiError, Forbidden, NotFound, RaftError, Refused
+from ..._base.waiter import Waiter
+from ..._cluster import capabilities
+from ..._host.pki import x509
+from . import ca, key_facts, mounts, objects, path_help, values, writing
+from .change import Change
+from .client import ConfigClient
+from .entries import Entry, Fields, suggestion
 
 KEY_FIELDS = ("key_type", "key_bits", "key_name")
 OWN_FIELDS = (ca.SIGNED_BY, "issuer_name")

@@ -11,25 +11,13 @@ import functools
 import re
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import kv
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import ApiError, NotFound, RaftError, TimedOut
-from ansible_collections.holdfast.raft.plugins.module_utils._base.waiter import Waiter
-from ansible_collections.holdfast.raft.plugins.module_utils._features.configure import (
-    ca,
-    identity,
-    key_facts,
-    mounts,
-    path_help,
-    values,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._features.configure.change import Change
-from ansible_collections.holdfast.raft.plugins.module_utils._features.configure.entries import (
-    SECRET_FIELDS,
-    Entry,
-    Fields,
-    suggestion,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client, Response
+from ..._base import kv
+from ..._base.errors import ApiError, NotFound, RaftError, TimedOut
+from ..._base.waiter import Waiter
+from ..._http.client import Client, Response
+from . import ca, identity, key_facts, mounts, path_help, values
+from .change import Change
+from .entries import SECRET_FIELDS, Entry, Fields, suggestion
 
 METHOD_NOT_ALLOWED = 405
 NO_SUCH_PATH = re.compile(r"unsupported path|no handler for route")

@@ -10,10 +10,10 @@ import dataclasses
 import re
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import kv
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import ApiError
-from ansible_collections.holdfast.raft.plugins.module_utils._features.configure.entries import Fields
-from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client
+from ..._base import kv
+from ..._base.errors import ApiError
+from ..._http.client import Client
+from .entries import Fields
 
 # A field with its type, such as `token_ttl (duration (sec))`.
 PARAMETER = re.compile(r"(?m)^ +(\w+) \(([^)]*)\)+(?::|$)")

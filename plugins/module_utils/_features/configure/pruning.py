@@ -10,12 +10,12 @@ import contextlib
 import re
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import kv
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import Forbidden, RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._base.waiter import Waiter
-from ansible_collections.holdfast.raft.plugins.module_utils._features.configure import mounts, objects
-from ansible_collections.holdfast.raft.plugins.module_utils._features.configure.entries import POLICIES, Entry, api_path
-from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client
+from ..._base import kv
+from ..._base.errors import Forbidden, RaftError
+from ..._base.waiter import Waiter
+from ..._http.client import Client
+from . import mounts, objects
+from .entries import POLICIES, Entry, api_path
 
 BUILT_IN_POLICIES = ("root", "default", "default-ceiling", "response-wrapping", "control-group")
 OWN_PREFIX = "holdfast-"  # The playbooks write the objects with such names.

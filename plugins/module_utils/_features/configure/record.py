@@ -17,10 +17,10 @@ import json
 import secrets
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import Forbidden, NotFound, Refused
-from ansible_collections.holdfast.raft.plugins.module_utils._features.configure import mounts, spelling
-from ansible_collections.holdfast.raft.plugins.module_utils._features.configure.change import Change
-from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client
+from ..._base.errors import Forbidden, NotFound, Refused
+from ..._http.client import Client
+from . import mounts, spelling
+from .change import Change
 
 MOUNT = "holdfast-config/"
 PATH = f"{MOUNT}record"

@@ -11,33 +11,18 @@ import dataclasses
 import functools
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import kv
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import OutcomeUnknown, RaftError, Refused
-from ansible_collections.holdfast.raft.plugins.module_utils._base.waiter import Waiter
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster import capabilities
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.workers import for_each
-from ansible_collections.holdfast.raft.plugins.module_utils._features.configure import (
-    accessors,
-    ca,
-    identity,
-    misplaced,
-    mounts,
-    objects,
-    pruning,
-    spelling,
-    writing,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._features.configure.change import Change, excerpt
-from ansible_collections.holdfast.raft.plugins.module_utils._features.configure.client import ConfigClient
-from ansible_collections.holdfast.raft.plugins.module_utils._features.configure.entries import (
-    POLICIES,
-    Configuration,
-    Entry,
-    suggestion,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._features.configure.new_ca import NewCa
-from ansible_collections.holdfast.raft.plugins.module_utils._features.configure.record import Record
-from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client
+from ..._base import kv
+from ..._base.errors import OutcomeUnknown, RaftError, Refused
+from ..._base.waiter import Waiter
+from ..._cluster import capabilities
+from ..._cluster.workers import for_each
+from ..._http.client import Client
+from . import accessors, ca, identity, misplaced, mounts, objects, pruning, spelling, writing
+from .change import Change, excerpt
+from .client import ConfigClient
+from .entries import POLICIES, Configuration, Entry, suggestion
+from .new_ca import NewCa
+from .record import Record
 
 CONNECTIONS = 8  # Objects are read in parallel, so that a distant controller does not wait for each in turn.
 BUILT_IN = ("sys/", "auth/token/")  # Every server has these paths, even if the token cannot see their mounts.

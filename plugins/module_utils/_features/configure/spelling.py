@@ -12,9 +12,9 @@ from __future__ import annotations
 import re
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._features.configure import values
-from ansible_collections.holdfast.raft.plugins.module_utils._features.configure.change import Change
-from ansible_collections.holdfast.raft.plugins.module_utils._features.configure.entries import Fields
+from . import values
+from .change import Change
+from .entries import Fields
 
 MASK = re.compile(r"x{5,}|\*{3,}|<redacted>")
 LEFT_TO_THE_SERVER = ("system", "default")

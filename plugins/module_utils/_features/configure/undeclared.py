@@ -10,10 +10,10 @@ import collections
 import json
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._features.configure import passwords, spelling, values
-from ansible_collections.holdfast.raft.plugins.module_utils._features.configure.change import HIDDEN
-from ansible_collections.holdfast.raft.plugins.module_utils._features.configure.entries import Fields, texts_in
-from ansible_collections.holdfast.raft.plugins.module_utils._features.configure.path_help import PathHelp, known_default
+from . import passwords, spelling, values
+from .change import HIDDEN
+from .entries import Fields, texts_in
+from .path_help import PathHelp, known_default
 
 # Names of one setting, apart from the pairs such as `ttl` and `token_ttl`, and those that a path's help gives.
 SYNONYMS = {**values.RENAMED, "lease": "ttl", "rules": "policy", "method_name": "name"}

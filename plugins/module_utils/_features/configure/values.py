@@ -14,10 +14,10 @@ import json
 import re
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.duration import seconds
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._base.policy_tokens import tokens
-from ansible_collections.holdfast.raft.plugins.module_utils._features.configure.entries import Fields, suggestion
+from ..._base.duration import seconds
+from ..._base.errors import RaftError
+from ..._base.policy_tokens import tokens
+from .entries import Fields, suggestion
 
 BOOLEANS = {"true": True, "t": True, "1": True, "false": False, "f": False, "0": False, "": False}
 UUID = re.compile(r"[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}")

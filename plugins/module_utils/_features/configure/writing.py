@@ -9,25 +9,14 @@ from __future__ import annotations
 import dataclasses
 import re
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import kv
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import ApiError, Refused
-from ansible_collections.holdfast.raft.plugins.module_utils._base.waiter import Waiter
-from ansible_collections.holdfast.raft.plugins.module_utils._features.configure import (
-    identity,
-    mounts,
-    objects,
-    path_help,
-    undeclared,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._features.configure.change import HIDDEN, Change
-from ansible_collections.holdfast.raft.plugins.module_utils._features.configure.client import ConfigClient
-from ansible_collections.holdfast.raft.plugins.module_utils._features.configure.entries import (
-    SECRET_FIELDS,
-    Entry,
-    Fields,
-    texts_in,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client
+from ..._base import kv
+from ..._base.errors import ApiError, Refused
+from ..._base.waiter import Waiter
+from ..._http.client import Client
+from . import identity, mounts, objects, path_help, undeclared
+from .change import HIDDEN, Change
+from .client import ConfigClient
+from .entries import SECRET_FIELDS, Entry, Fields, texts_in
 
 CAS_REQUIRED = "check-and-set parameter required"
 # A policy may forbid a field, and some engines report an invalid one with the status 500.

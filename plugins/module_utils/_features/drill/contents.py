@@ -13,14 +13,14 @@ import json
 import time
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import kv
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError, Sealed
-from ansible_collections.holdfast.raft.plugins.module_utils._base.text import shortened
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup import record
-from ansible_collections.holdfast.raft.plugins.module_utils._features.drill.keys import KeyTrial, Proof
-from ansible_collections.holdfast.raft.plugins.module_utils._host.sandbox.browser import Browser
-from ansible_collections.holdfast.raft.plugins.module_utils._http.bulk.meter import Meter
-from ansible_collections.holdfast.raft.plugins.module_utils._http.host_client import Api
+from ..._base import kv
+from ..._base.errors import RaftError, Sealed
+from ..._base.text import shortened
+from ..._cluster.backup import record
+from ..._host.sandbox.browser import Browser
+from ..._http.bulk.meter import Meter
+from ..._http.host_client import Api
+from .keys import KeyTrial, Proof
 
 MAX_NAMES = 5  # In a message.
 PLUGIN_ADVICE = "Give the servers their plugins (docs/start/releases.md), or disable them"

@@ -28,29 +28,19 @@ import threading
 import time
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import ArchiveError, RaftError, Refused
-from ansible_collections.holdfast.raft.plugins.module_utils._base.products import KINDS
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup.names import SnapshotName
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup.schedule import Schedule
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot import archive, compatibility
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot.metadata import SnapshotContents
-from ansible_collections.holdfast.raft.plugins.module_utils._features.drill.report import (
-    ARCHIVE_ONLY,
-    FAILED,
-    PASSED,
-    REFUSED,
-    Report,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._features.drill.selection import Selection
-from ansible_collections.holdfast.raft.plugins.module_utils._features.snapshot.target import CHUNK, Target
-from ansible_collections.holdfast.raft.plugins.module_utils._host.key_service import KeyService, Rejected, key_service
-from ansible_collections.holdfast.raft.plugins.module_utils._host.sandbox import isolation, memory, relay
-from ansible_collections.holdfast.raft.plugins.module_utils._host.sandbox.order import DRILL, Order
-from ansible_collections.holdfast.raft.plugins.module_utils._host.settings import (
-    UNIT_PROPERTIES,
-    Settings,
-    read_environment,
-)
+from ..._base.errors import ArchiveError, RaftError, Refused
+from ..._base.products import KINDS
+from ..._cluster.backup.names import SnapshotName
+from ..._cluster.backup.schedule import Schedule
+from ..._cluster.snapshot import archive, compatibility
+from ..._cluster.snapshot.metadata import SnapshotContents
+from ..._host.key_service import KeyService, Rejected, key_service
+from ..._host.sandbox import isolation, memory, relay
+from ..._host.sandbox.order import DRILL, Order
+from ..._host.settings import UNIT_PROPERTIES, Settings, read_environment
+from ..snapshot.target import CHUNK, Target
+from .report import ARCHIVE_ONLY, FAILED, PASSED, REFUSED, Report
+from .selection import Selection
 
 # The Python code that loads this program from standard input. Its argument is the size of the zip application.
 START = (

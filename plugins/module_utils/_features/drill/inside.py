@@ -23,17 +23,17 @@ import threading
 import time
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import NotFound, RaftError, Refused
-from ansible_collections.holdfast.raft.plugins.module_utils._base.products import HOLDFAST
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup import record
-from ansible_collections.holdfast.raft.plugins.module_utils._features.drill.contents import Contents, Reader
-from ansible_collections.holdfast.raft.plugins.module_utils._host import release
-from ansible_collections.holdfast.raft.plugins.module_utils._host.plugins import PluginSetup
-from ansible_collections.holdfast.raft.plugins.module_utils._host.sandbox import limits, relay
-from ansible_collections.holdfast.raft.plugins.module_utils._host.sandbox.isolation import PLUGINS, SERVER, SNAPSHOT
-from ansible_collections.holdfast.raft.plugins.module_utils._host.sandbox.order import Order
-from ansible_collections.holdfast.raft.plugins.module_utils._host.sandbox.server import LOG, Server
-from ansible_collections.holdfast.raft.plugins.module_utils._http.bulk import meter
+from ..._base.errors import NotFound, RaftError, Refused
+from ..._base.products import HOLDFAST
+from ..._cluster.backup import record
+from ..._host import release
+from ..._host.plugins import PluginSetup
+from ..._host.sandbox import limits, relay
+from ..._host.sandbox.isolation import PLUGINS, SERVER, SNAPSHOT
+from ..._host.sandbox.order import Order
+from ..._host.sandbox.server import LOG, Server
+from ..._http.bulk import meter
+from .contents import Contents, Reader
 
 # Vault logs only a stack trace if it cannot audit the request for a root token.
 AUDIT_FAILURE = re.compile("failed to audit|handleAuditNonLogical")

@@ -13,10 +13,10 @@ import json
 import typing as t
 import uuid
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import kv
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import ApiError, NotFound, RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._host.sandbox.browser import Browser
-from ansible_collections.holdfast.raft.plugins.module_utils._http.host_client import Api, Body
+from ..._base import kv
+from ..._base.errors import ApiError, NotFound, RaftError
+from ..._host.sandbox.browser import Browser
+from ..._http.host_client import Api, Body
 
 SAMPLE = base64.b64encode(b"drill sample").decode()  # It has the size of a nonce.
 # The curve's base point.

@@ -11,11 +11,11 @@ from __future__ import annotations
 
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError, Refused
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup import choice, names
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup.names import SnapshotName
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup.record import OVERDUE_INTERVALS
-from ansible_collections.holdfast.raft.plugins.module_utils._features.drill.report import duration
+from ..._base.errors import RaftError, Refused
+from ..._cluster.backup import choice, names
+from ..._cluster.backup.names import SnapshotName
+from ..._cluster.backup.record import OVERDUE_INTERVALS
+from .report import duration
 
 VARIABLE = "holdfast_drill_from"
 

@@ -12,9 +12,9 @@ import re
 import traceback
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import MissingLibrary
-from ansible_collections.holdfast.raft.plugins.module_utils._features.configure.entries import Entry
-from ansible_collections.holdfast.raft.plugins.module_utils._features.export_config.reading import Export
+from ..._base.errors import MissingLibrary
+from ..configure.entries import Entry
+from .reading import Export
 
 FIRST_LINE = (
     "# Written by the playbook export_config, which replaces this file only if nobody has edited it. Checksum: "

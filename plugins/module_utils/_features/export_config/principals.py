@@ -11,12 +11,12 @@ import typing as t
 
 import graphlib
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._features.configure import identity
-from ansible_collections.holdfast.raft.plugins.module_utils._features.configure.entries import Entry, Fields, api_path
-from ansible_collections.holdfast.raft.plugins.module_utils._features.configure.mounts import Table
-from ansible_collections.holdfast.raft.plugins.module_utils._features.export_config.references import Targets
-from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.reader import Reader
+from ..._base.errors import RaftError
+from ..configure import identity
+from ..configure.entries import Entry, Fields, api_path
+from ..configure.mounts import Table
+from ..migrate.reader import Reader
+from .references import Targets
 
 GENERATED_NAME = re.compile(r"entity_[0-9a-f-]{8,}(\.\w+)?")
 SETTINGS = ("policies", "metadata", "disabled")

@@ -12,33 +12,15 @@ import functools
 import json
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import kv
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup import record as snapshots
-from ansible_collections.holdfast.raft.plugins.module_utils._features.configure import (
-    accessors,
-    mounts,
-    objects,
-    passwords,
-    path_help,
-    pruning,
-    record,
-    values,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._features.configure.entries import (
-    POLICIES,
-    Entry,
-    Fields,
-    texts_in,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._features.export_config import (
-    principals,
-    references,
-    tables,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate import inventory, schema
-from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate import tables as migration
-from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.reader import Reader
-from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.source import Unreadable
+from ..._base import kv
+from ..._cluster.backup import record as snapshots
+from ..configure import accessors, mounts, objects, passwords, path_help, pruning, record, values
+from ..configure.entries import POLICIES, Entry, Fields, texts_in
+from ..migrate import inventory, schema
+from ..migrate import tables as migration
+from ..migrate.reader import Reader
+from ..migrate.source import Unreadable
+from . import principals, references, tables
 
 ALWAYS_MOUNTED = ("system", "identity", "cubbyhole", "token", *migration.OWN_MOUNTS)
 GROUP_ID = "identity.groups.ids."

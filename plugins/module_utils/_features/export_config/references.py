@@ -9,8 +9,8 @@ from __future__ import annotations
 import dataclasses
 import re
 
-from ansible_collections.holdfast.raft.plugins.module_utils._features.configure import mounts
-from ansible_collections.holdfast.raft.plugins.module_utils._features.configure.entries import Entry, Fields, texts_in
+from ..configure import mounts
+from ..configure.entries import Entry, Fields, texts_in
 
 ANY_ISSUER = ("", "*", "default")
 WORD = re.compile(r"[\w-]+")

@@ -13,7 +13,7 @@ from __future__ import annotations
 import re
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.tables import CONFIGURATION, Listing
+from ..migrate.tables import CONFIGURATION, Listing
 
 KEYS = "keys cannot be exported"
 GENERATED = "it refers to IDs or credentials that the server has generated"

@@ -16,11 +16,11 @@ import hashlib
 import hmac
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import kv, progress
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import ApiError, Forbidden, NotFound, RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.source import Json
-from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.tables import CANARY_PREFIX
-from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client
+from ..._base import kv, progress
+from ..._base.errors import ApiError, Forbidden, NotFound, RaftError
+from ..._http.client import Client
+from .source import Json
+from .tables import CANARY_PREFIX
 
 LOGIN = "canary"  # The name of the role and of the user.
 TOKEN_TTL = "168h"

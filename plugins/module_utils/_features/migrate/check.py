@@ -10,29 +10,19 @@ import re
 import secrets
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import kv
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import Forbidden
-from ansible_collections.holdfast.raft.plugins.module_utils._base.text import shortened
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster import capabilities, plugin_catalog
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.audit import masked
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.behaviour import rows
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.behaviour.model import Server
-from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate import (
-    findings,
-    openbao_fields,
-    tables,
-    templates,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.differences import Differences
-from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.inventory import (
-    POLICIES,
-    Survey,
-    mounts_of,
-    policy_names,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.reader import Reader
-from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.record import Hasher, Item
-from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.source import Json, Unreadable
+from ..._base import kv
+from ..._base.errors import Forbidden
+from ..._base.text import shortened
+from ..._cluster import capabilities, plugin_catalog
+from ..._cluster.audit import masked
+from ..._cluster.behaviour import rows
+from ..._cluster.behaviour.model import Server
+from . import findings, openbao_fields, tables, templates
+from .differences import Differences
+from .inventory import POLICIES, Survey, mounts_of, policy_names
+from .reader import Reader
+from .record import Hasher, Item
+from .source import Json, Unreadable
 
 DEFAULT_TTL_S = 768 * 3600
 MAX_LISTED = 10

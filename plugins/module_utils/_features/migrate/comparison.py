@@ -10,12 +10,12 @@ import collections
 import dataclasses
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate import findings, tables
-from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.findings import Finding
-from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.inventory import CAPABILITIES, POLICIES
-from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.logins import CLOCK_TOLERANCE_S, Logins
-from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.record import WHOLE, Inventory, Item, same
+from ..._base.errors import RaftError
+from . import findings, tables
+from .findings import Finding
+from .inventory import CAPABILITIES, POLICIES
+from .logins import CLOCK_TOLERANCE_S, Logins
+from .record import WHOLE, Inventory, Item, same
 
 
 @dataclasses.dataclass(frozen=True)

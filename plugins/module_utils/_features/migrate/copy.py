@@ -8,15 +8,15 @@ from __future__ import annotations
 
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._features.drill import inside
-from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate import tables
-from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.inventory import Survey
-from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.record import Hasher, pack
-from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.source import Source, Unreadable
-from ansible_collections.holdfast.raft.plugins.module_utils._host.sandbox.browser import Browser
-from ansible_collections.holdfast.raft.plugins.module_utils._host.sandbox.order import Order
-from ansible_collections.holdfast.raft.plugins.module_utils._http.bulk.connection import Connection
-from ansible_collections.holdfast.raft.plugins.module_utils._http.host_client import Api
+from ..._host.sandbox.browser import Browser
+from ..._host.sandbox.order import Order
+from ..._http.bulk.connection import Connection
+from ..._http.host_client import Api
+from ..drill import inside
+from . import tables
+from .inventory import Survey
+from .record import Hasher, pack
+from .source import Source, Unreadable
 
 
 class Copy(Source):

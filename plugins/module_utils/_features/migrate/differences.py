@@ -9,21 +9,16 @@ from __future__ import annotations
 import contextlib
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import kv
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import Forbidden, RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._base.text import shortened
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster import capabilities
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.behaviour import acl, objects, rows
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.behaviour.model import (
-    Difference,
-    Outcome,
-    Server,
-    Store,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate import policy_blocks, templates
-from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.inventory import POLICIES
-from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.reader import Reader
-from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.source import Json, Unreadable
+from ..._base import kv
+from ..._base.errors import Forbidden, RaftError
+from ..._base.text import shortened
+from ..._cluster import capabilities
+from ..._cluster.behaviour import acl, objects, rows
+from ..._cluster.behaviour.model import Difference, Outcome, Server, Store
+from . import policy_blocks, templates
+from .inventory import POLICIES
+from .reader import Reader
+from .source import Json, Unreadable
 
 MAX_LISTED = 10
 OWN_ENTITY = "identity/entity/name/{{identity.entity.name}}"  # The default policy lets each entity read this.

@@ -11,8 +11,8 @@ from __future__ import annotations
 
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate import tables
-from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.record import Inventory, Item
+from . import tables
+from .record import Inventory, Item
 
 ACCEPT = "; name each in leave_behind to accept that"
 # These stand in the place of a field if a finding concerns the whole object.

@@ -11,23 +11,17 @@ import functools
 import json
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import kv, policy_tokens
-from ansible_collections.holdfast.raft.plugins.module_utils._base.duration import unix_time
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup.record import PATH as SNAPSHOT_RECORD
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.behaviour import objects
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.capabilities import PATHS_PER_REQUEST
-from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate import key_samples, logins, schema, tables
-from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.record import (
-    WHOLE,
-    Hasher,
-    Hashes,
-    Inventory,
-    Item,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.source import Json, Source, Unreadable
-from ansible_collections.holdfast.raft.plugins.module_utils._http.bulk import metadata
-from ansible_collections.holdfast.raft.plugins.module_utils._http.bulk.meter import Meter
+from ..._base import kv, policy_tokens
+from ..._base.duration import unix_time
+from ..._base.errors import RaftError
+from ..._cluster.backup.record import PATH as SNAPSHOT_RECORD
+from ..._cluster.behaviour import objects
+from ..._cluster.capabilities import PATHS_PER_REQUEST
+from ..._http.bulk import metadata
+from ..._http.bulk.meter import Meter
+from . import key_samples, logins, schema, tables
+from .record import WHOLE, Hasher, Hashes, Inventory, Item
+from .source import Json, Source, Unreadable
 
 POLICIES = "sys/policies/acl/"
 CAPABILITIES = "capabilities from "  # Followed by a policy's name, this is a field of a token.

@@ -12,8 +12,8 @@ from __future__ import annotations
 import base64
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.source import Json, Source, Unreadable
-from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.tables import TRANSIT_KEY_TYPES
+from .source import Json, Source, Unreadable
+from .tables import TRANSIT_KEY_TYPES
 
 Samples = t.Mapping[str, t.Sequence[t.Sequence[str]]]  # The kind and the text of each sample, by the path of its key.
 MESSAGE = {"input": base64.b64encode(b"holdfast migration").decode()}

@@ -10,8 +10,8 @@ import collections
 import re
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.findings import NEW_LOGINS, RENEWALS
-from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.record import WHOLE, Inventory, Item
+from .findings import NEW_LOGINS, RENEWALS
+from .record import WHOLE, Inventory, Item
 
 CLOCK_TOLERANCE_S = 2  # The server tells its time in whole seconds.
 GENERATED_NAME = re.compile(r"entity_[0-9a-f]{8}(\.\w+)?")  # It may end with the ID of its namespace.

@@ -10,8 +10,8 @@ import collections
 import json
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import policy_tokens
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ..._base import policy_tokens
+from ..._base.errors import RaftError
 
 
 class Parsed(t.NamedTuple):

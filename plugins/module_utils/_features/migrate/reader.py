@@ -8,11 +8,11 @@ from __future__ import annotations
 
 import contextlib
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import Unreachable
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.session import Cluster, read_node
-from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.source import Source
-from ansible_collections.holdfast.raft.plugins.module_utils._http.bulk.connection import Connection
-from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client
+from ..._base.errors import Unreachable
+from ..._cluster.session import Cluster, read_node
+from ..._http.bulk.connection import Connection
+from ..._http.client import Client
+from .source import Source
 
 
 class Reader(Source):

@@ -16,9 +16,9 @@ import json
 import sys
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import durable
-from ansible_collections.holdfast.raft.plugins.module_utils._base.duration import unix_time
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ..._base import durable
+from ..._base.duration import unix_time
+from ..._base.errors import RaftError
 
 FORMAT = 1
 WHOLE = ""  # In `Item.expires`, the object itself rather than one field.

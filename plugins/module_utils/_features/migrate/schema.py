@@ -11,11 +11,11 @@ import dataclasses
 import re
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.duration import seconds
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate import tables
-from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.record import plain
-from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.source import Json, Source
+from ..._base.duration import seconds
+from ..._base.errors import RaftError
+from . import tables
+from .record import plain
+from .source import Json, Source
 
 CONFIGURATION = re.compile(r"([\w/-]+[-/])?config(uration)?(/[\w/-]+)?")
 ENTRY = re.compile(r"([\w/-]+/)\{\}")

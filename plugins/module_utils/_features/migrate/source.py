@@ -11,10 +11,10 @@ import json
 import time
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import ApiError
-from ansible_collections.holdfast.raft.plugins.module_utils._base.products import version_numbers
-from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.tables import HOLDFAST_WITH_IDENTITY
-from ansible_collections.holdfast.raft.plugins.module_utils._http.bulk.reader import BulkReader
+from ..._base.errors import ApiError
+from ..._base.products import version_numbers
+from ..._http.bulk.reader import BulkReader
+from .tables import HOLDFAST_WITH_IDENTITY
 
 Json = t.Mapping[str, t.Any]
 # A float would hide a change in the last digits of a long number.

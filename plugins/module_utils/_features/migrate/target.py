@@ -9,12 +9,12 @@ from __future__ import annotations
 import re
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import ApiError, Forbidden, NotFound
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster import plugin_catalog
-from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate import schema
-from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.inventory import GONE, mounts_of
-from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.reader import Reader
-from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.source import Json, Unreadable
+from ..._base.errors import ApiError, Forbidden, NotFound
+from ..._cluster import plugin_catalog
+from . import schema
+from .inventory import GONE, mounts_of
+from .reader import Reader
+from .source import Json, Unreadable
 
 PROBE = "holdfast-probe"  # The path of a temporary mount.
 BUILT_IN_MOUNTS = (

@@ -10,10 +10,10 @@ import functools
 import re
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import policy_tokens
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate import tables
-from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.source import Json, Source
+from ..._base import policy_tokens
+from ..._base.errors import RaftError
+from . import tables
+from .source import Json, Source
 
 TEMPLATE = re.compile(r"\{\{\s*(.*?)\s*\}\}")
 _FIELD = re.compile(

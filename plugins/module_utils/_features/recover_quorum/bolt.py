@@ -13,17 +13,8 @@ import os
 import struct
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_quorum.encoding import (
-    MALFORMED,
-    fields,
-    unpack,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_quorum.log import (
-    Peer,
-    Position,
-    RaftLog,
-    Unreadable,
-)
+from .encoding import MALFORMED, fields, unpack
+from .log import Peer, Position, RaftLog, Unreadable
 
 LOG = "raft/raft.db"
 STATE = "vault.db"

@@ -21,17 +21,12 @@ import stat
 import time
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import durable, progress
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_quorum import bolt, wal
-from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_quorum.log import (
-    Position,
-    RaftLog,
-    Unreadable,
-    Unsupported,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import LOST_AND_FOUND, text_of
-from ansible_collections.holdfast.raft.plugins.module_utils._host.removal import remove
+from ..._base import durable, progress
+from ..._base.errors import RaftError
+from ..._host.facts import LOST_AND_FOUND, text_of
+from ..._host.removal import remove
+from . import bolt, wal
+from .log import Position, RaftLog, Unreadable, Unsupported
 
 # Other files stay in place: the directory of an unmanaged server may also hold its certificates, and `node-id` keeps
 # its name.

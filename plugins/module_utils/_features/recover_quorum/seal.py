@@ -11,11 +11,11 @@ import os
 import struct
 import time
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import NotPossible, RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_quorum import bolt
-from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_quorum.encoding import MALFORMED, fields
-from ansible_collections.holdfast.raft.plugins.module_utils._host.key_service import key_service
-from ansible_collections.holdfast.raft.plugins.module_utils._host.settings import Settings
+from ..._base.errors import NotPossible, RaftError
+from ..._host.key_service import key_service
+from ..._host.settings import Settings
+from . import bolt
+from .encoding import MALFORMED, fields
 
 RETRY_DELAY_S = 0.5
 # The field numbers of a protobuf BlobInfo, and of the KeyInfo in it.

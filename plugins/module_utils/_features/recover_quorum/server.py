@@ -17,12 +17,12 @@ from concurrent.futures import ThreadPoolExecutor
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import progress
-from ansible_collections.holdfast.raft.plugins.module_utils._base.address import endpoint
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_quorum.log import Peer
-from ansible_collections.holdfast.raft.plugins.module_utils._host.account import switch_to
-from ansible_collections.holdfast.raft.plugins.module_utils._host.location import Installation
+from ..._base import progress
+from ..._base.address import endpoint
+from ..._base.errors import RaftError
+from ..._host.account import switch_to
+from ..._host.location import Installation
+from .log import Peer
 
 PROPERTIES = "LoadState,ActiveState,UnitFileState,User,Group"
 RECOVER = ("operator", "raft", "recover")

@@ -17,13 +17,8 @@ import struct
 import typing as t
 import zlib
 
-from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_quorum.encoding import MALFORMED, unpack
-from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_quorum.log import (
-    Peer,
-    Position,
-    RaftLog,
-    Unreadable,
-)
+from .encoding import MALFORMED, unpack
+from .log import Peer, Position, RaftLog, Unreadable
 
 HEAD, ENTRY, META, COMMIT, CUT, SNAP, RESET, REMOVED, FLUSH, LEADER_COMMIT = KINDS = range(1, 11)
 RECORD = struct.Struct("<IIB")  # size, checksum, type

@@ -11,18 +11,18 @@ import difflib
 import itertools
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import kv
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import ApiError, NotFound
-from ansible_collections.holdfast.raft.plugins.module_utils._features.drill import inside
-from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_secrets import transfer, values
-from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_secrets.names import POLICIES, mount_of
-from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_secrets.values import Fields
-from ansible_collections.holdfast.raft.plugins.module_utils._host.sandbox.browser import Browser
-from ansible_collections.holdfast.raft.plugins.module_utils._host.sandbox.order import Order
-from ansible_collections.holdfast.raft.plugins.module_utils._http.bulk import metadata as bulk_metadata
-from ansible_collections.holdfast.raft.plugins.module_utils._http.bulk.meter import Meter
-from ansible_collections.holdfast.raft.plugins.module_utils._http.bulk.reader import Json
-from ansible_collections.holdfast.raft.plugins.module_utils._http.host_client import Api
+from ..._base import kv
+from ..._base.errors import ApiError, NotFound
+from ..._host.sandbox.browser import Browser
+from ..._host.sandbox.order import Order
+from ..._http.bulk import metadata as bulk_metadata
+from ..._http.bulk.meter import Meter
+from ..._http.bulk.reader import Json
+from ..._http.host_client import Api
+from ..drill import inside
+from . import transfer, values
+from .names import POLICIES, mount_of
+from .values import Fields
 
 
 class SavedSecret(t.TypedDict):

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_secrets.values import Fields
+from .values import Fields
 
 DEFAULT_MAX_VERSIONS = 10
 MAX_GAP = 10_000  # Each skipped number costs two requests.

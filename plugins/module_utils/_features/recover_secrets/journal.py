@@ -17,7 +17,7 @@ import os
 import pathlib
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_secrets.names import Wanted
+from .names import Wanted
 
 
 class Journal:

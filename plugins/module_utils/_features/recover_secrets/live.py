@@ -10,15 +10,15 @@ import contextlib
 import threading
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import kv
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import ApiError, Forbidden, NotFound
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster import capabilities, plugin_catalog
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.session import Cluster
-from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_secrets import values
-from ansible_collections.holdfast.raft.plugins.module_utils._http.bulk.connection import Connection
-from ansible_collections.holdfast.raft.plugins.module_utils._http.bulk.meter import Meter
-from ansible_collections.holdfast.raft.plugins.module_utils._http.bulk.reader import BulkReader
-from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client
+from ..._base import kv
+from ..._base.errors import ApiError, Forbidden, NotFound
+from ..._cluster import capabilities, plugin_catalog
+from ..._cluster.session import Cluster
+from ..._http.bulk.connection import Connection
+from ..._http.bulk.meter import Meter
+from ..._http.bulk.reader import BulkReader
+from ..._http.client import Client
+from . import values
 
 OUTAGE_WAIT_S = 60.0
 MIN_NAMES_TO_LIST = 20

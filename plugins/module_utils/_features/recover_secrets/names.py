@@ -11,7 +11,7 @@ import datetime
 import re
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ..._base.errors import RaftError
 
 POLICIES = "sys/policies/acl/"
 EXAMPLES = f"secret/app, secret/team/, secret/ or {POLICIES}deploy"

@@ -10,15 +10,12 @@ import abc
 import contextlib
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import kv
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import ApiError, Forbidden
-from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_secrets import values
-from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_secrets.extract import (
-    SavedMount,
-    SavedSecret,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_secrets.live import LiveCluster
-from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_secrets.values import Fields
+from ..._base import kv
+from ..._base.errors import ApiError, Forbidden
+from . import values
+from .extract import SavedMount, SavedSecret
+from .live import LiveCluster
+from .values import Fields
 
 MISSING = "missing"
 DELETED = "deleted"

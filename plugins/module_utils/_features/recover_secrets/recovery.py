@@ -8,25 +8,18 @@ from __future__ import annotations
 
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import kv
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import ApiError, Forbidden, RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster import capabilities
-from ansible_collections.holdfast.raft.plugins.module_utils._features.configure.mounts import read_table, sees_all
-from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_secrets import values
-from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_secrets.extract import SavedItem
-from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_secrets.live import LiveCluster
-from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_secrets.names import Wanted, mount_of
-from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_secrets.objects import (
-    Conflict,
-    Mount,
-    PlainSecret,
-    Policy,
-    Recoverable,
-    UnusableSecret,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_secrets.versioned import VersionedSecret
-from ansible_collections.holdfast.raft.plugins.module_utils._http.bulk.meter import Meter
-from ansible_collections.holdfast.raft.plugins.module_utils._http.bulk.reader import is_transient
+from ..._base import kv
+from ..._base.errors import ApiError, Forbidden, RaftError
+from ..._cluster import capabilities
+from ..._http.bulk.meter import Meter
+from ..._http.bulk.reader import is_transient
+from ..configure.mounts import read_table, sees_all
+from . import values
+from .extract import SavedItem
+from .live import LiveCluster
+from .names import Wanted, mount_of
+from .objects import Conflict, Mount, PlainSecret, Policy, Recoverable, UnusableSecret
+from .versioned import VersionedSecret
 
 R = t.TypeVar("R", bound=Recoverable)
 

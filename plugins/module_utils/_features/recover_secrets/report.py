@@ -10,15 +10,8 @@ import collections
 import time
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.text import shortened
-from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_secrets.objects import (
-    DELETED,
-    DIFFERENT,
-    EQUAL,
-    FAILED,
-    MISSING,
-    Recoverable,
-)
+from ..._base.text import shortened
+from .objects import DELETED, DIFFERENT, EQUAL, FAILED, MISSING, Recoverable
 
 STATES = (MISSING, DELETED, DIFFERENT, EQUAL, FAILED)
 MAX_LINES = 1000  # For each item and state. A line with a note is always shown.

@@ -8,20 +8,12 @@ from __future__ import annotations
 
 import shlex
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import ApiError, Forbidden
-from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_secrets import history, values
-from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_secrets.extract import SavedSecret
-from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_secrets.live import LiveCluster
-from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_secrets.objects import (
-    DELETED,
-    DIFFERENT,
-    EQUAL,
-    Conflict,
-    Needs,
-    Recoverable,
-    checked_write,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_secrets.values import Fields
+from ..._base.errors import ApiError, Forbidden
+from . import history, values
+from .extract import SavedSecret
+from .live import LiveCluster
+from .objects import DELETED, DIFFERENT, EQUAL, Conflict, Needs, Recoverable, checked_write
+from .values import Fields
 
 PLACEHOLDER = "{}"  # The value of a version that only uses up a number.
 

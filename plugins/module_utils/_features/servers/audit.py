@@ -11,10 +11,10 @@ from __future__ import annotations
 
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import Refused
-from ansible_collections.holdfast.raft.plugins.module_utils._base.products import OPENBAO, Product
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster import audit
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.audit import Device
+from ..._base.errors import Refused
+from ..._base.products import OPENBAO, Product
+from ..._cluster import audit
+from ..._cluster.audit import Device
 
 # The result `audit_blocks` of holdfast_node by node ID, for the inspected hosts that have data.
 Blocks = t.Mapping[str, t.Mapping[str, t.Sequence[str]]]

@@ -12,24 +12,16 @@ import importlib.util
 import sys
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import Forbidden, NotFound, Refused
-from ansible_collections.holdfast.raft.plugins.module_utils._base.products import (
-    HOLDFAST,
-    KINDS,
-    UNMANAGED_PLAYBOOKS,
-    version_numbers,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import NON_VOTER, VOTER, Node, Server
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft.join import taken
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft.planner import check_restart, plan
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft.restart_check import (
-    ClusterObservation,
-    name_of,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.key_sources import share_bytes
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.session import RAFT
-from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client
-from ansible_collections.holdfast.raft.plugins.module_utils._http.proxy import connect
+from ..._base.errors import Forbidden, NotFound, Refused
+from ..._base.products import HOLDFAST, KINDS, UNMANAGED_PLAYBOOKS, version_numbers
+from ..._cluster.models import NON_VOTER, VOTER, Node, Server
+from ..._cluster.raft.join import taken
+from ..._cluster.raft.planner import check_restart, plan
+from ..._cluster.raft.restart_check import ClusterObservation, name_of
+from ..._cluster.seal.key_sources import share_bytes
+from ..._cluster.session import RAFT
+from ..._http.client import Client
+from ..._http.proxy import connect
 
 SHAMIR = "shamir"
 UNCHANGED = "nothing was changed"

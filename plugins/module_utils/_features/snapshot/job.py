@@ -22,22 +22,15 @@ import sys
 import time
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import durable
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import (
-    ApiError,
-    ArchiveError,
-    Forbidden,
-    NotFound,
-    RaftError,
-    Unreachable,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup import names, record
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup.names import CHECKSUM, SnapshotName
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup.record import Record
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup.schedule import Schedule
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot import archive
-from ansible_collections.holdfast.raft.plugins.module_utils._features.snapshot.target import TRANSFER_TIMEOUT_S, Target
-from ansible_collections.holdfast.raft.plugins.module_utils._http.host_client import Api, Body
+from ..._base import durable
+from ..._base.errors import ApiError, ArchiveError, Forbidden, NotFound, RaftError, Unreachable
+from ..._cluster.backup import names, record
+from ..._cluster.backup.names import CHECKSUM, SnapshotName
+from ..._cluster.backup.record import Record
+from ..._cluster.backup.schedule import Schedule
+from ..._cluster.snapshot import archive
+from ..._http.host_client import Api, Body
+from .target import TRANSFER_TIMEOUT_S, Target
 
 # Files in the directory of the settings.
 SETTINGS = "settings.json"

@@ -22,10 +22,10 @@ import tempfile
 import threading
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import ArchiveError, RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup.names import CHECKSUM
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup.schedule import Schedule
-from ansible_collections.holdfast.raft.plugins.module_utils._host.account import switch_to
+from ..._base.errors import ArchiveError, RaftError
+from ..._cluster.backup.names import CHECKSUM
+from ..._cluster.backup.schedule import Schedule
+from ..._host.account import switch_to
 
 ACCOUNT = "holdfast-snapshot"  # The snapshot job runs as this account.
 PR_SET_PDEATHSIG = 1

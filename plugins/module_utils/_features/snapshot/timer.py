@@ -18,23 +18,17 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import durable
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import (
-    ApiError,
-    Forbidden,
-    NotFound,
-    RaftError,
-    Unreachable,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup import record
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup.names import file_safe
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup.schedule import METRICS_DIR, Schedule
-from ansible_collections.holdfast.raft.plugins.module_utils._features.snapshot import job
-from ansible_collections.holdfast.raft.plugins.module_utils._features.snapshot.target import ACCOUNT
-from ansible_collections.holdfast.raft.plugins.module_utils._host.changes import Changes, Owner
-from ansible_collections.holdfast.raft.plugins.module_utils._host.config import SYSTEMD
-from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import text_of
-from ansible_collections.holdfast.raft.plugins.module_utils._http.host_client import Api
+from ..._base import durable
+from ..._base.errors import ApiError, Forbidden, NotFound, RaftError, Unreachable
+from ..._cluster.backup import record
+from ..._cluster.backup.names import file_safe
+from ..._cluster.backup.schedule import METRICS_DIR, Schedule
+from ..._host.changes import Changes, Owner
+from ..._host.config import SYSTEMD
+from ..._host.facts import text_of
+from ..._http.host_client import Api
+from . import job
+from .target import ACCOUNT
 
 SETTINGS_ROOT = f"/etc/{ACCOUNT}"
 STATE_ROOT = f"/var/lib/{ACCOUNT}"

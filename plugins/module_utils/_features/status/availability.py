@@ -10,17 +10,12 @@ import re
 import time
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.products import KINDS
-from ansible_collections.holdfast.raft.plugins.module_utils._features.status import remedies
-from ansible_collections.holdfast.raft.plugins.module_utils._features.status.evidence import Evidence, ServerFacts
-from ansible_collections.holdfast.raft.plugins.module_utils._features.status.finding import (
-    Diagnosis,
-    on_host,
-    only_if,
-    playbook,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._host.log import EXIT_LINES, MAX_QUOTE, SETUP_FAILED
-from ansible_collections.holdfast.raft.plugins.module_utils._http.proxy import connect
+from ..._base.products import KINDS
+from ..._host.log import EXIT_LINES, MAX_QUOTE, SETUP_FAILED
+from ..._http.proxy import connect
+from . import remedies
+from .evidence import Evidence, ServerFacts
+from .finding import Diagnosis, on_host, only_if, playbook
 
 MIN_FREE_BYTES = 16 << 20  # OpenBao and Vault grow their files in steps of this size.
 SPARE_DESCRIPTORS = 8

@@ -8,11 +8,11 @@ from __future__ import annotations
 
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.address import covers, endpoint, host_of
-from ansible_collections.holdfast.raft.plugins.module_utils._features.status import remedies
-from ansible_collections.holdfast.raft.plugins.module_utils._features.status.evidence import Evidence, ServerFacts
-from ansible_collections.holdfast.raft.plugins.module_utils._features.status.finding import Command, Diagnosis
-from ansible_collections.holdfast.raft.plugins.module_utils._host.network.routes import is_loopback
+from ..._base.address import covers, endpoint, host_of
+from ..._host.network.routes import is_loopback
+from . import remedies
+from .evidence import Evidence, ServerFacts
+from .finding import Command, Diagnosis
 
 BUILDING_PLAYBOOKS = ("build", "upgrade", "rotate_certificates", "recover_quorum")
 LOADING_VERBS = ("start", "restart", "reload")

@@ -8,10 +8,10 @@ from __future__ import annotations
 
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.products import HOLDFAST
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import hostport
-from ansible_collections.holdfast.raft.plugins.module_utils._features.status.evidence import Evidence, ServerFacts
-from ansible_collections.holdfast.raft.plugins.module_utils._features.status.finding import Diagnosis
+from ..._base.products import HOLDFAST
+from ..._cluster.models import hostport
+from .evidence import Evidence, ServerFacts
+from .finding import Diagnosis
 
 OPEN_PORT = "Let every member reach the cluster port of every other one (docs/start/firewalls.md)"
 

@@ -13,11 +13,11 @@ import dataclasses
 import functools
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.products import HOLDFAST, KINDS
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup.record import Record
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import ClusterView, Node, Server
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft.split_brain import still_lost
-from ansible_collections.holdfast.raft.plugins.module_utils._features.status.host_report import HostReport
+from ..._base.products import HOLDFAST, KINDS
+from ..._cluster.backup.record import Record
+from ..._cluster.models import ClusterView, Node, Server
+from ..._cluster.raft.split_brain import still_lost
+from .host_report import HostReport
 
 Port = t.Literal["open", "refused", "silent"]
 

@@ -8,18 +8,10 @@ from __future__ import annotations
 
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft.split_brain import (
-    describe_rivals,
-    rival_leaders,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._features.status import remedies
-from ansible_collections.holdfast.raft.plugins.module_utils._features.status.evidence import Evidence, ServerFacts
-from ansible_collections.holdfast.raft.plugins.module_utils._features.status.finding import (
-    Command,
-    Diagnosis,
-    only_if,
-    playbook,
-)
+from ..._cluster.raft.split_brain import describe_rivals, rival_leaders
+from . import remedies
+from .evidence import Evidence, ServerFacts
+from .finding import Command, Diagnosis, only_if, playbook
 
 TAKE_BACK = "The playbook recover_quorum stops the old members, keeps their data aside, and joins those of the group"
 

@@ -9,8 +9,8 @@ from __future__ import annotations
 import dataclasses
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.results import NextStart, Obstacle
-from ansible_collections.holdfast.raft.plugins.module_utils._host.log import entries_of, one_line
+from ..._base.results import NextStart, Obstacle
+from ..._host.log import entries_of, one_line
 
 
 @dataclasses.dataclass(frozen=True)

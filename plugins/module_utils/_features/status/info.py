@@ -13,34 +13,22 @@ import time
 import typing as t
 from concurrent.futures import ThreadPoolExecutor
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import (
-    ApiError,
-    Forbidden,
-    NotFound,
-    NotPossible,
-    RaftError,
-    Unreachable,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._base.results import ClusterInfo, MemberStatus, NodeStatus
-from ansible_collections.holdfast.raft.plugins.module_utils._base.text import aligned
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster import token as api_token
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import ClusterView, Node, role_of
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft.membership import patient_view
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft.split_brain import after_election
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.session import RAFT, Cluster, read_nodes, try_node
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.workers import for_each
-from ansible_collections.holdfast.raft.plugins.module_utils._features.status import probes
-from ansible_collections.holdfast.raft.plugins.module_utils._features.status.evidence import (
-    Evidence,
-    Expected,
-    Observation,
-    Probe,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._features.status.finding import Shell
-from ansible_collections.holdfast.raft.plugins.module_utils._features.status.rules import diagnose
-from ansible_collections.holdfast.raft.plugins.module_utils._features.status.tolerance import failure_tolerance
-from ansible_collections.holdfast.raft.plugins.module_utils._host.probing import Probes
-from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client, Settings
+from ..._base.errors import ApiError, Forbidden, NotFound, NotPossible, RaftError, Unreachable
+from ..._base.results import ClusterInfo, MemberStatus, NodeStatus
+from ..._base.text import aligned
+from ..._cluster import token as api_token
+from ..._cluster.models import ClusterView, Node, role_of
+from ..._cluster.raft.membership import patient_view
+from ..._cluster.raft.split_brain import after_election
+from ..._cluster.session import RAFT, Cluster, read_nodes, try_node
+from ..._cluster.workers import for_each
+from ..._host.probing import Probes
+from ..._http.client import Client, Settings
+from . import probes
+from .evidence import Evidence, Expected, Observation, Probe
+from .finding import Shell
+from .rules import diagnose
+from .tolerance import failure_tolerance
 
 UNKNOWN = (
     "; this cluster does not know that token: it was revoked, has expired, or is another cluster's. Give another one "

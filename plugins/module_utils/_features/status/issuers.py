@@ -8,12 +8,12 @@ from __future__ import annotations
 
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import kv
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import NotPossible, Unreachable
-from ansible_collections.holdfast.raft.plugins.module_utils._features.status.evidence import Validity
-from ansible_collections.holdfast.raft.plugins.module_utils._host.pki import x509
-from ansible_collections.holdfast.raft.plugins.module_utils._host.probing import Probes
-from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client
+from ..._base import kv
+from ..._base.errors import NotPossible, Unreachable
+from ..._host.pki import x509
+from ..._host.probing import Probes
+from ..._http.client import Client
+from .evidence import Validity
 
 
 def examine(leader: Client, mounts: t.Sequence[str], probes: Probes) -> list[Validity]:

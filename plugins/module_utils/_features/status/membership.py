@@ -8,17 +8,11 @@ from __future__ import annotations
 
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.address import endpoint
-from ansible_collections.holdfast.raft.plugins.module_utils._base.products import HOLDFAST
-from ansible_collections.holdfast.raft.plugins.module_utils._features.status import remedies
-from ansible_collections.holdfast.raft.plugins.module_utils._features.status.evidence import Evidence, ServerFacts
-from ansible_collections.holdfast.raft.plugins.module_utils._features.status.finding import (
-    Command,
-    Diagnosis,
-    module,
-    only_if,
-    playbook,
-)
+from ..._base.address import endpoint
+from ..._base.products import HOLDFAST
+from . import remedies
+from .evidence import Evidence, ServerFacts
+from .finding import Command, Diagnosis, module, only_if, playbook
 
 SAFE_VOTERS = 3  # the fewest voters that survive a failure
 BELONGS = "it belongs in this cluster"

@@ -13,13 +13,13 @@ import re
 import time
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import ApiError, NotFound, NotPossible
-from ansible_collections.holdfast.raft.plugins.module_utils._base.products import HOLDFAST
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import Node
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.workers import for_each
-from ansible_collections.holdfast.raft.plugins.module_utils._features.status.evidence import Observation
-from ansible_collections.holdfast.raft.plugins.module_utils._features.status.risks import RECENT_ELECTION_S
-from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client, Settings
+from ..._base.errors import ApiError, NotFound, NotPossible
+from ..._base.products import HOLDFAST
+from ..._cluster.models import Node
+from ..._cluster.workers import for_each
+from ..._http.client import Client, Settings
+from .evidence import Observation
+from .risks import RECENT_ELECTION_S
 
 
 def examine(observed: Observation, settings: Settings, unsealed: t.Sequence[Node], leader: Node) -> Observation:

@@ -15,19 +15,12 @@ import http
 import time
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import kv
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import (
-    ApiError,
-    Forbidden,
-    NotFound,
-    NotPossible,
-    Sealed,
-    Unreachable,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster import plugin_catalog
-from ansible_collections.holdfast.raft.plugins.module_utils._features.status.evidence import DeadMount
-from ansible_collections.holdfast.raft.plugins.module_utils._host.probing import RATE_LIMITED, Probes, is_rate_limit
-from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client
+from ..._base import kv
+from ..._base.errors import ApiError, Forbidden, NotFound, NotPossible, Sealed, Unreachable
+from ..._cluster import plugin_catalog
+from ..._host.probing import RATE_LIMITED, Probes, is_rate_limit
+from ..._http.client import Client
+from .evidence import DeadMount
 
 TABLES = (("the secrets engines", "sys/mounts", ""), ("the auth methods", "sys/auth", "auth/"))
 PART_OF_THE_SERVER = ("system", "identity", "cubbyhole", "token", "agent_registry")  # with `ns_` in a namespace

@@ -8,9 +8,9 @@ from __future__ import annotations
 
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.text import shortened
-from ansible_collections.holdfast.raft.plugins.module_utils._features.status.evidence import Evidence, ServerFacts
-from ansible_collections.holdfast.raft.plugins.module_utils._features.status.finding import Diagnosis
+from ..._base.text import shortened
+from .evidence import Evidence, ServerFacts
+from .finding import Diagnosis
 
 MAX_PATHS = 5
 

@@ -11,27 +11,22 @@ import dataclasses
 import ssl
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.address import endpoint
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import (
-    Forbidden,
-    NotFound,
-    ProxyError,
-    RaftError,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._base.products import HOLDFAST, OPENBAO
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup import record
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import ClusterView, Node, Server
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft import replication
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal import health as seal_health
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.session import Cluster, read_nodes, try_node
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.workers import for_each
-from ansible_collections.holdfast.raft.plugins.module_utils._features.status import issuers, metrics, mounts, standbys
-from ansible_collections.holdfast.raft.plugins.module_utils._features.status.evidence import Observation, Probe, lagging
-from ansible_collections.holdfast.raft.plugins.module_utils._host.pki import x509
-from ansible_collections.holdfast.raft.plugins.module_utils._host.probing import Probes
-from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client, Settings
-from ansible_collections.holdfast.raft.plugins.module_utils._http.proxy.connect import connect
-from ansible_collections.holdfast.raft.plugins.module_utils._http.tls import unverified_context
+from ..._base.address import endpoint
+from ..._base.errors import Forbidden, NotFound, ProxyError, RaftError
+from ..._base.products import HOLDFAST, OPENBAO
+from ..._cluster.backup import record
+from ..._cluster.models import ClusterView, Node, Server
+from ..._cluster.raft import replication
+from ..._cluster.seal import health as seal_health
+from ..._cluster.session import Cluster, read_nodes, try_node
+from ..._cluster.workers import for_each
+from ..._host.pki import x509
+from ..._host.probing import Probes
+from ..._http.client import Client, Settings
+from ..._http.proxy.connect import connect
+from ..._http.tls import unverified_context
+from . import issuers, metrics, mounts, standbys
+from .evidence import Observation, Probe, lagging
 
 LISTENER_TIMEOUT_S = 5.0
 NO_MEMBERSHIP = "the membership is unknown"

@@ -9,14 +9,8 @@ from __future__ import annotations
 import shlex
 import time
 
-from ansible_collections.holdfast.raft.plugins.module_utils._features.status.evidence import Evidence, ServerFacts
-from ansible_collections.holdfast.raft.plugins.module_utils._features.status.finding import (
-    Command,
-    module,
-    on_host,
-    only_if,
-    playbook,
-)
+from .evidence import Evidence, ServerFacts
+from .finding import Command, module, on_host, only_if, playbook
 
 REPLACE_TUNNEL = (
     "The inventory has the local end of a tunnel: put the server's own address there, and set holdfast_proxy: ssh"

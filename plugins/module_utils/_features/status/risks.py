@@ -11,26 +11,14 @@ import statistics
 import time
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.address import endpoint, host_of
-from ansible_collections.holdfast.raft.plugins.module_utils._base.products import HOLDFAST
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup import record
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup.names import file_safe
-from ansible_collections.holdfast.raft.plugins.module_utils._features.status import remedies
-from ansible_collections.holdfast.raft.plugins.module_utils._features.status.certificate_names import (
-    names_behind_tunnel,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._features.status.evidence import (
-    Evidence,
-    Probe,
-    ServerFacts,
-    Validity,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._features.status.finding import (
-    Command,
-    Diagnosis,
-    on_host,
-    playbook,
-)
+from ..._base.address import endpoint, host_of
+from ..._base.products import HOLDFAST
+from ..._cluster.backup import record
+from ..._cluster.backup.names import file_safe
+from . import remedies
+from .certificate_names import names_behind_tunnel
+from .evidence import Evidence, Probe, ServerFacts, Validity
+from .finding import Command, Diagnosis, on_host, playbook
 
 DAY_S = 86400
 CERTIFICATE_WARNING_S = 14 * DAY_S

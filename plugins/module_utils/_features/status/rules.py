@@ -12,7 +12,7 @@ from __future__ import annotations
 
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._features.status import (
+from . import (
     availability,
     certificate_names,
     connections,
@@ -24,8 +24,8 @@ from ansible_collections.holdfast.raft.plugins.module_utils._features.status imp
     startup,
     zones,
 )
-from ansible_collections.holdfast.raft.plugins.module_utils._features.status.evidence import Evidence, ServerFacts
-from ansible_collections.holdfast.raft.plugins.module_utils._features.status.finding import Diagnosis, Finding, Severity
+from .evidence import Evidence, ServerFacts
+from .finding import Diagnosis, Finding, Severity
 
 Check = t.Callable[[Evidence], t.Iterable[Diagnosis]]
 

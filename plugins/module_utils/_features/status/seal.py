@@ -6,10 +6,10 @@
 
 from __future__ import annotations
 
-from ansible_collections.holdfast.raft.plugins.module_utils._features.status import remedies
-from ansible_collections.holdfast.raft.plugins.module_utils._features.status.evidence import Evidence, ServerFacts
-from ansible_collections.holdfast.raft.plugins.module_utils._features.status.finding import Diagnosis, only_if, playbook
-from ansible_collections.holdfast.raft.plugins.module_utils._host.log import MAX_QUOTE
+from ..._host.log import MAX_QUOTE
+from . import remedies
+from .evidence import Evidence, ServerFacts
+from .finding import Diagnosis, only_if, playbook
 
 # The phrases in the log of OpenBao and Vault for a failed periodic test, and those after which it no longer counts.
 TEST_FAILED = ("seal health test value", "seal wrapper health check failed")

@@ -16,19 +16,19 @@ import json
 import time
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import kv
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import ApiError, NotPossible, Unreachable
-from ansible_collections.holdfast.raft.plugins.module_utils._base.products import HOLDFAST, VAULT
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster import plugin_catalog
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup import record
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import Node
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.session import RAFT
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.workers import for_each
-from ansible_collections.holdfast.raft.plugins.module_utils._features.status import mounts
-from ansible_collections.holdfast.raft.plugins.module_utils._features.status.evidence import Observation
-from ansible_collections.holdfast.raft.plugins.module_utils._host.log import MAX_QUOTE
-from ansible_collections.holdfast.raft.plugins.module_utils._host.probing import RATE_LIMITED, Probes, is_rate_limit
-from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client
+from ..._base import kv
+from ..._base.errors import ApiError, NotPossible, Unreachable
+from ..._base.products import HOLDFAST, VAULT
+from ..._cluster import plugin_catalog
+from ..._cluster.backup import record
+from ..._cluster.models import Node
+from ..._cluster.session import RAFT
+from ..._cluster.workers import for_each
+from ..._host.log import MAX_QUOTE
+from ..._host.probing import RATE_LIMITED, Probes, is_rate_limit
+from ..._http.client import Client
+from . import mounts
+from .evidence import Observation
 
 MAX_LAG_S = 5.0
 POLL_INTERVAL_S = 0.25

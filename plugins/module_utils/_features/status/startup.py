@@ -9,19 +9,13 @@ from __future__ import annotations
 import re
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.address import endpoint
-from ansible_collections.holdfast.raft.plugins.module_utils._base.products import VAULT
-from ansible_collections.holdfast.raft.plugins.module_utils._base.results import Obstacle
-from ansible_collections.holdfast.raft.plugins.module_utils._features.status import remedies
-from ansible_collections.holdfast.raft.plugins.module_utils._features.status.evidence import Evidence, ServerFacts
-from ansible_collections.holdfast.raft.plugins.module_utils._features.status.finding import (
-    Command,
-    Diagnosis,
-    on_host,
-    only_if,
-    playbook,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._http.proxy import connect
+from ..._base.address import endpoint
+from ..._base.products import VAULT
+from ..._base.results import Obstacle
+from ..._http.proxy import connect
+from . import remedies
+from .evidence import Evidence, ServerFacts
+from .finding import Command, Diagnosis, on_host, only_if, playbook
 
 REBUILD_FILES = "Let the playbook build restore its files"
 # A server reports these seals under the name of their block.

@@ -9,11 +9,11 @@ from __future__ import annotations
 import itertools
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._features.status.connections import broken_connections
-from ansible_collections.holdfast.raft.plugins.module_utils._features.status.evidence import Evidence
-from ansible_collections.holdfast.raft.plugins.module_utils._features.status.finding import Finding
-from ansible_collections.holdfast.raft.plugins.module_utils._features.status.rules import OUT_OF_SERVICE, SPLIT_BRAIN
-from ansible_collections.holdfast.raft.plugins.module_utils._http.proxy.connect import is_route_error
+from ..._http.proxy.connect import is_route_error
+from .connections import broken_connections
+from .evidence import Evidence
+from .finding import Finding
+from .rules import OUT_OF_SERVICE, SPLIT_BRAIN
 
 
 def failure_tolerance(evidence: Evidence, findings: t.Sequence[Finding]) -> int:

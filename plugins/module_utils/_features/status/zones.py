@@ -9,8 +9,8 @@ from __future__ import annotations
 import collections
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._features.status.evidence import Evidence, ServerFacts
-from ansible_collections.holdfast.raft.plugins.module_utils._features.status.finding import Diagnosis
+from .evidence import Evidence, ServerFacts
+from .finding import Diagnosis
 
 
 def zone_has_quorum(evidence: Evidence) -> t.Iterator[Diagnosis]:

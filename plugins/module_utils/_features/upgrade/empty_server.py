@@ -18,12 +18,12 @@ import tempfile
 import time
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import ApiError, RaftError, Unreachable
-from ansible_collections.holdfast.raft.plugins.module_utils._host.account import switch_to
-from ansible_collections.holdfast.raft.plugins.module_utils._host.log import errors_in
-from ansible_collections.holdfast.raft.plugins.module_utils._host.plugins import PluginSetup
-from ansible_collections.holdfast.raft.plugins.module_utils._host.settings import Settings
-from ansible_collections.holdfast.raft.plugins.module_utils._http.host_client import Api
+from ..._base.errors import ApiError, RaftError, Unreachable
+from ..._host.account import switch_to
+from ..._host.log import errors_in
+from ..._host.plugins import PluginSetup
+from ..._host.settings import Settings
+from ..._http.host_client import Api
 
 WAIT_S = 60
 # The variables of the real server that decide which types it mounts.

@@ -8,11 +8,11 @@ from __future__ import annotations
 
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._features.upgrade import types
-from ansible_collections.holdfast.raft.plugins.module_utils._features.upgrade.mounts import Mount
-from ansible_collections.holdfast.raft.plugins.module_utils._host.instance import Node
-from ansible_collections.holdfast.raft.plugins.module_utils._host.plugins import PluginSetup
-from ansible_collections.holdfast.raft.plugins.module_utils._host.settings import Settings
+from ..._host.instance import Node
+from ..._host.plugins import PluginSetup
+from ..._host.settings import Settings
+from . import types
+from .mounts import Mount
 
 
 def check_types(node: Node, mounts: t.Sequence[t.Mapping[str, str]]) -> None:

@@ -8,10 +8,10 @@ from __future__ import annotations
 
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import kv
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import ApiError, Forbidden, NotFound, Sealed
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster import plugin_catalog
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.plugin_catalog import Json
+from ..._base import kv
+from ..._base.errors import ApiError, Forbidden, NotFound, Sealed
+from ..._cluster import plugin_catalog
+from ..._cluster.plugin_catalog import Json
 
 
 class Mount(t.NamedTuple):

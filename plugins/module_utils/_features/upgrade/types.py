@@ -15,15 +15,15 @@ import os
 import re
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import ApiError, RaftError, Refused
-from ansible_collections.holdfast.raft.plugins.module_utils._base.products import HOLDFAST, VAULT
-from ansible_collections.holdfast.raft.plugins.module_utils._base.text import shortened
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster import plugin_catalog
-from ansible_collections.holdfast.raft.plugins.module_utils._features.upgrade import empty_server
-from ansible_collections.holdfast.raft.plugins.module_utils._features.upgrade.mounts import Mount
-from ansible_collections.holdfast.raft.plugins.module_utils._host.plugins import PluginSetup, checksum
-from ansible_collections.holdfast.raft.plugins.module_utils._host.settings import Settings
-from ansible_collections.holdfast.raft.plugins.module_utils._http.host_client import Api
+from ..._base.errors import ApiError, RaftError, Refused
+from ..._base.products import HOLDFAST, VAULT
+from ..._base.text import shortened
+from ..._cluster import plugin_catalog
+from ..._host.plugins import PluginSetup, checksum
+from ..._host.settings import Settings
+from ..._http.host_client import Api
+from . import empty_server
+from .mounts import Mount
 
 SEAL_PACKAGE = re.compile(rb"go-kms-wrapping/(?:wrappers|v2)/([a-z0-9]+)")
 MAX_PATHS = 10  # For each type in a message.

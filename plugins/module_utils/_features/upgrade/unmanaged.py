@@ -10,11 +10,11 @@ import dataclasses
 import os
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.products import OPENBAO, VAULT
-from ansible_collections.holdfast.raft.plugins.module_utils._features.upgrade import types
-from ansible_collections.holdfast.raft.plugins.module_utils._features.upgrade.mounts import Mount
-from ansible_collections.holdfast.raft.plugins.module_utils._host.location import Installation
-from ansible_collections.holdfast.raft.plugins.module_utils._host.plugins import PluginSetup
+from ..._base.products import OPENBAO, VAULT
+from ..._host.location import Installation
+from ..._host.plugins import PluginSetup
+from . import types
+from .mounts import Mount
 
 PROGRAMS = (OPENBAO.program, VAULT.program)
 

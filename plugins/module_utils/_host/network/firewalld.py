@@ -10,9 +10,9 @@ import functools
 import re
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import progress
-from ansible_collections.holdfast.raft.plugins.module_utils._host.network.backend import Firewall, Rule
-from ansible_collections.holdfast.raft.plugins.module_utils._host.network.routes import contains
+from ..._base import progress
+from .backend import Firewall, Rule
+from .routes import contains
 
 Zones = t.Dict[str, t.List[str]]  # the lines that --list-all-zones prints for each zone
 

@@ -14,7 +14,7 @@ import threading
 import time
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.address import endpoint
+from ..._base.address import endpoint
 
 CONNECT_TIMEOUT_S = 5
 LISTENER_LIFETIME_S = 120

@@ -21,15 +21,15 @@ from urllib.parse import quote
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import durable
-from ansible_collections.holdfast.raft.plugins.module_utils._base.address import endpoint
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._base.results import NetworkFacts
-from ansible_collections.holdfast.raft.plugins.module_utils._host.config import Addresses
-from ansible_collections.holdfast.raft.plugins.module_utils._host.network import ports, routes
-from ansible_collections.holdfast.raft.plugins.module_utils._host.network.backend import Firewall, Rule
-from ansible_collections.holdfast.raft.plugins.module_utils._host.network.firewalld import Firewalld
-from ansible_collections.holdfast.raft.plugins.module_utils._host.network.ufw import Ufw
+from ..._base import durable
+from ..._base.address import endpoint
+from ..._base.errors import RaftError
+from ..._base.results import NetworkFacts
+from ..config import Addresses
+from . import ports, routes
+from .backend import Firewall, Rule
+from .firewalld import Firewalld
+from .ufw import Ufw
 
 RECORDS = "/var/lib/holdfast-firewall"
 FIREWALLS: dict[str, type[Firewall]] = {Firewalld.name: Firewalld, Ufw.name: Ufw}

@@ -10,9 +10,9 @@ import functools
 import re
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import progress
-from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import text_of
-from ansible_collections.holdfast.raft.plugins.module_utils._host.network.backend import Firewall, Rule
+from ..._base import progress
+from ..facts import text_of
+from .backend import Firewall, Rule
 
 SETTINGS = "/etc/ufw/ufw.conf"
 DEFAULTS = "/etc/default/ufw"

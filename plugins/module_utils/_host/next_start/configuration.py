@@ -12,16 +12,16 @@ import shlex
 import subprocess
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import hcl
-from ansible_collections.holdfast.raft.plugins.module_utils._base.address import endpoint, overlap
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import NotPossible, RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._base.products import HOLDFAST
-from ansible_collections.holdfast.raft.plugins.module_utils._base.results import Obstacle
-from ansible_collections.holdfast.raft.plugins.module_utils._host.conflicts import holder_of, is_local, resolved
-from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import text_of
-from ansible_collections.holdfast.raft.plugins.module_utils._host.log import MAX_QUOTE
-from ansible_collections.holdfast.raft.plugins.module_utils._host.next_start import permissions
-from ansible_collections.holdfast.raft.plugins.module_utils._host.next_start.launch import Launch, obstacle
+from ..._base import hcl
+from ..._base.address import endpoint, overlap
+from ..._base.errors import NotPossible, RaftError
+from ..._base.products import HOLDFAST
+from ..._base.results import Obstacle
+from ..conflicts import holder_of, is_local, resolved
+from ..facts import text_of
+from ..log import MAX_QUOTE
+from . import permissions
+from .launch import Launch, obstacle
 
 VALIDATION_TIMEOUT_S = 30
 # OpenBao and Vault load their files in order, before they do anything else. An error about this impossible path

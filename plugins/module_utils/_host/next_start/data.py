@@ -13,12 +13,12 @@ import shlex
 import time
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import NotPossible
-from ansible_collections.holdfast.raft.plugins.module_utils._base.results import Obstacle
-from ansible_collections.holdfast.raft.plugins.module_utils._base.text import shortened
-from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import has_state
-from ansible_collections.holdfast.raft.plugins.module_utils._host.next_start import permissions
-from ansible_collections.holdfast.raft.plugins.module_utils._host.next_start.launch import Launch, obstacle
+from ..._base.errors import NotPossible
+from ..._base.results import Obstacle
+from ..._base.text import shortened
+from ..facts import has_state
+from . import permissions
+from .launch import Launch, obstacle
 
 # The entries of a data directory that a server uses. Any other one may belong to anybody.
 WRITTEN = (

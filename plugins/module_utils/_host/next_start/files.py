@@ -15,13 +15,13 @@ import ssl
 import time
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import hcl
-from ansible_collections.holdfast.raft.plugins.module_utils._base.results import Obstacle
-from ansible_collections.holdfast.raft.plugins.module_utils._host import audit_blocks
-from ansible_collections.holdfast.raft.plugins.module_utils._host.certificates import shake_hands
-from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import text_of
-from ansible_collections.holdfast.raft.plugins.module_utils._host.next_start import permissions
-from ansible_collections.holdfast.raft.plugins.module_utils._host.next_start.launch import Launch, obstacle
+from ..._base import hcl
+from ..._base.results import Obstacle
+from .. import audit_blocks
+from ..certificates import shake_hands
+from ..facts import text_of
+from . import permissions
+from .launch import Launch, obstacle
 
 READING_BLOCKS = ("storage", "backend", "ha_storage", "ha_backend", "seal", "service_registration")
 FILE_SETTING = re.compile(r"\w+_file|tls_(ca_cert|ca_path|client_cert|client_key)|credentials")

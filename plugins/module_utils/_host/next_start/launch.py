@@ -17,19 +17,15 @@ import pwd
 import re
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.address import Endpoint
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import NotPossible
-from ansible_collections.holdfast.raft.plugins.module_utils._base.products import HOLDFAST
-from ansible_collections.holdfast.raft.plugins.module_utils._base.results import Obstacle
-from ansible_collections.holdfast.raft.plugins.module_utils._host.conflicts import listeners
-from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import (
-    environment_of_process,
-    start_time,
-    text_of,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._host.location import Installation
-from ansible_collections.holdfast.raft.plugins.module_utils._host.service import parse_properties
-from ansible_collections.holdfast.raft.plugins.module_utils._host.settings import Settings, configuration_files
+from ..._base.address import Endpoint
+from ..._base.errors import NotPossible
+from ..._base.products import HOLDFAST
+from ..._base.results import Obstacle
+from ..conflicts import listeners
+from ..facts import environment_of_process, start_time, text_of
+from ..location import Installation
+from ..service import parse_properties
+from ..settings import Settings, configuration_files
 
 PROGRAM = re.compile(r"(holdfast|bao|openbao|vault)([-_.]?v?\d[\w.+-]*)?")
 # With these properties, the server sees other files than this module does.

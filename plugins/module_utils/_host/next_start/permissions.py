@@ -13,10 +13,10 @@ import shlex
 import stat
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.results import Obstacle
-from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import LOST_AND_FOUND, text_of
-from ansible_collections.holdfast.raft.plugins.module_utils._host.next_start.launch import Identity, Launch, obstacle
-from ansible_collections.holdfast.raft.plugins.module_utils._host.writer import is_read_only
+from ..._base.results import Obstacle
+from ..facts import LOST_AND_FOUND, text_of
+from ..writer import is_read_only
+from .launch import Identity, Launch, obstacle
 
 READ = os.R_OK
 WRITE = os.R_OK | os.W_OK

@@ -12,11 +12,11 @@ import os
 import shlex
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.results import Obstacle
-from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import text_of
-from ansible_collections.holdfast.raft.plugins.module_utils._host.next_start import permissions
-from ansible_collections.holdfast.raft.plugins.module_utils._host.next_start.launch import Launch, obstacle
-from ansible_collections.holdfast.raft.plugins.module_utils._host.plugins import PluginSetup, checksum
+from ..._base.results import Obstacle
+from ..facts import text_of
+from ..plugins import PluginSetup, checksum
+from . import permissions
+from .launch import Launch, obstacle
 
 MODE = os.R_OK | os.X_OK  # The server reads a plugin to verify its checksum.
 

@@ -9,10 +9,10 @@ from __future__ import annotations
 import shlex
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import NotPossible
-from ansible_collections.holdfast.raft.plugins.module_utils._base.results import Obstacle
-from ansible_collections.holdfast.raft.plugins.module_utils._host.next_start.launch import Launch, obstacle
-from ansible_collections.holdfast.raft.plugins.module_utils._host.service import Systemd
+from ..._base.errors import NotPossible
+from ..._base.results import Obstacle
+from ..service import Systemd
+from .launch import Launch, obstacle
 
 SETTINGS = ("Requires", "BindsTo", "Requisite")
 PROPERTIES = ",".join(("LoadState", "ActiveState", "UnitFileState", *SETTINGS))

@@ -14,11 +14,11 @@ import shlex
 import shutil
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.results import Obstacle
-from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import text_of
-from ansible_collections.holdfast.raft.plugins.module_utils._host.next_start import permissions
-from ansible_collections.holdfast.raft.plugins.module_utils._host.next_start.configuration import run_program
-from ansible_collections.holdfast.raft.plugins.module_utils._host.next_start.launch import Launch, obstacle
+from ..._base.results import Obstacle
+from ..facts import text_of
+from . import permissions
+from .configuration import run_program
+from .launch import Launch, obstacle
 
 
 def check_unit(launch: Launch) -> t.Iterator[Obstacle]:

@@ -12,20 +12,12 @@ from __future__ import annotations
 import os
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import NotPossible
-from ansible_collections.holdfast.raft.plugins.module_utils._base.results import NextStart, Obstacle
-from ansible_collections.holdfast.raft.plugins.module_utils._host.location import Installation
-from ansible_collections.holdfast.raft.plugins.module_utils._host.next_start import (
-    configuration,
-    data,
-    files,
-    permissions,
-    plugins,
-    required_units,
-    service,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._host.next_start.launch import Launch, obstacle
-from ansible_collections.holdfast.raft.plugins.module_utils._host.probing import Probes
+from ..._base.errors import NotPossible
+from ..._base.results import NextStart, Obstacle
+from ..location import Installation
+from ..probing import Probes
+from . import configuration, data, files, permissions, plugins, required_units, service
+from .launch import Launch, obstacle
 
 
 class Trial:

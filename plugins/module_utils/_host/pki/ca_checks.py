@@ -19,13 +19,13 @@ import typing as t
 from concurrent.futures import ThreadPoolExecutor
 from urllib.parse import urlsplit
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import Refused
-from ansible_collections.holdfast.raft.plugins.module_utils._host.pki import certificate as pki_certificate
-from ansible_collections.holdfast.raft.plugins.module_utils._host.pki import x509 as pki_x509
-from ansible_collections.holdfast.raft.plugins.module_utils._host.pki.x509 import issued_by
-from ansible_collections.holdfast.raft.plugins.module_utils._http.proxy.connect import connect
-from ansible_collections.holdfast.raft.plugins.module_utils._http.proxy.url import Proxy
-from ansible_collections.holdfast.raft.plugins.module_utils._http.tls import PARTIAL_CHAIN
+from ..._base.errors import Refused
+from ..._http.proxy.connect import connect
+from ..._http.proxy.url import Proxy
+from ..._http.tls import PARTIAL_CHAIN
+from . import certificate as pki_certificate
+from . import x509 as pki_x509
+from .x509 import issued_by
 
 try:
     from cryptography import x509

@@ -17,11 +17,11 @@ import os
 import re
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import secret_files
-from ansible_collections.holdfast.raft.plugins.module_utils._base.durable import write_credential
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import KeyStoreError, RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._host.pki import x509 as pki_x509
-from ansible_collections.holdfast.raft.plugins.module_utils._host.pki.x509 import issued_by, not_after, not_before
+from ..._base import secret_files
+from ..._base.durable import write_credential
+from ..._base.errors import KeyStoreError, RaftError
+from . import x509 as pki_x509
+from .x509 import issued_by, not_after, not_before
 
 try:
     from cryptography import x509

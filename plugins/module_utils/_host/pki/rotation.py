@@ -14,10 +14,10 @@ import datetime
 import os
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import secret_files
-from ansible_collections.holdfast.raft.plugins.module_utils._base.durable import write_credential
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._host.pki import certificate
+from ..._base import secret_files
+from ..._base.durable import write_credential
+from ..._base.errors import RaftError
+from . import certificate
 
 BEGIN = "begin"
 SWITCH = "switch"

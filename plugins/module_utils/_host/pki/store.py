@@ -13,11 +13,11 @@ import typing as t
 
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import ephemeral, secret_files
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._host.pki import ca_checks, x509
-from ansible_collections.holdfast.raft.plugins.module_utils._host.pki import certificate as pki_certificate
-from ansible_collections.holdfast.raft.plugins.module_utils._host.pki.rotation import BEGIN, FINISH, Rotation
+from ..._base import ephemeral, secret_files
+from ..._base.errors import RaftError
+from . import ca_checks, x509
+from . import certificate as pki_certificate
+from .rotation import BEGIN, FINISH, Rotation
 
 RESERVED = re.compile(r"ca|ca-next|client-.*|\..*|.*/.*", re.DOTALL)  # names that a host cannot have
 SPEC: dict[str, dict[str, t.Any]] = {

@@ -14,7 +14,7 @@ import re
 import traceback
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import MissingLibrary, NotPossible, RaftError
+from ..._base.errors import MissingLibrary, NotPossible, RaftError
 
 OLDEST = "3.4"
 

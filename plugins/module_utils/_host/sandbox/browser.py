@@ -11,12 +11,12 @@ import http
 import json
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import kv
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import ApiError, NotFound
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster import plugin_catalog
-from ansible_collections.holdfast.raft.plugins.module_utils._http.bulk.connection import Connection
-from ansible_collections.holdfast.raft.plugins.module_utils._http.bulk.reader import BulkReader
-from ansible_collections.holdfast.raft.plugins.module_utils._http.host_client import Api
+from ..._base import kv
+from ..._base.errors import ApiError, NotFound
+from ..._cluster import plugin_catalog
+from ..._http.bulk.connection import Connection
+from ..._http.bulk.reader import BulkReader
+from ..._http.host_client import Api
 
 OPTIONAL_LISTS = ("sys/namespaces/", "sys/quotas/rate-limit/")  # Not every product has these features.
 

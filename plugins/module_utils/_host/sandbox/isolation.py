@@ -19,12 +19,12 @@ import sys
 import time
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError, Refused
-from ansible_collections.holdfast.raft.plugins.module_utils._base.products import HOLDFAST
-from ansible_collections.holdfast.raft.plugins.module_utils._host.plugins import PluginSetup
-from ansible_collections.holdfast.raft.plugins.module_utils._host.sandbox import limits, memory
-from ansible_collections.holdfast.raft.plugins.module_utils._host.sandbox.order import Order
-from ansible_collections.holdfast.raft.plugins.module_utils._host.settings import Settings
+from ..._base.errors import RaftError, Refused
+from ..._base.products import HOLDFAST
+from ..plugins import PluginSetup
+from ..settings import Settings
+from . import limits, memory
+from .order import Order
 
 HOME = "/.drill"
 PROGRAM = "drill.pyz"

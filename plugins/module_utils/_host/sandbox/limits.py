@@ -9,7 +9,7 @@ from __future__ import annotations
 import re
 import signal
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError, Refused
+from ..._base.errors import RaftError, Refused
 
 # A shell and bubblewrap report a signal as 128 plus its number. 126 and 127 mean that a program cannot be run.
 SIGNALS = (signal.SIGKILL, signal.SIGSYS, signal.SIGXCPU)

@@ -11,7 +11,7 @@ import pathlib
 import re
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import Refused
+from ..._base.errors import Refused
 
 MIB = 1 << 20
 BASE = 384 * MIB  # For a server with little data.

@@ -13,10 +13,10 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import Refused
-from ansible_collections.holdfast.raft.plugins.module_utils._base.products import KINDS, Product
-from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import text_of
-from ansible_collections.holdfast.raft.plugins.module_utils._host.location import Installation
+from ..._base.errors import Refused
+from ..._base.products import KINDS, Product
+from ..facts import text_of
+from ..location import Installation
 
 PROGRAMS = {kind.program for kind in KINDS.values()}
 # Prints the files and directories that a Python interpreter needs.

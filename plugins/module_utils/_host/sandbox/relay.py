@@ -19,8 +19,8 @@ import socket
 import threading
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._host.key_service import KMS_TYPE, KeyService, Response
+from ..._base.errors import RaftError
+from ..key_service import KMS_TYPE, KeyService, Response
 
 ADDRESS = ("127.0.0.1", 8300)
 URL = f"http://{ADDRESS[0]}:{ADDRESS[1]}"

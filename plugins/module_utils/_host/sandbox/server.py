@@ -18,20 +18,13 @@ import subprocess
 import time
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import (
-    ApiError,
-    Forbidden,
-    RaftError,
-    Refused,
-    Sealed,
-    Unreachable,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._base.products import HOLDFAST, VAULT
-from ansible_collections.holdfast.raft.plugins.module_utils._host.log import errors_in
-from ansible_collections.holdfast.raft.plugins.module_utils._host.plugins import PluginSetup
-from ansible_collections.holdfast.raft.plugins.module_utils._host.sandbox import limits
-from ansible_collections.holdfast.raft.plugins.module_utils._host.sandbox.order import Order
-from ansible_collections.holdfast.raft.plugins.module_utils._http.host_client import Api, Body
+from ..._base.errors import ApiError, Forbidden, RaftError, Refused, Sealed, Unreachable
+from ..._base.products import HOLDFAST, VAULT
+from ..._http.host_client import Api, Body
+from ..log import errors_in
+from ..plugins import PluginSetup
+from . import limits
+from .order import Order
 
 ADDRESS = "127.0.0.1:8200"  # The sandbox has a loopback interface of its own.
 CONFIGURATION = "server.json"

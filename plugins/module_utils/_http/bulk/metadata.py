@@ -12,11 +12,11 @@ import typing as t
 from concurrent.futures import ThreadPoolExecutor
 from urllib.parse import urlencode
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import kv
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import ApiError, Unreachable
-from ansible_collections.holdfast.raft.plugins.module_utils._base.products import version_numbers
-from ansible_collections.holdfast.raft.plugins.module_utils._http.bulk.meter import Meter
-from ansible_collections.holdfast.raft.plugins.module_utils._http.bulk.reader import BulkReader, Json
+from ..._base import kv
+from ..._base.errors import ApiError, Unreachable
+from ..._base.products import version_numbers
+from .meter import Meter
+from .reader import BulkReader, Json
 
 BATCH_SIZE = 1000
 MIN_NAMES = 3  # A listing saves nothing for fewer secrets.

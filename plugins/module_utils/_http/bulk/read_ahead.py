@@ -9,7 +9,7 @@ from __future__ import annotations
 import collections
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._http.bulk.connection import Connection, Response
+from .connection import Connection, Response
 
 
 class ReadAhead:

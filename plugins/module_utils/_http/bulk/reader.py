@@ -18,17 +18,11 @@ import time
 import typing as t
 import weakref
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import kv
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import (
-    ApiError,
-    RaftError,
-    Unreachable,
-    Untrusted,
-    api_error,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._http.bulk.connection import Connection, Response
-from ansible_collections.holdfast.raft.plugins.module_utils._http.bulk.meter import Meter
-from ansible_collections.holdfast.raft.plugins.module_utils._http.bulk.read_ahead import ReadAhead
+from ..._base import kv
+from ..._base.errors import ApiError, RaftError, Unreachable, Untrusted, api_error
+from .connection import Connection, Response
+from .meter import Meter
+from .read_ahead import ReadAhead
 
 Json = t.Mapping[str, t.Any]
 T = t.TypeVar("T")

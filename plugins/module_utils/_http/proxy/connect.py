@@ -15,10 +15,10 @@ import re
 import socket
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import ProxyError
-from ansible_collections.holdfast.raft.plugins.module_utils._http.proxy.ssh import Tunnel
-from ansible_collections.holdfast.raft.plugins.module_utils._http.proxy.stream import unreachable
-from ansible_collections.holdfast.raft.plugins.module_utils._http.proxy.url import Proxy
+from ..._base.errors import ProxyError
+from .ssh import Tunnel
+from .stream import unreachable
+from .url import Proxy
 
 SOCKET_VARIABLE = "HOLDFAST_ROUTE_SOCKET"
 ROUTE_ERROR = re.compile(

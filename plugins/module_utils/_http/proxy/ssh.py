@@ -19,13 +19,8 @@ import socket
 import struct
 import threading
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import ProxyError
-from ansible_collections.holdfast.raft.plugins.module_utils._http.proxy.stream import (
-    authority,
-    receive,
-    refused,
-    unreachable,
-)
+from ..._base.errors import ProxyError
+from .stream import authority, receive, refused, unreachable
 
 PROTOCOL_VERSION = 4
 HELLO = 0x00000001

@@ -15,13 +15,8 @@ import socket
 import time
 from urllib.parse import unquote_to_bytes, urlsplit
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import ProxyError
-from ansible_collections.holdfast.raft.plugins.module_utils._http.proxy.stream import (
-    authority,
-    receive,
-    refused,
-    unreachable,
-)
+from ..._base.errors import ProxyError
+from .stream import authority, receive, refused, unreachable
 
 DEFAULT_PORTS = {"http": 80, "socks5": 1080, "socks5h": 1080}
 FORM = (

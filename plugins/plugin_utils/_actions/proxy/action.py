@@ -18,23 +18,17 @@ import typing as t
 from ansible import constants
 from ansible.errors import AnsibleError
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import ProxyError, RaftError, Unreachable
-from ansible_collections.holdfast.raft.plugins.module_utils._http.proxy.connect import SOCKET_VARIABLE
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.controller import Templated, Values
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.proxy.login import log_in
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.proxy.routes import (
-    SSH,
-    VARIABLE,
-    Route,
-    find,
-    with_advice,
-)
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.proxy.tunnels import Tunnels
-from ansible_collections.holdfast.raft.plugins.plugin_utils._ansible.task_socket import serve, task_environment
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.local import WithLocalDefaults
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.unmanaged import group_of
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.values import RunVariables, Variables
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import RETIRED
+from ....module_utils._base.errors import ProxyError, RaftError, Unreachable
+from ....module_utils._http.proxy.connect import SOCKET_VARIABLE
+from ..._ansible.task_socket import serve, task_environment
+from ..._plan.inventory.local import WithLocalDefaults
+from ..._plan.inventory.unmanaged import group_of
+from ..._plan.inventory.values import RunVariables, Variables
+from ..._plan.plan import RETIRED
+from ..controller import Templated, Values
+from .login import log_in
+from .routes import SSH, VARIABLE, Route, find, with_advice
+from .tunnels import Tunnels
 
 Run = t.TypeVar("Run", bound=t.Callable[..., Values])
 

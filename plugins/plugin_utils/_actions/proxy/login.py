@@ -15,9 +15,9 @@ from ansible.errors import AnsibleError
 from ansible.playbook.play_context import PlayContext
 from ansible.plugins.loader import connection_loader
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import Unreachable
-from ansible_collections.holdfast.raft.plugins.module_utils._http.proxy.ssh import Tunnel
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.values import Variables
+from ....module_utils._base.errors import Unreachable
+from ....module_utils._http.proxy.ssh import Tunnel
+from ..._plan.inventory.values import Variables
 
 # For each option, ssh takes the first value that it gets.
 REQUIRED_OPTIONS = (

@@ -10,14 +10,14 @@ import dataclasses
 import re
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.address import Endpoint, endpoint
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import ProxyError
-from ansible_collections.holdfast.raft.plugins.module_utils._host.network.routes import is_loopback
-from ansible_collections.holdfast.raft.plugins.module_utils._http.proxy.connect import ADVICE
-from ansible_collections.holdfast.raft.plugins.module_utils._http.proxy.stream import authority
-from ansible_collections.holdfast.raft.plugins.module_utils._http.proxy.url import Proxy
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.hosts import api_address
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.values import Variables
+from ....module_utils._base.address import Endpoint, endpoint
+from ....module_utils._base.errors import ProxyError
+from ....module_utils._host.network.routes import is_loopback
+from ....module_utils._http.proxy.connect import ADVICE
+from ....module_utils._http.proxy.stream import authority
+from ....module_utils._http.proxy.url import Proxy
+from ..._plan.inventory.hosts import api_address
+from ..._plan.inventory.values import Variables
 
 VARIABLE = "holdfast_proxy"
 SSH = "ssh"

@@ -21,9 +21,9 @@ import threading
 import time
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import Unreachable
-from ansible_collections.holdfast.raft.plugins.module_utils._http.proxy.ssh import Tunnel, terminate
-from ansible_collections.holdfast.raft.plugins.plugin_utils._ansible.task_socket import socket_directory
+from ....module_utils._base.errors import Unreachable
+from ....module_utils._http.proxy.ssh import Tunnel, terminate
+from ..._ansible.task_socket import socket_directory
 
 LOGIN_TIMEOUT_S = 120.0  # Ansible's own timeout normally ends a login much earlier.
 RETRY_S = 1.0

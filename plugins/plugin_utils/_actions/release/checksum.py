@@ -13,8 +13,8 @@ import re
 
 from ansible.module_utils import urls
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.release.retry import retrying
+from ....module_utils._base.errors import RaftError
+from .retry import retrying
 
 FORMS = (
     "write it as ALGORITHM:CHECKSUM or ALGORITHM:URL, such as sha256:9f86d081… or "

@@ -21,17 +21,13 @@ from urllib.parse import unquote, urlsplit
 from ansible.module_utils import urls
 from ansible.utils.display import Display
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import durable
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError, Refused
-from ansible_collections.holdfast.raft.plugins.module_utils._base.lists import UNKNOWN_HOME
-from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import text_of
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.release import checksum, signature
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.release.publishers import (
-    PUBLISHERS,
-    Publisher,
-    Version,
-)
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.release.retry import retrying
+from ....module_utils._base import durable
+from ....module_utils._base.errors import RaftError, Refused
+from ....module_utils._base.lists import UNKNOWN_HOME
+from ....module_utils._host.facts import text_of
+from . import checksum, signature
+from .publishers import PUBLISHERS, Publisher, Version
+from .retry import retrying
 
 MIB = 1 << 20
 LARGEST_LIST = 4 * MIB

@@ -12,12 +12,12 @@ import shlex
 import typing as t
 from urllib.parse import unquote
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._base.products import HOLDFAST, KINDS, Product
-from ansible_collections.holdfast.raft.plugins.module_utils._host.config import NAMED, named
-from ansible_collections.holdfast.raft.plugins.module_utils._host.release import Release, version_in_name
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.release import download
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.release.package import Package, extras_among
+from ....module_utils._base.errors import RaftError
+from ....module_utils._base.products import HOLDFAST, KINDS, Product
+from ....module_utils._host.config import NAMED, named
+from ....module_utils._host.release import Release, version_in_name
+from . import download
+from .package import Package, extras_among
 
 SCRIPT = r"""processor=$(uname -m) || exit
 printf '\nprocessor|%s\n' "$processor"

@@ -9,8 +9,8 @@ from __future__ import annotations
 import re
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._base.products import OPENBAO, VAULT, Product
+from ....module_utils._base.errors import RaftError
+from ....module_utils._base.products import OPENBAO, VAULT, Product
 
 NUMBER = r"\d+\.\d+\.\d+(?:-(?:alpha|beta|rc)[\d.]*)?"
 # Go's name for each processor, by the kernel's name.

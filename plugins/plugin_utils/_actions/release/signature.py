@@ -12,7 +12,7 @@ import re
 import subprocess
 import tempfile
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ....module_utils._base.errors import RaftError
 
 BLOCK = re.compile(r"-----BEGIN PGP PUBLIC KEY BLOCK-----(.*?)-----END PGP PUBLIC KEY BLOCK-----", re.DOTALL)
 REVOKED = "the key that signed it has been revoked"

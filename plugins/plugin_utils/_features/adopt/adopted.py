@@ -12,8 +12,8 @@ import typing as t
 
 import yaml
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import address as server_address
-from ansible_collections.holdfast.raft.plugins.module_utils._features.adopt.comparison import has_secret
+from ....module_utils._base import address as server_address
+from ....module_utils._features.adopt.comparison import has_secret
 
 Values = t.Dict[str, t.Any]
 

@@ -10,19 +10,19 @@ import os
 import re
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import durable
-from ansible_collections.holdfast.raft.plugins.module_utils._base.ephemeral import in_execution_environment
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._base.results import ClusterInfo
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster import audit
-from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import text_of
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.adopt import adopted
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.adopt.adopted import Values
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import command_line, jobs
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.variables import LOCATION_VARIABLES, known
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule, raft_info
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, PlanResult
+from ....module_utils._base import durable
+from ....module_utils._base.ephemeral import in_execution_environment
+from ....module_utils._base.errors import RaftError
+from ....module_utils._base.results import ClusterInfo
+from ....module_utils._cluster import audit
+from ....module_utils._host.facts import text_of
+from ..._plan import command_line, jobs
+from ..._plan.inventory.variables import LOCATION_VARIABLES, known
+from ..._plan.modules import RunModule, raft_info
+from ..._plan.plan import Plan
+from ..._plan.result import ModuleResult, PlanResult
+from . import adopted
+from .adopted import Values
 
 CONNECTION = re.compile(
     r"ansible_(host|port|user|password|connection|timeout|pipelining|remote_tmp|private_key\w*|python_interpreter"

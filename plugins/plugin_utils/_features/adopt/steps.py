@@ -11,19 +11,19 @@ import os
 import re
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._base.products import version_numbers
-from ansible_collections.holdfast.raft.plugins.module_utils._base.results import Adoption, ClusterInfo, Difference
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster import audit
-from ansible_collections.holdfast.raft.plugins.module_utils._features.status.rules import diagnose
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers import build, restarts
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.snapshot import steps
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status import summary
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status.evidence import gather
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import command_line
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule, raft_info
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, PlanResult
+from ....module_utils._base.errors import RaftError
+from ....module_utils._base.products import version_numbers
+from ....module_utils._base.results import Adoption, ClusterInfo, Difference
+from ....module_utils._cluster import audit
+from ....module_utils._features.status.rules import diagnose
+from ..._plan import command_line
+from ..._plan.modules import RunModule, raft_info
+from ..._plan.plan import Plan
+from ..._plan.result import ModuleResult, PlanResult
+from ..servers import build, restarts
+from ..snapshot import steps
+from ..status import summary
+from ..status.evidence import gather
 
 # With another value, a server would lose its data, its keys or its place in the cluster. Nobody can accept these.
 IDENTITY = re.compile(r"cluster_addr|seal\..*|storage\.raft\.(path|node_id)|unit\.(User|Group)")

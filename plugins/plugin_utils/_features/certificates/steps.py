@@ -8,12 +8,12 @@ from __future__ import annotations
 
 import os
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._host.pki import ca_checks, certificate, store
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers.build import ca_name, pki_options
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import PlanResult
+from ....module_utils._base.errors import RaftError
+from ....module_utils._host.pki import ca_checks, certificate, store
+from ..._plan.modules import RunModule
+from ..._plan.plan import Plan
+from ..._plan.result import PlanResult
+from ..servers.build import ca_name, pki_options
 
 
 def hosts(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> PlanResult:

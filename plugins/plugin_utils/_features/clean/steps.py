@@ -13,13 +13,13 @@ from __future__ import annotations
 import glob
 import os
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers import firewall
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.cache import JOB_CACHE
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.lock import LOCK_FILE
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule, raft_info
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import RETIRED, Plan
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, Options, PlanResult
+from ....module_utils._base.errors import RaftError
+from ..._plan.inventory.cache import JOB_CACHE
+from ..._plan.lock import LOCK_FILE
+from ..._plan.modules import RunModule, raft_info
+from ..._plan.plan import RETIRED, Plan
+from ..._plan.result import ModuleResult, Options, PlanResult
+from ..servers import firewall
 
 
 def all_hosts(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> PlanResult:

@@ -11,14 +11,14 @@ import dataclasses
 import os
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError, Refused
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup.schedule import Schedule
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot.archive import as_saved
-from ansible_collections.holdfast.raft.plugins.module_utils._features.drill.report import FAILED, REFUSED, Report
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.controller import Values
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.drill import inputs
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.drill.sandbox_host import SandboxHost
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.values import RunVariables
+from ....module_utils._base.errors import RaftError, Refused
+from ....module_utils._cluster.backup.schedule import Schedule
+from ....module_utils._cluster.snapshot.archive import as_saved
+from ....module_utils._features.drill.report import FAILED, REFUSED, Report
+from ..._actions.controller import Values
+from ..._plan.inventory.values import RunVariables
+from . import inputs
+from .sandbox_host import SandboxHost
 
 
 def run_drill(

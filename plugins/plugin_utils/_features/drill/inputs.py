@@ -14,21 +14,21 @@ import typing as t
 
 from ansible.utils.display import Display
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import KeyStoreError, RaftError, Refused
-from ansible_collections.holdfast.raft.plugins.module_utils._base.products import HOLDFAST, KINDS
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup.names import CHECKSUM
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.module_base import read_shares
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.key_sources import seal_key_in, share_bytes
-from ansible_collections.holdfast.raft.plugins.module_utils._features.drill.selection import Selection
-from ansible_collections.holdfast.raft.plugins.module_utils._host import config
-from ansible_collections.holdfast.raft.plugins.module_utils._host.plugins import PluginSetup
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.controller import Values
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.release import download, installations
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.release.checksum import verify
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.release.package import Packages
-from ansible_collections.holdfast.raft.plugins.plugin_utils._ansible import vault_files
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.cache import prepare_cache
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.values import RunVariables
+from ....module_utils._base.errors import KeyStoreError, RaftError, Refused
+from ....module_utils._base.products import HOLDFAST, KINDS
+from ....module_utils._cluster.backup.names import CHECKSUM
+from ....module_utils._cluster.module_base import read_shares
+from ....module_utils._cluster.seal.key_sources import seal_key_in, share_bytes
+from ....module_utils._features.drill.selection import Selection
+from ....module_utils._host import config
+from ....module_utils._host.plugins import PluginSetup
+from ..._actions.controller import Values
+from ..._actions.release import download, installations
+from ..._actions.release.checksum import verify
+from ..._actions.release.package import Packages
+from ..._ansible import vault_files
+from ..._plan.inventory.cache import prepare_cache
+from ..._plan.inventory.values import RunVariables
 
 
 def local_snapshot(options: Values, before: int = 0) -> tuple[str, Selection | None]:

@@ -25,15 +25,15 @@ import typing as t
 from ansible.errors import AnsibleError
 from ansible.plugins.action import ActionBase
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import Refused
-from ansible_collections.holdfast.raft.plugins.module_utils._features.drill import host
-from ansible_collections.holdfast.raft.plugins.module_utils._host.sandbox import limits
-from ansible_collections.holdfast.raft.plugins.module_utils._host.sandbox.order import Order
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.controller import Values
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.host_programs import pack
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.host_python import explain_old_python
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.packages import install_package
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.progress import showing
+from ....module_utils._base.errors import Refused
+from ....module_utils._features.drill import host
+from ....module_utils._host.sandbox import limits
+from ....module_utils._host.sandbox.order import Order
+from ..._actions.controller import Values
+from ..._actions.host_programs import pack
+from ..._actions.host_python import explain_old_python
+from ..._actions.packages import install_package
+from ..._actions.progress import showing
 
 PACKAGES = {"bwrap": "bubblewrap", "rclone": "rclone"}
 PROGRESS_MARK = "progress:"  # A login script may print other text.

@@ -6,14 +6,14 @@
 
 from __future__ import annotations
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._base.results import NodeStatus
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.release.download import is_download
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.values import RunVariables, absolute
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule, raft_info
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import Options, PlanResult
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import snapshot_given
+from ....module_utils._base.errors import RaftError
+from ....module_utils._base.results import NodeStatus
+from ..._actions.release.download import is_download
+from ..._plan.inventory.values import RunVariables, absolute
+from ..._plan.modules import RunModule, raft_info
+from ..._plan.plan import Plan
+from ..._plan.result import Options, PlanResult
+from ..._plan.validation import snapshot_given
 
 
 def read_drill(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> PlanResult:

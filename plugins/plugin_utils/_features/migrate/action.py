@@ -10,16 +10,16 @@ import os
 import time
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError, Refused
-from ansible_collections.holdfast.raft.plugins.module_utils._features.drill.report import FAILED, PASSED
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.controller import Values
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.drill import inputs
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.drill.sandbox_host import SandboxHost
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.migrate.clusters import Clusters
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.migrate.stages import Migration
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import PlanResult
+from ....module_utils._base.errors import RaftError, Refused
+from ....module_utils._features.drill.report import FAILED, PASSED
+from ..._actions.controller import Values
+from ..._plan.modules import RunModule
+from ..._plan.plan import Plan
+from ..._plan.result import PlanResult
+from ..drill import inputs
+from ..drill.sandbox_host import SandboxHost
+from .clusters import Clusters
+from .stages import Migration
 
 # The report needs them in check mode too.
 WRITING_TEMPORARY_FILES = ("raft_snapshot", "migration_convert", "migration_proof")

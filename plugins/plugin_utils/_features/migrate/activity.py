@@ -10,12 +10,12 @@ import collections
 import dataclasses
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.text import shortened
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot import conversion
-from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate import findings
-from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.comparison import Comparison, Expected
-from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.logins import CLOCK_TOLERANCE_S
-from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.record import WHOLE, Inventory, Item
+from ....module_utils._base.text import shortened
+from ....module_utils._cluster.snapshot import conversion
+from ....module_utils._features.migrate import findings
+from ....module_utils._features.migrate.comparison import Comparison, Expected
+from ....module_utils._features.migrate.logins import CLOCK_TOLERANCE_S
+from ....module_utils._features.migrate.record import WHOLE, Inventory, Item
 
 MAX_NAMES = 10
 RECENT_MINUTES = 10

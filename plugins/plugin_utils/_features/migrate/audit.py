@@ -14,11 +14,11 @@ from __future__ import annotations
 import dataclasses
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.products import HOLDFAST, OPENBAO, Product
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster import audit
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.audit import Device, Table
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot.conversion import Report
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
+from ....module_utils._base.products import HOLDFAST, OPENBAO, Product
+from ....module_utils._cluster import audit
+from ....module_utils._cluster.audit import Device, Table
+from ....module_utils._cluster.snapshot.conversion import Report
+from ..._plan.plan import Plan
 
 
 @dataclasses.dataclass(frozen=True)

@@ -11,15 +11,15 @@ import functools
 import json
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._base.results import NodeStatus
-from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate import findings
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.controller import with_api_defaults
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.migrate import converter
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.values import RunVariables
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule, raft_info
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, Options
+from ....module_utils._base.errors import RaftError
+from ....module_utils._base.results import NodeStatus
+from ....module_utils._features.migrate import findings
+from ..._actions.controller import with_api_defaults
+from ..._plan.inventory.values import RunVariables
+from ..._plan.modules import RunModule, raft_info
+from ..._plan.plan import Plan
+from ..._plan.result import ModuleResult, Options
+from . import converter
 
 
 def old_plan(new: Plan) -> Plan:

@@ -13,12 +13,12 @@ import json
 import subprocess
 import sys
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._host.install_holdfast import MIN_PYTHON, PROBE_SCRIPT
-from ansible_collections.holdfast.raft.plugins.module_utils._host.release import is_release
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.release.package import COLLECTION, Packages
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.cache import DEFAULT_CACHE, prepare_cache
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.values import RunVariables
+from ....module_utils._base.errors import RaftError
+from ....module_utils._host.install_holdfast import MIN_PYTHON, PROBE_SCRIPT
+from ....module_utils._host.release import is_release
+from ..._actions.release.package import COLLECTION, Packages
+from ..._plan.inventory.cache import DEFAULT_CACHE, prepare_cache
+from ..._plan.inventory.values import RunVariables
 
 INSTALLER = str(COLLECTION / "roles" / "holdfast_node" / "files" / "install.py")
 

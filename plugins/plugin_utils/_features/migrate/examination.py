@@ -11,17 +11,17 @@ from __future__ import annotations
 
 import tempfile
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._base.products import KINDS
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot import compatibility, conversion
-from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate import findings
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.migrate import activity, rules
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.migrate.audit import AuditMove
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.migrate.clusters import Clusters, token_of
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.migrate.trial import OpenCopy, Trial
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.restore import steps
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import raft_info
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import Options, PlanResult
+from ....module_utils._base.errors import RaftError
+from ....module_utils._base.products import KINDS
+from ....module_utils._cluster.snapshot import compatibility, conversion
+from ....module_utils._features.migrate import findings
+from ..._plan.modules import raft_info
+from ..._plan.result import Options, PlanResult
+from ..restore import steps
+from . import activity, rules
+from .audit import AuditMove
+from .clusters import Clusters, token_of
+from .trial import OpenCopy, Trial
 
 
 class Examination:

@@ -11,8 +11,8 @@ import json
 import os
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import durable
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ....module_utils._base import durable
+from ....module_utils._base.errors import RaftError
 
 # Each stage is recorded before the first change that depends on it.
 Stage = t.Literal[

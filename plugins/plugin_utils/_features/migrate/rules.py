@@ -9,14 +9,14 @@ from __future__ import annotations
 import os
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import ephemeral
-from ansible_collections.holdfast.raft.plugins.module_utils._base.products import version_numbers
-from ansible_collections.holdfast.raft.plugins.module_utils._base.results import ClusterInfo
-from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.tables import HOLDFAST_WITH_IDENTITY
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.migrate import record
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import validation
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult
+from ....module_utils._base import ephemeral
+from ....module_utils._base.products import version_numbers
+from ....module_utils._base.results import ClusterInfo
+from ....module_utils._features.migrate.tables import HOLDFAST_WITH_IDENTITY
+from ..._plan import validation
+from ..._plan.plan import Plan
+from ..._plan.result import ModuleResult
+from . import record
 
 OLDEST_SOURCE = "0.2.0"  # Earlier versions of holdfast have no auth methods for the canaries.
 REBUILD = "Remove it with the playbook clean, and build it again"

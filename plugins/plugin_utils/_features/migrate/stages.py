@@ -19,27 +19,23 @@ import shutil
 import time
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.duration import unix_time
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._base.products import HOLDFAST
-from ansible_collections.holdfast.raft.plugins.module_utils._base.results import NodeStatus
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.unseal import SHAMIR
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot import conversion
-from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate import logins
-from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate import record as inventories
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.migrate import activity, record, rules
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.migrate.clusters import Clusters, token_of
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.migrate.examination import (
-    Examination,
-    converts,
-    merged,
-)
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.migrate.trial import OpenCopy
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.restore import steps
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import command_line
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import raft_info
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, Options, PlanResult
+from ....module_utils._base.duration import unix_time
+from ....module_utils._base.errors import RaftError
+from ....module_utils._base.products import HOLDFAST
+from ....module_utils._base.results import NodeStatus
+from ....module_utils._cluster.seal.unseal import SHAMIR
+from ....module_utils._cluster.snapshot import conversion
+from ....module_utils._features.migrate import logins
+from ....module_utils._features.migrate import record as inventories
+from ..._plan import command_line
+from ..._plan.modules import raft_info
+from ..._plan.plan import Plan
+from ..._plan.result import ModuleResult, Options, PlanResult
+from ..restore import steps
+from . import activity, record, rules
+from .clusters import Clusters, token_of
+from .examination import Examination, converts, merged
+from .trial import OpenCopy
 
 SNAPSHOT_ATTEMPTS = 3
 POLL_INTERVAL_S = 0.5

@@ -6,14 +6,14 @@
 
 from __future__ import annotations
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.migrate import rules
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.migrate.clusters import as_restore, old_plan
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.restore import steps
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import jobs
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import PlanResult
+from ....module_utils._base.errors import RaftError
+from ..._plan import jobs
+from ..._plan.modules import RunModule
+from ..._plan.plan import Plan
+from ..._plan.result import PlanResult
+from ..restore import steps
+from . import rules
+from .clusters import as_restore, old_plan
 
 
 def both_clusters(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResult:

@@ -13,14 +13,14 @@ import secrets
 import time
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import Refused
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot.conversion import Report
-from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate import findings, record, tables
-from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.comparison import Comparison, Expected
-from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.findings import Finding
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.migrate import activity
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.migrate.clusters import Clusters
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, Options
+from ....module_utils._base.errors import Refused
+from ....module_utils._cluster.snapshot.conversion import Report
+from ....module_utils._features.migrate import findings, record, tables
+from ....module_utils._features.migrate.comparison import Comparison, Expected
+from ....module_utils._features.migrate.findings import Finding
+from ..._plan.result import ModuleResult, Options
+from . import activity
+from .clusters import Clusters
 
 # Opens a snapshot in a sandbox on a new host, and returns the result of migrate/copy.py for the task. Raises Refused
 # if it cannot.

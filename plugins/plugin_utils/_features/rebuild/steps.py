@@ -13,17 +13,17 @@ import os
 import time
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError, Refused
-from ansible_collections.holdfast.raft.plugins.module_utils._base.products import HOLDFAST
-from ansible_collections.holdfast.raft.plugins.module_utils._base.secret_files import same_content
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup import choice
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup.names import CHECKSUM
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.restore.standbys import keeps_cluster_keys
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status import leaders
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import jobs, shell_file, validation
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule, raft_info
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, Options, PlanResult, kept
+from ....module_utils._base.errors import RaftError, Refused
+from ....module_utils._base.products import HOLDFAST
+from ....module_utils._base.secret_files import same_content
+from ....module_utils._cluster.backup import choice
+from ....module_utils._cluster.backup.names import CHECKSUM
+from ..._plan import jobs, shell_file, validation
+from ..._plan.modules import RunModule, raft_info
+from ..._plan.plan import Plan
+from ..._plan.result import ModuleResult, Options, PlanResult, kept
+from ..restore.standbys import keeps_cluster_keys
+from ..status import leaders
 
 MANUAL = "docs/operate/rebuild.md"
 

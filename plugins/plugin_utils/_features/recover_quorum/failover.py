@@ -8,13 +8,13 @@ from __future__ import annotations
 
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.address import endpoint
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import Refused
-from ansible_collections.holdfast.raft.plugins.module_utils._features.status.membership import SAFE_VOTERS
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.recover_quorum.recovery import Decision, Host
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import PlanResult
+from ....module_utils._base.address import endpoint
+from ....module_utils._base.errors import Refused
+from ....module_utils._features.status.membership import SAFE_VOTERS
+from ..._plan.modules import RunModule
+from ..._plan.plan import Plan
+from ..._plan.result import PlanResult
+from .recovery import Decision, Host
 
 
 def voters(plan: Plan, hosts: t.Sequence[str], survivor: str) -> list[str]:

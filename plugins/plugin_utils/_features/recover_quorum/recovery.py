@@ -9,10 +9,10 @@ from __future__ import annotations
 import dataclasses
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import Refused
-from ansible_collections.holdfast.raft.plugins.module_utils._base.text import aligned
-from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_quorum.directory import Record
-from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_quorum.log import Peer, Position
+from ....module_utils._base.errors import Refused
+from ....module_utils._base.text import aligned
+from ....module_utils._features.recover_quorum.directory import Record
+from ....module_utils._features.recover_quorum.log import Peer, Position
 
 Stage = t.Literal["recover", "continue", "rejoin", "finished"]
 BY_HAND = '"Recover by hand" in docs/operate/quorum-loss.md'

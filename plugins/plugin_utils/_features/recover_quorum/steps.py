@@ -9,30 +9,20 @@ from __future__ import annotations
 import os
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.address import endpoint, url
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError, Refused
-from ansible_collections.holdfast.raft.plugins.module_utils._base.products import HOLDFAST, version_numbers
-from ansible_collections.holdfast.raft.plugins.module_utils._base.results import NodeStatus
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import hostport
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal import blocks
-from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_quorum.log import Peer, Position
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.recover_quorum import failover, recovery
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers import (
-    build,
-    firewall,
-    ports,
-    version_change,
-)
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status import leaders
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.hosts import Member, preflight_host
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule, raft_info
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import (
-    MemberEntry,
-    ModuleResult,
-    PlanResult,
-    kept,
-)
+from ....module_utils._base.address import endpoint, url
+from ....module_utils._base.errors import RaftError, Refused
+from ....module_utils._base.products import HOLDFAST, version_numbers
+from ....module_utils._base.results import NodeStatus
+from ....module_utils._cluster.models import hostport
+from ....module_utils._cluster.seal import blocks
+from ....module_utils._features.recover_quorum.log import Peer, Position
+from ..._plan.inventory.hosts import Member, preflight_host
+from ..._plan.modules import RunModule, raft_info
+from ..._plan.plan import Plan
+from ..._plan.result import MemberEntry, ModuleResult, PlanResult, kept
+from ..servers import build, firewall, ports, version_change
+from ..status import leaders
+from . import failover, recovery
 
 FIRST_WITH_COMMAND = (0, 3)  # the first holdfast version with `operator raft recover`
 CLUSTER_PORT = 8201

@@ -8,24 +8,19 @@ from __future__ import annotations
 
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import Forbidden
-from ansible_collections.holdfast.raft.plugins.module_utils._base.text import shortened
-from ansible_collections.holdfast.raft.plugins.module_utils._features.configure.mounts import read_table
-from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_secrets import report
-from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_secrets.journal import Journal
-from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_secrets.live import LiveCluster
-from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_secrets.names import Wanted, parse_time
-from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_secrets.objects import (
-    DELETED,
-    FAILED,
-    MISSING,
-    Recoverable,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_secrets.recovery import Recovery
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.controller import Values
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.drill import inputs
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.recover_secrets.snapshot_search import Snapshot
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.values import RunVariables
+from ....module_utils._base.errors import Forbidden
+from ....module_utils._base.text import shortened
+from ....module_utils._features.configure.mounts import read_table
+from ....module_utils._features.recover_secrets import report
+from ....module_utils._features.recover_secrets.journal import Journal
+from ....module_utils._features.recover_secrets.live import LiveCluster
+from ....module_utils._features.recover_secrets.names import Wanted, parse_time
+from ....module_utils._features.recover_secrets.objects import DELETED, FAILED, MISSING, Recoverable
+from ....module_utils._features.recover_secrets.recovery import Recovery
+from ..._actions.controller import Values
+from ..._plan.inventory.values import RunVariables
+from ..drill import inputs
+from .snapshot_search import Snapshot
 
 MAX_FAILED_NAMES = 10
 

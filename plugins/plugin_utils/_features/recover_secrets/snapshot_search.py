@@ -12,19 +12,16 @@ import os
 import time
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import ArchiveError, RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._base.text import shortened
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup.schedule import Schedule
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot.archive import as_saved
-from ansible_collections.holdfast.raft.plugins.module_utils._features.drill.report import ARCHIVE_ONLY, FAILED, PASSED
-from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_secrets import transfer
-from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_secrets.extract import (
-    SavedItem,
-    current_version,
-)
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.controller import Values
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.drill import inputs
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.drill.sandbox_host import SandboxHost
+from ....module_utils._base.errors import ArchiveError, RaftError
+from ....module_utils._base.text import shortened
+from ....module_utils._cluster.backup.schedule import Schedule
+from ....module_utils._cluster.snapshot.archive import as_saved
+from ....module_utils._features.drill.report import ARCHIVE_ONLY, FAILED, PASSED
+from ....module_utils._features.recover_secrets import transfer
+from ....module_utils._features.recover_secrets.extract import SavedItem, current_version
+from ..._actions.controller import Values
+from ..drill import inputs
+from ..drill.sandbox_host import SandboxHost
 
 ALTERNATIVE = (
     "Restore it into a separate cluster with the same seal, and copy the secrets from there (see "

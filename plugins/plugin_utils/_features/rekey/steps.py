@@ -8,13 +8,13 @@ from __future__ import annotations
 
 import time
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers.build import new_cluster, rolling_restart
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers.shrink import leaving
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status.show import report_keys
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule, raft_info
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, PlanResult
+from ....module_utils._base.errors import RaftError
+from ..._plan.modules import RunModule, raft_info
+from ..._plan.plan import Plan
+from ..._plan.result import ModuleResult, PlanResult
+from ..servers.build import new_cluster, rolling_restart
+from ..servers.shrink import leaving
+from ..status.show import report_keys
 
 
 def hosts(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> PlanResult:

@@ -15,8 +15,8 @@ from ansible import constants
 from ansible.errors import AnsibleError
 from ansible.utils.hashing import secure_hash
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.controller import Values
+from ....module_utils._base.errors import RaftError
+from ..._actions.controller import Values
 
 
 def fetch_snapshot(

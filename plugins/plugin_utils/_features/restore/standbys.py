@@ -12,23 +12,18 @@ from __future__ import annotations
 import shlex
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.products import OPENBAO, VAULT
-from ansible_collections.holdfast.raft.plugins.module_utils._base.results import NodeStatus
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft.standbys import (
-    EFFECT,
-    TAKEOVER,
-    Standbys,
-    describe,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.unseal import SHAMIR, takes_shares
-from ansible_collections.holdfast.raft.plugins.module_utils._features.status import remedies
-from ansible_collections.holdfast.raft.plugins.module_utils._features.status.evidence import Evidence, ServerFacts
-from ansible_collections.holdfast.raft.plugins.module_utils._features.status.startup import restart_obstacles
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status.evidence import gather
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import command_line
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule, raft_info
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, PlanResult, kept
+from ....module_utils._base.products import OPENBAO, VAULT
+from ....module_utils._base.results import NodeStatus
+from ....module_utils._cluster.raft.standbys import EFFECT, TAKEOVER, Standbys, describe
+from ....module_utils._cluster.seal.unseal import SHAMIR, takes_shares
+from ....module_utils._features.status import remedies
+from ....module_utils._features.status.evidence import Evidence, ServerFacts
+from ....module_utils._features.status.startup import restart_obstacles
+from ..._plan import command_line
+from ..._plan.modules import RunModule, raft_info
+from ..._plan.plan import Plan
+from ..._plan.result import ModuleResult, PlanResult, kept
+from ..status.evidence import gather
 
 
 class Restarts(t.NamedTuple):

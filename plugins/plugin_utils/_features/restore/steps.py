@@ -10,25 +10,20 @@ import os
 import time
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._base.products import OPENBAO
-from ansible_collections.holdfast.raft.plugins.module_utils._base.results import ClusterInfo
-from ansible_collections.holdfast.raft.plugins.module_utils._base.secret_files import same_content
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup.choice import LATEST
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import NON_VOTER, VOTER
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.restore.standbys import keeps_cluster_keys
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers import failure
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status import leaders
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.registered import Registered
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule, raft_info
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import (
-    ModuleResult,
-    Options,
-    PlanResult,
-    SnapshotSource,
-)
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import snapshot_given
+from ....module_utils._base.errors import RaftError
+from ....module_utils._base.products import OPENBAO
+from ....module_utils._base.results import ClusterInfo
+from ....module_utils._base.secret_files import same_content
+from ....module_utils._cluster.backup.choice import LATEST
+from ....module_utils._cluster.models import NON_VOTER, VOTER
+from ..._plan.inventory.registered import Registered
+from ..._plan.modules import RunModule, raft_info
+from ..._plan.plan import Plan
+from ..._plan.result import ModuleResult, Options, PlanResult, SnapshotSource
+from ..._plan.validation import snapshot_given
+from ..servers import failure
+from ..status import leaders
+from .standbys import keeps_cluster_keys
 
 
 def plan_start(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:

@@ -13,30 +13,19 @@ import json
 import os
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._base.products import HOLDFAST, KINDS
-from ansible_collections.holdfast.raft.plugins.module_utils._base.results import Preflight
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers import (
-    firewall,
-    ports,
-    restarts,
-    seal_check,
-    switchover,
-    version_change,
-)
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status import leaders
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import addresses, zones
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.hosts import preflight_host
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.unmanaged import unit_error
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.lock import holder
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule, raft_preflight
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import (
-    REBOOT_LOCK_S,
-    RESTART_LOCK_S,
-    Plan,
-)
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, Options, PlanResult
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import check_new_mounts
+from ....module_utils._base.errors import RaftError
+from ....module_utils._base.products import HOLDFAST, KINDS
+from ....module_utils._base.results import Preflight
+from ..._plan import addresses, zones
+from ..._plan.inventory.hosts import preflight_host
+from ..._plan.inventory.unmanaged import unit_error
+from ..._plan.lock import holder
+from ..._plan.modules import RunModule, raft_preflight
+from ..._plan.plan import REBOOT_LOCK_S, RESTART_LOCK_S, Plan
+from ..._plan.result import ModuleResult, Options, PlanResult
+from ..._plan.validation import check_new_mounts
+from ..status import leaders
+from . import firewall, ports, restarts, seal_check, switchover, version_change
 
 # Variables of the holdfast_pki role that the playbooks also read.
 PKI = ("ca_common_name", "ca_valid_days", "valid_days", "renew_before_days")

@@ -8,14 +8,14 @@ from __future__ import annotations
 
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.address import endpoint
-from ansible_collections.holdfast.raft.plugins.module_utils._base.results import NetworkFacts
-from ansible_collections.holdfast.raft.plugins.module_utils._host.network.backend import Rule
-from ansible_collections.holdfast.raft.plugins.module_utils._host.network.routes import is_loopback
-from ansible_collections.holdfast.raft.plugins.module_utils._host.network.rules import FIREWALLS
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.values import flag
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import FirewallPlan
+from ....module_utils._base.address import endpoint
+from ....module_utils._base.results import NetworkFacts
+from ....module_utils._host.network.backend import Rule
+from ....module_utils._host.network.routes import is_loopback
+from ....module_utils._host.network.rules import FIREWALLS
+from ..._plan.inventory.values import flag
+from ..._plan.plan import Plan
+from ..._plan.result import FirewallPlan
 
 SETTING = "holdfast_firewall"
 

@@ -8,19 +8,19 @@ from __future__ import annotations
 
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.address import endpoint
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.session import cut_off
-from ansible_collections.holdfast.raft.plugins.module_utils._features.servers import preflight
-from ansible_collections.holdfast.raft.plugins.module_utils._host.network.backend import Rule
-from ansible_collections.holdfast.raft.plugins.module_utils._host.network.ports import REFUSED, UNRESOLVED
-from ansible_collections.holdfast.raft.plugins.module_utils._host.network.routes import is_loopback
-from ansible_collections.holdfast.raft.plugins.module_utils._host.network.rules import FIREWALLS
-from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Settings
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers import firewall
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, PlanResult, PortCheck
+from ....module_utils._base.address import endpoint
+from ....module_utils._base.errors import RaftError
+from ....module_utils._cluster.session import cut_off
+from ....module_utils._features.servers import preflight
+from ....module_utils._host.network.backend import Rule
+from ....module_utils._host.network.ports import REFUSED, UNRESOLVED
+from ....module_utils._host.network.routes import is_loopback
+from ....module_utils._host.network.rules import FIREWALLS
+from ....module_utils._http.client import Settings
+from ..._plan.modules import RunModule
+from ..._plan.plan import Plan
+from ..._plan.result import ModuleResult, PlanResult, PortCheck
+from . import firewall
 
 API, CLUSTER = 0, 1  # the positions in a server's pair of addresses
 

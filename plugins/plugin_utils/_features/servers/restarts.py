@@ -12,11 +12,11 @@ from __future__ import annotations
 import http
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._base.results import ClusterInfo
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule, raft_info
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, PlanResult, kept
+from ....module_utils._base.errors import RaftError
+from ....module_utils._base.results import ClusterInfo
+from ..._plan.modules import RunModule, raft_info
+from ..._plan.plan import Plan
+from ..._plan.result import ModuleResult, PlanResult, kept
 
 
 def hand_over(plan: Plan, restarting: t.Sequence[str]) -> PlanResult:

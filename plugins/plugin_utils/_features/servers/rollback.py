@@ -8,15 +8,15 @@ from __future__ import annotations
 
 import datetime
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import secret_files
-from ansible_collections.holdfast.raft.plugins.module_utils._base.address import covers, url
-from ansible_collections.holdfast.raft.plugins.module_utils._base.durable import write_credential
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._host.pki import certificate, x509
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import addresses
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule, raft_info
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, PlanResult
+from ....module_utils._base import secret_files
+from ....module_utils._base.address import covers, url
+from ....module_utils._base.durable import write_credential
+from ....module_utils._base.errors import RaftError
+from ....module_utils._host.pki import certificate, x509
+from ..._plan import addresses
+from ..._plan.modules import RunModule, raft_info
+from ..._plan.plan import Plan
+from ..._plan.result import ModuleResult, PlanResult
 
 
 def locate(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult:

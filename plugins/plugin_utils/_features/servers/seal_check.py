@@ -8,13 +8,13 @@ from __future__ import annotations
 
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._base.products import HOLDFAST
-from ansible_collections.holdfast.raft.plugins.module_utils._base.results import HostInfo, Preflight
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.blocks import KEY_SERVICES
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, PlanResult
+from ....module_utils._base.errors import RaftError
+from ....module_utils._base.products import HOLDFAST
+from ....module_utils._base.results import HostInfo, Preflight
+from ....module_utils._cluster.seal.blocks import KEY_SERVICES
+from ..._plan.modules import RunModule
+from ..._plan.plan import Plan
+from ..._plan.result import ModuleResult, PlanResult
 
 
 def plan_test(plan: Plan, preflight: Preflight) -> PlanResult:

@@ -8,17 +8,17 @@ from __future__ import annotations
 
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._base.results import ClusterInfo
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import ClusterView, Node, Server
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft import removal
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers import firewall
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status import leaders
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status.evidence import from_mapping
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.values import Variables
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule, raft_info
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import PlanResult
+from ....module_utils._base.errors import RaftError
+from ....module_utils._base.results import ClusterInfo
+from ....module_utils._cluster.models import ClusterView, Node, Server
+from ....module_utils._cluster.raft import removal
+from ..._plan.inventory.values import Variables
+from ..._plan.modules import RunModule, raft_info
+from ..._plan.plan import Plan
+from ..._plan.result import PlanResult
+from ..status import leaders
+from ..status.evidence import from_mapping
+from . import firewall
 
 Members = t.Iterable[t.Mapping[str, t.Any]]
 

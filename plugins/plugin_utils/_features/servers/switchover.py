@@ -9,16 +9,16 @@ from __future__ import annotations
 import time
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._base.results import Preflight
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import VOTER
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft.membership import AUTOPILOT_LAG_S
-from ansible_collections.holdfast.raft.plugins.module_utils._features.status.evidence import Evidence
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status.evidence import gather
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import zones
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule, raft_info
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, PlanResult
+from ....module_utils._base.errors import RaftError
+from ....module_utils._base.results import Preflight
+from ....module_utils._cluster.models import VOTER
+from ....module_utils._cluster.raft.membership import AUTOPILOT_LAG_S
+from ....module_utils._features.status.evidence import Evidence
+from ..._plan import zones
+from ..._plan.modules import RunModule, raft_info
+from ..._plan.plan import Plan
+from ..._plan.result import ModuleResult, PlanResult
+from ..status.evidence import gather
 
 POLL_INTERVAL_S = 1.0
 

@@ -14,13 +14,13 @@ from __future__ import annotations
 import os
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.products import HOLDFAST, version_numbers
-from ansible_collections.holdfast.raft.plugins.module_utils._base.results import Preflight
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.snapshot import steps
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import installed
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, PlanResult
+from ....module_utils._base.products import HOLDFAST, version_numbers
+from ....module_utils._base.results import Preflight
+from ..._plan import installed
+from ..._plan.modules import RunModule
+from ..._plan.plan import Plan
+from ..._plan.result import ModuleResult, PlanResult
+from ..snapshot import steps
 
 
 class VersionChange(t.NamedTuple):

@@ -11,10 +11,10 @@ import pathlib
 import re
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup.schedule import Schedule
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.controller import Values
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.host_programs import pack
+from ....module_utils._base.errors import RaftError
+from ....module_utils._cluster.backup.schedule import Schedule
+from ..._actions.controller import Values
+from ..._actions.host_programs import pack
 
 NO_TOKEN_YET = "a sealed server got no snapshot job. After unsealing, run the playbook holdfast.raft.snapshot_schedule"
 CERTIFICATE = re.compile(r"-----BEGIN CERTIFICATE-----[A-Za-z0-9+/=\s]+-----END CERTIFICATE-----")

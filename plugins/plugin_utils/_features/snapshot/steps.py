@@ -11,17 +11,13 @@ import os
 import re
 import time
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup.names import (
-    CLOCK_TOLERANCE_S,
-    ID_LENGTH,
-    TIME_FORMAT,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot.overwriting import is_among
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule, raft_info
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, PlanResult, Retention
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import snapshot_given
+from ....module_utils._base.errors import RaftError
+from ....module_utils._cluster.backup.names import CLOCK_TOLERANCE_S, ID_LENGTH, TIME_FORMAT
+from ....module_utils._cluster.snapshot.overwriting import is_among
+from ..._plan.modules import RunModule, raft_info
+from ..._plan.plan import Plan
+from ..._plan.result import ModuleResult, PlanResult, Retention
+from ..._plan.validation import snapshot_given
 
 
 def snapshot(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResult:

@@ -11,25 +11,16 @@ import glob
 import os
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.results import ClusterInfo, HostInfo
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import Node
-from ansible_collections.holdfast.raft.plugins.module_utils._features.status.connections import can_test, cluster_url
-from ansible_collections.holdfast.raft.plugins.module_utils._features.status.evidence import (
-    Controller,
-    Evidence,
-    Expected,
-    Observation,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._features.status.host_report import HostReport
-from ansible_collections.holdfast.raft.plugins.module_utils._features.status.probes import describe_certificate
-from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import certificates
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import addresses
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import (
-    MemberEntry,
-    Options,
-    PlanResult,
-)
+from ....module_utils._base.results import ClusterInfo, HostInfo
+from ....module_utils._cluster.models import Node
+from ....module_utils._features.status.connections import can_test, cluster_url
+from ....module_utils._features.status.evidence import Controller, Evidence, Expected, Observation
+from ....module_utils._features.status.host_report import HostReport
+from ....module_utils._features.status.probes import describe_certificate
+from ....module_utils._host.facts import certificates
+from ..._plan import addresses
+from ..._plan.plan import Plan
+from ..._plan.result import MemberEntry, Options, PlanResult
 
 
 def gather(plan: Plan, info: ClusterInfo, earlier: PlanResult, with_reports: bool = False) -> Evidence:

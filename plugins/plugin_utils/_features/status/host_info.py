@@ -6,7 +6,7 @@
 
 from __future__ import annotations
 
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.controller import Values
+from ..._actions.controller import Values
 
 MAX_ERROR_LENGTH = 200
 TRACEBACK = "Traceback (most recent call last)"

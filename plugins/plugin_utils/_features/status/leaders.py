@@ -8,18 +8,14 @@ from __future__ import annotations
 
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._base.results import NodeStatus, Preflight
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import Node
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft.split_brain import (
-    describe_rivals,
-    rival_leaders,
-    still_lost,
-)
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status.evidence import from_mapping
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.hosts import api_address
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
+from ....module_utils._base.errors import RaftError
+from ....module_utils._base.results import NodeStatus, Preflight
+from ....module_utils._cluster.models import Node
+from ....module_utils._cluster.raft.split_brain import describe_rivals, rival_leaders, still_lost
+from ..._plan.inventory.hosts import api_address
+from ..._plan.modules import RunModule
+from ..._plan.plan import Plan
+from .evidence import from_mapping
 
 STATUS_TIMEOUT_S = 3
 # The requests that find a leader carry no secret. They accept any certificate, because the addresses may have changed.

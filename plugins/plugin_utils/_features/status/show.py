@@ -17,27 +17,20 @@ import typing as t
 from ansible import constants
 from ansible.errors import AnsibleError
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.products import HOLDFAST, KINDS, Product
-from ansible_collections.holdfast.raft.plugins.module_utils._base.results import ClusterInfo
-from ansible_collections.holdfast.raft.plugins.module_utils._features.status.availability import outage
-from ansible_collections.holdfast.raft.plugins.module_utils._features.status.finding import Shell
-from ansible_collections.holdfast.raft.plugins.module_utils._features.status.rules import diagnose
-from ansible_collections.holdfast.raft.plugins.module_utils._http.proxy.connect import has_routes
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.controller import with_api_defaults
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status import key_summary, summary
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status.evidence import (
-    gather,
-    missing_files,
-    needed_files,
-    uninspected,
-    unread_elections,
-    unread_snapshots,
-)
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import changes, command_line, shell_file
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.values import flag
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule, raft_info
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult, Options, PlanResult
+from ....module_utils._base.products import HOLDFAST, KINDS, Product
+from ....module_utils._base.results import ClusterInfo
+from ....module_utils._features.status.availability import outage
+from ....module_utils._features.status.finding import Shell
+from ....module_utils._features.status.rules import diagnose
+from ....module_utils._http.proxy.connect import has_routes
+from ..._actions.controller import with_api_defaults
+from ..._plan import changes, command_line, shell_file
+from ..._plan.inventory.values import flag
+from ..._plan.modules import RunModule, raft_info
+from ..._plan.plan import Plan
+from ..._plan.result import ModuleResult, Options, PlanResult
+from . import key_summary, summary
+from .evidence import gather, missing_files, needed_files, uninspected, unread_elections, unread_snapshots
 
 STATUS_TIMEOUT_S = 1.5  # A dead host must not delay the playbook status for long.
 POLL_INTERVAL_S = 0.5

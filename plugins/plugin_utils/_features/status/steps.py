@@ -9,22 +9,16 @@ from __future__ import annotations
 import dataclasses
 import os
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import KeyStoreError
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal import pgp
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.key_sources import from_file
-from ansible_collections.holdfast.raft.plugins.module_utils._features.status.connections import cluster_url
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status import key_summary, leaders, summary
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status.evidence import gather
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status.show import (
-    STATUS_TIMEOUT_S,
-    read_cluster,
-    run_facts,
-    seal_key_options,
-    stored_keys,
-)
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.modules import RunModule
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import PlanResult
+from ....module_utils._base.errors import KeyStoreError
+from ....module_utils._cluster.seal import pgp
+from ....module_utils._cluster.seal.key_sources import from_file
+from ....module_utils._features.status.connections import cluster_url
+from ..._plan.modules import RunModule
+from ..._plan.plan import Plan
+from ..._plan.result import PlanResult
+from . import key_summary, leaders, summary
+from .evidence import gather
+from .show import STATUS_TIMEOUT_S, read_cluster, run_facts, seal_key_options, stored_keys
 
 
 def status(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResult:

@@ -10,16 +10,13 @@ import dataclasses
 import shlex
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.results import ClusterInfo
-from ansible_collections.holdfast.raft.plugins.module_utils._base.text import aligned
-from ansible_collections.holdfast.raft.plugins.module_utils._features.status.evidence import Evidence
-from ansible_collections.holdfast.raft.plugins.module_utils._features.status.finding import Finding, Shell
-from ansible_collections.holdfast.raft.plugins.module_utils._features.status.rules import SPLIT_BRAIN
-from ansible_collections.holdfast.raft.plugins.module_utils._features.status.tolerance import (
-    failure_tolerance,
-    is_healthy,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._features.status.zones import lag_lines
+from ....module_utils._base.results import ClusterInfo
+from ....module_utils._base.text import aligned
+from ....module_utils._features.status.evidence import Evidence
+from ....module_utils._features.status.finding import Finding, Shell
+from ....module_utils._features.status.rules import SPLIT_BRAIN
+from ....module_utils._features.status.tolerance import failure_tolerance, is_healthy
+from ....module_utils._features.status.zones import lag_lines
 
 COLUMNS = ("node_id", "state", "voter", "healthy", "version", "api_address")
 # The paths that the policy holdfast-status of earlier releases lacks.

@@ -12,12 +12,9 @@ import pathlib
 
 from ansible.errors import AnsibleError
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import ephemeral
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.paths import (
-    export_persistent_paths,
-    home_of,
-)
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.values import RunVariables
+from ....module_utils._base import ephemeral
+from .paths import export_persistent_paths, home_of
+from .values import RunVariables
 
 DEFAULT_CACHE = "~/.cache/holdfast"
 JOB_CACHE = "release-cache"

@@ -17,11 +17,7 @@ import typing as t
 from ansible import context
 from ansible.parsing.splitter import parse_kv, split_args
 
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.variables import (
-    PREFIX,
-    known,
-    variable_errors,
-)
+from .variables import PREFIX, known, variable_errors
 
 ASSIGNMENT = re.compile(r"[A-Za-z_][\w.-]*=")
 # These values may consist of NAME=VALUE pairs, which Ansible takes for further variables.

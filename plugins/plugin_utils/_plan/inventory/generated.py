@@ -12,7 +12,7 @@ import sys
 import traceback
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.paths import DEFAULT_HOMES
+from .paths import DEFAULT_HOMES
 
 PASSWORD_LOOKUP = os.path.join("lookup", "password.py")
 

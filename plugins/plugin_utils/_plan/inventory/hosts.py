@@ -16,27 +16,11 @@ from urllib.parse import urlsplit
 from ansible.errors import AnsibleError, AnsibleFilterError
 from jinja2 import Undefined
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.address import (
-    Endpoint,
-    endpoint,
-    is_ip,
-    listener,
-    overlap,
-    url,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._host.network.routes import is_loopback
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.registered import Registered
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.values import (
-    Variables,
-    absolute,
-    flag,
-    names,
-)
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.variables import (
-    ROLE_ONLY,
-    role_only_errors,
-    variable_errors,
-)
+from ....module_utils._base.address import Endpoint, endpoint, is_ip, listener, overlap, url
+from ....module_utils._host.network.routes import is_loopback
+from .registered import Registered
+from .values import Variables, absolute, flag, names
+from .variables import ROLE_ONLY, role_only_errors, variable_errors
 
 # Characters that the server refuses in a node ID.
 _CONTROL_CHARACTERS = re.compile("[\x00-\x1f\x7f-\x9f\u2028\u2029\ud800-\udfff]")

@@ -15,9 +15,9 @@ import typing as t
 from ansible.errors import AnsibleFilterError
 from jinja2 import Undefined
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.address import endpoint, url
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.templates import role_defaults
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.values import Variables, absolute
+from ....module_utils._base.address import endpoint, url
+from .templates import role_defaults
+from .values import Variables, absolute
 
 VARIABLE = "holdfast_local_dir"
 SUBDIRECTORIES = {"prefix": "opt", "config_dir": "etc", "data_dir": "lib", "run_dir": "run", "log_dir": "log"}

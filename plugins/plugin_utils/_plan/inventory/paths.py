@@ -14,10 +14,10 @@ import pathlib
 import time
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import ephemeral, installed
-from ansible_collections.holdfast.raft.plugins.module_utils._base.secret_files import same_content
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.blocks import PREVIOUS_KEY_FILE
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.values import RunVariables, absolute
+from ....module_utils._base import ephemeral, installed
+from ....module_utils._base.secret_files import same_content
+from ....module_utils._cluster.seal.blocks import PREVIOUS_KEY_FILE
+from .values import RunVariables, absolute
 
 DEFAULT_HOMES = "~/.holdfast"
 PLAYBOOKS = pathlib.Path(__file__).resolve().parents[4] / "playbooks"

@@ -9,8 +9,8 @@ from __future__ import annotations
 import dataclasses
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.results import HostInfo, Inspection
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.values import Variables
+from ....module_utils._base.results import HostInfo, Inspection
+from .values import Variables
 
 
 @dataclasses.dataclass(frozen=True)

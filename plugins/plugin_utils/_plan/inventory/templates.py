@@ -20,9 +20,9 @@ import jinja2
 from ansible.errors import AnsibleError, AnsibleUndefinedVariable
 from ansible.module_utils.common.yaml import yaml_load
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.paths import PLAYBOOKS
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.values import Variables
+from ....module_utils._base.errors import RaftError
+from .paths import PLAYBOOKS
+from .values import Variables
 
 DEFAULTS = pathlib.Path(__file__).resolve().parents[4] / "roles" / "holdfast_node" / "defaults" / "main.yml"
 UNDEFINED = re.compile(r"'([^']+)' is undefined|has no attribute '([^']+)'")

@@ -12,7 +12,7 @@ from __future__ import annotations
 import difflib
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.variables import PREFIX, ROLE_ONLY, known
+from .variables import PREFIX, ROLE_ONLY, known
 
 # Results that a job passes to the later jobs of a workflow, and the variables of awx/configure.yml.
 OTHER_PREFIXES = ("holdfast_result_", "holdfast_awx_")

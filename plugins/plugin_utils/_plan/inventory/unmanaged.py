@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.products import UNMANAGED_PLAYBOOKS
+from ....module_utils._base.products import UNMANAGED_PLAYBOOKS
 
 DEFAULT_GROUP = "holdfast"
 PRODUCT_GROUPS = ("openbao", "vault")

@@ -15,14 +15,9 @@ import typing as t
 from ansible.errors import AnsibleError
 from ansible.parsing.dataloader import DataLoader
 
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.templates import referenced_names
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.values import Variables
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.variables import (
-    PREFIX,
-    ROLE_ONLY,
-    known,
-    role_only_errors,
-)
+from .templates import referenced_names
+from .values import Variables
+from .variables import PREFIX, ROLE_ONLY, known, role_only_errors
 
 FOLDERS = ("group_vars", "host_vars")
 NOT_SETTINGS = {"holdfast_api", "holdfast_plan", *ROLE_ONLY}  # These are for the user's own plays.

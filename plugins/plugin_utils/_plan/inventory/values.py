@@ -14,7 +14,7 @@ import typing as t
 from ansible.errors import AnsibleFilterError
 from ansible.module_utils.parsing.convert_bool import boolean
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.lists import UNKNOWN_HOME
+from ....module_utils._base.lists import UNKNOWN_HOME
 
 Variables = t.Mapping[str, t.Any]
 

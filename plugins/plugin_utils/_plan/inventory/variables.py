@@ -13,8 +13,8 @@ import typing as t
 
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
 
-from ansible_collections.holdfast.raft.plugins.module_utils._host.pki import store
-from ansible_collections.holdfast.raft.plugins.modules import holdfast_node
+from ....module_utils._host.pki import store
+from ....modules import holdfast_node
 
 
 class Setting(t.NamedTuple):

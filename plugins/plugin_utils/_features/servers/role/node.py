@@ -15,27 +15,23 @@ import typing as t
 
 from ansible.module_utils.parsing.convert_bool import boolean
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.address import url
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._host.install_holdfast import PYTHON_PACKAGE
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions import forecast
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.controller import Templated, Values
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.host_python import explain_old_python
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.release import download
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.release.package import SUPERVISOR, Package
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers.role.node_options import validate
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers.role.node_package import HostPackage
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers.role.node_secrets import (
-    check_certificate,
-    read_pem,
-    seal_with_keys,
-)
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.cache import prepare_cache
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.extra_vars import cut_value_errors
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.templates import check_templates
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.unknown import ignored_variable_warnings
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.values import RunVariables
-from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.declarations import BUILD, PLAYBOOKS
+from .....module_utils._base.address import url
+from .....module_utils._base.errors import RaftError
+from .....module_utils._host.install_holdfast import PYTHON_PACKAGE
+from ...._actions import forecast
+from ...._actions.controller import Templated, Values
+from ...._actions.host_python import explain_old_python
+from ...._actions.release import download
+from ...._actions.release.package import SUPERVISOR, Package
+from ...._plan.inventory.cache import prepare_cache
+from ...._plan.inventory.extra_vars import cut_value_errors
+from ...._plan.inventory.templates import check_templates
+from ...._plan.inventory.unknown import ignored_variable_warnings
+from ...._plan.inventory.values import RunVariables
+from ...._playbooks.declarations import BUILD, PLAYBOOKS
+from .node_options import validate
+from .node_package import HostPackage
+from .node_secrets import check_certificate, read_pem, seal_with_keys
 
 TLS = ("tls_ca", "tls_cert", "tls_key")
 # Options that are used on the controller and not passed to the module.

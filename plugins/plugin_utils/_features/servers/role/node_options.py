@@ -9,13 +9,13 @@ from __future__ import annotations
 import json
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import hcl
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._base.products import HOLDFAST
-from ansible_collections.holdfast.raft.plugins.module_utils._host import config
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.controller import Values
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.release.package import Package
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers.role import validation
+from .....module_utils._base import hcl
+from .....module_utils._base.errors import RaftError
+from .....module_utils._base.products import HOLDFAST
+from .....module_utils._host import config
+from ...._actions.controller import Values
+from ...._actions.release.package import Package
+from . import validation
 
 
 def validate(options: Values, package: Package, auto_join: t.Any, pgp: bool) -> None:

@@ -15,11 +15,11 @@ import typing as t
 
 from ansible import constants
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._base.products import HOLDFAST
-from ansible_collections.holdfast.raft.plugins.module_utils._host.release import Release
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.release import checksum, download, installations
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.release.package import Package, Packages
+from .....module_utils._base.errors import RaftError
+from .....module_utils._base.products import HOLDFAST
+from .....module_utils._host.release import Release
+from ...._actions.release import checksum, download, installations
+from ...._actions.release.package import Package, Packages
 
 
 @dataclasses.dataclass

@@ -14,11 +14,11 @@ import re
 import shlex
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import MissingLibrary, RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.key_sources import seal_key_in
-from ansible_collections.holdfast.raft.plugins.module_utils._host.pki import certificate, x509
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.controller import Values
-from ansible_collections.holdfast.raft.plugins.plugin_utils._ansible import vault_files
+from .....module_utils._base.errors import MissingLibrary, RaftError
+from .....module_utils._cluster.seal.key_sources import seal_key_in
+from .....module_utils._host.pki import certificate, x509
+from ...._actions.controller import Values
+from ...._ansible import vault_files
 
 
 def read_pem(loader: t.Any, options: Values, name: str, dry: bool) -> str:

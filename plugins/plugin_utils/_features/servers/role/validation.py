@@ -9,21 +9,15 @@ from __future__ import annotations
 import re
 import typing as t
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import hcl
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._base.products import (
-    HOLDFAST,
-    KINDS,
-    OPENBAO,
-    VAULT,
-    version_numbers,
-)
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.audit import Device, devices_in
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft.auto_join import is_secret, settings_of
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot.libpq import environment_of
-from ansible_collections.holdfast.raft.plugins.module_utils._host.config import LABELS, UNIT_NAME
-from ansible_collections.holdfast.raft.plugins.module_utils._host.release import Release
-from ansible_collections.holdfast.raft.plugins.module_utils._http.client import check_address
+from .....module_utils._base import hcl
+from .....module_utils._base.errors import RaftError
+from .....module_utils._base.products import HOLDFAST, KINDS, OPENBAO, VAULT, version_numbers
+from .....module_utils._cluster.audit import Device, devices_in
+from .....module_utils._cluster.raft.auto_join import is_secret, settings_of
+from .....module_utils._cluster.snapshot.libpq import environment_of
+from .....module_utils._host.config import LABELS, UNIT_NAME
+from .....module_utils._host.release import Release
+from .....module_utils._http.client import check_address
 
 # The Python extra that each provider, backend or seal needs. All others need none, or come from third parties.
 PROVIDERS = {"aws": "aws", "k8s": "k8s", "mdns": "mdns", "srv": "srv"}
