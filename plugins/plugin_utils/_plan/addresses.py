@@ -9,9 +9,9 @@ from __future__ import annotations
 import typing as t
 
 from ...module_utils._base.address import covers, host_of
-from ...module_utils._features.status.probes import describe_certificate
 from ...module_utils._host.facts import certificates
 from ...module_utils._host.network.routes import is_loopback
+from ...module_utils._host.pki.x509 import describe_certificate
 from .inventory.hosts import are_on_several_machines
 from .inventory.values import absolute
 from .plan import Plan

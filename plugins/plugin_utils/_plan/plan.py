@@ -284,6 +284,7 @@ class Plan:
         return {
             "made": time.time(),  # An unreachable host keeps an older plan, so the newest one counts.
             "playbook": self.playbook.name,
+            "builds": self.playbook.builds,
             "name": self.name,
             "group": self.group,
             "home": self.paths.home,
@@ -340,3 +341,17 @@ class Plan:
             "turn_file": f"{directory}/turn",
             "become": flag(values.get("holdfast_node_become"), True),
         }
+
+
+def old_plan(new: Plan) -> Plan:
+    """Return the plan of the group holdfast_migrate_from. Raise RaftError if there is no such group."""
+    group = new.variables.text("holdfast_migrate_from")
+    hosts = new.groups.get(group)
+    if not hosts:
+        others = ", ".join(sorted(set(new.groups) - {"all", "ungrouped", new.group})) or "none"
+        raise RaftError(
+            f"Name the old cluster's inventory group with -e holdfast_migrate_from=GROUP (groups: {others}). Nothing "
+            "was changed"
+        )
+    variables = RunVariables(new.hostvars[hosts[0]]).overridden(holdfast_group=group)
+    return dataclasses.replace(new, variables=variables, play_hosts=hosts, initial_hosts=hosts)

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The form of a playbook's declaration. _playbooks/declarations.py has the declarations themselves."""
+"""The form of a playbook's declaration. Each feature has its declarations in playbooks.py."""
 
 from __future__ import annotations
 

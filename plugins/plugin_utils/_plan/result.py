@@ -110,6 +110,7 @@ class PlanResult(t.TypedDict, total=False):
     # Every playbook
     made: float
     playbook: str
+    builds: bool
     name: str
     group: str
     home: str

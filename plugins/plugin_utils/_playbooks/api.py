@@ -9,8 +9,9 @@ from __future__ import annotations
 from ansible.errors import AnsibleActionFail
 
 from .._actions.controller import Values
+from .._features.upgrade.playbooks import UPGRADE
 from .._plan.policies import with_config_policy, with_needed_policies
-from .declarations import PLAYBOOKS, UPGRADE
+from .declarations import PLAYBOOKS
 
 
 def moves_to_controller(is_delegated: bool, is_async: bool) -> bool:

@@ -10,17 +10,15 @@ import typing as t
 
 from ...module_utils._base.ephemeral import in_execution_environment
 from ...module_utils._base.errors import RaftError
-from .._features.migrate.clusters import old_plan
 from .._features.restore import standbys
 from .._features.servers import failure, ports, restarts, rollback, seal_check, version_change
-from .._features.status import leaders, show
+from .._features.status import closing, leaders, show
 from .._plan import installed, jobs, lock, written_paths
 from .._plan.modules import RunModule
-from .._plan.plan import Plan
+from .._plan.plan import Plan, old_plan
 from .._plan.playbook import Lock, Playbook, Step
 from .._plan.result import PlanResult
 from .._plan.validation import first_error
-from . import closing
 
 
 def _add_nothing(_plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> PlanResult:

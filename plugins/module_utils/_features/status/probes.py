@@ -12,7 +12,7 @@ import ssl
 import typing as t
 
 from ..._base.address import endpoint
-from ..._base.errors import Forbidden, NotFound, ProxyError, RaftError
+from ..._base.errors import Forbidden, NotFound, ProxyError
 from ..._base.products import HOLDFAST, OPENBAO
 from ..._cluster.backup import record
 from ..._cluster.models import ClusterView, Node, Server
@@ -20,7 +20,7 @@ from ..._cluster.raft import replication
 from ..._cluster.seal import health as seal_health
 from ..._cluster.session import Cluster, read_nodes, try_node
 from ..._cluster.workers import for_each
-from ..._host.pki import x509
+from ..._host.pki.x509 import describe_certificate
 from ..._host.probing import Probes
 from ..._http.client import Client, Settings
 from ..._http.proxy.connect import connect
@@ -47,20 +47,6 @@ def listener(url: str, settings: Settings) -> Probe:
                 pem = ssl.DER_cert_to_PEM_cert(stream.getpeercert(True) or b"")
                 return Probe("open", *describe_certificate(pem))
     return Probe("open")
-
-
-def describe_certificate(pem: str) -> tuple[float | None, list[str], float | None]:
-    """Return the expiry, the names and the lifetime of the first certificate in `pem`.
-
-    The times are None if it cannot be read.
-    """
-    try:
-        x509.require_library()
-        certificate = x509.load_all(pem.encode())[0]
-        expiry = x509.not_after(certificate).timestamp()
-        return expiry, x509.host_names(certificate), expiry - x509.not_before(certificate).timestamp()
-    except (RaftError, ValueError):
-        return None, [], None
 
 
 def unread_certificates(nodes: t.Sequence[Node], listeners: t.Mapping[str, Probe]) -> list[str]:

@@ -122,3 +122,17 @@ def host_names(certificate: x509.Certificate) -> list[str]:
     except x509.ExtensionNotFound:
         return []
     return [*names.get_values_for_type(x509.DNSName), *map(str, names.get_values_for_type(x509.IPAddress))]
+
+
+def describe_certificate(pem: str) -> tuple[float | None, list[str], float | None]:
+    """Return the expiry, the names and the lifetime of the first certificate in `pem`.
+
+    The times are None if it cannot be read.
+    """
+    try:
+        require_library()
+        certificate = load_all(pem.encode())[0]
+        expiry = not_after(certificate).timestamp()
+        return expiry, host_names(certificate), expiry - not_before(certificate).timestamp()
+    except (RaftError, ValueError):
+        return None, [], None

@@ -15,25 +15,10 @@ from ....module_utils._base.errors import RaftError
 from ....module_utils._base.results import NodeStatus
 from ....module_utils._features.migrate import findings
 from ..._actions.controller import with_api_defaults
-from ..._plan.inventory.values import RunVariables
 from ..._plan.modules import RunModule, raft_info
-from ..._plan.plan import Plan
+from ..._plan.plan import Plan, old_plan
 from ..._plan.result import ModuleResult, Options
 from . import converter
-
-
-def old_plan(new: Plan) -> Plan:
-    """Return the plan of the group holdfast_migrate_from. Raise RaftError if there is no such group."""
-    group = new.variables.text("holdfast_migrate_from")
-    hosts = new.groups.get(group)
-    if not hosts:
-        others = ", ".join(sorted(set(new.groups) - {"all", "ungrouped", new.group})) or "none"
-        raise RaftError(
-            f"Name the old cluster's inventory group with -e holdfast_migrate_from=GROUP (groups: {others}). Nothing "
-            "was changed"
-        )
-    variables = RunVariables(new.hostvars[hosts[0]]).overridden(holdfast_group=group)
-    return dataclasses.replace(new, variables=variables, play_hosts=hosts, initial_hosts=hosts)
 
 
 def as_restore(new: Plan, old: Plan) -> Plan:

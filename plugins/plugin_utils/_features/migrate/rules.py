@@ -13,9 +13,9 @@ from ....module_utils._base import ephemeral
 from ....module_utils._base.products import version_numbers
 from ....module_utils._base.results import ClusterInfo
 from ....module_utils._features.migrate.tables import HOLDFAST_WITH_IDENTITY
-from ..._plan import validation
 from ..._plan.plan import Plan
 from ..._plan.result import ModuleResult
+from ..restore.rules import check_key_encryption, check_key_storage
 from . import record
 
 OLDEST_SOURCE = "0.2.0"  # Earlier versions of holdfast have no auth methods for the canaries.
@@ -32,8 +32,8 @@ def inventory_error(old: Plan, new: Plan) -> str:
         _groups_error(old, new)
         or _files_error(old, new)
         or _confirmation_error(old, new)
-        or validation.check_key_storage(new)
-        or validation.check_key_encryption(new)
+        or check_key_storage(new)
+        or check_key_encryption(new)
     )
 
 

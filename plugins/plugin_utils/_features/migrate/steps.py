@@ -9,11 +9,11 @@ from __future__ import annotations
 from ....module_utils._base.errors import RaftError
 from ..._plan import jobs
 from ..._plan.modules import RunModule
-from ..._plan.plan import Plan
+from ..._plan.plan import Plan, old_plan
 from ..._plan.result import PlanResult
 from ..restore import steps
 from . import rules
-from .clusters import as_restore, old_plan
+from .clusters import as_restore
 
 
 def both_clusters(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResult:

@@ -22,6 +22,7 @@ from ..._plan import jobs, shell_file, validation
 from ..._plan.modules import RunModule, raft_info
 from ..._plan.plan import Plan
 from ..._plan.result import ModuleResult, Options, PlanResult, kept
+from ..restore.rules import check_snapshot_file
 from ..restore.standbys import keeps_cluster_keys
 from ..status import leaders
 
@@ -71,7 +72,7 @@ def check_rebuild(plan: Plan) -> str:
 def check_source(plan: Plan) -> str:
     """Refuse a snapshot that is named wrongly or twice."""
     is_named = plan.schedule and plan.variables.text("holdfast_restore_from")
-    return validation.check_snapshot_file(plan) if is_named or validation.snapshot_given(plan) else ""
+    return check_snapshot_file(plan) if is_named or validation.snapshot_given(plan) else ""
 
 
 def choose_snapshot(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResult:

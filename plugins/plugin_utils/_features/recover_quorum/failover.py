@@ -11,9 +11,7 @@ import typing as t
 from ....module_utils._base.address import endpoint
 from ....module_utils._base.errors import Refused
 from ....module_utils._features.status.membership import SAFE_VOTERS
-from ..._plan.modules import RunModule
 from ..._plan.plan import Plan
-from ..._plan.result import PlanResult
 from .recovery import Decision, Host
 
 
@@ -87,10 +85,3 @@ def hosts_to_fence(
             "(docs/operate/sites.md). If the lost servers can never reach them again, set holdfast_force=true"
         )
     return [] if plan.check_mode else list(firewalled)
-
-
-def without_lost_site(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> PlanResult:
-    """Keep the playbook unseal from the hosts in holdfast_remove, if there is an active zone."""
-    if not plan.active_zone:
-        return {}
-    return {"play_urls": [member.url for host, member in plan.members.items() if host in plan.play_hosts]}

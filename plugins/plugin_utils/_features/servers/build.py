@@ -23,7 +23,7 @@ from ..._plan.lock import holder
 from ..._plan.modules import RunModule, raft_preflight
 from ..._plan.plan import REBOOT_LOCK_S, RESTART_LOCK_S, Plan
 from ..._plan.result import ModuleResult, Options, PlanResult
-from ..._plan.validation import check_new_mounts
+from ..configure.rules import check_new_mounts
 from ..status import leaders
 from . import firewall, ports, restarts, seal_check, switchover, version_change
 

@@ -16,8 +16,8 @@ from ....module_utils._cluster.models import Node
 from ....module_utils._features.status.connections import can_test, cluster_url
 from ....module_utils._features.status.evidence import Controller, Evidence, Expected, Observation
 from ....module_utils._features.status.host_report import HostReport
-from ....module_utils._features.status.probes import describe_certificate
 from ....module_utils._host.facts import certificates
+from ....module_utils._host.pki.x509 import describe_certificate
 from ..._plan import addresses
 from ..._plan.plan import Plan
 from ..._plan.result import MemberEntry, Options, PlanResult

@@ -568,3 +568,6 @@ def _is_typo(name: str, other: str) -> bool:
 def _is_plain(value: t.Any) -> bool:
     """Return whether a value is neither a template nor encrypted with Ansible Vault."""
     return isinstance(value, PLAIN) and "{{" not in str(value)
+
+
+RELEASE_VARIABLES = ("holdfast_release", "holdfast_release_mirror", "holdfast_release_key", "holdfast_release_checksum")

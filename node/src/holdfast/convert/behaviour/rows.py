@@ -7,14 +7,7 @@ collection's migrate/differences.py, prove it in tests/servers/test_behaviour.py
 
 from __future__ import annotations
 
-from holdfast.convert.behaviour.model import (
-    OPENBAO,
-    VAULT,
-    Difference,
-    Outcome,
-    Releases,
-    Store,
-)
+from holdfast.convert.behaviour.model import OPENBAO, VAULT, Difference, Outcome, Releases, Store
 
 JWT_ISSUER = Difference(
     "jwt-issuer",

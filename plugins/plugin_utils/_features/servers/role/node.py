@@ -28,7 +28,7 @@ from ...._plan.inventory.extra_vars import cut_value_errors
 from ...._plan.inventory.templates import check_templates
 from ...._plan.inventory.unknown import ignored_variable_warnings
 from ...._plan.inventory.values import RunVariables
-from ...._playbooks.declarations import BUILD, PLAYBOOKS
+from ..playbooks import BUILD
 from .node_options import validate
 from .node_package import HostPackage
 from .node_secrets import check_certificate, read_pem, seal_with_keys
@@ -200,7 +200,7 @@ class NodeTask:
                 break
             result = self._call(arguments)
         plan = self.task_vars.get("holdfast_plan") or {}
-        if result.get("lacks_rclone") and plan.get("schedule") == "present" and PLAYBOOKS[plan["playbook"]].builds:
+        if result.get("lacks_rclone") and plan.get("schedule") == "present" and plan["builds"]:
             self.host.check_offered("rclone")
         self._announce(options, result)
         return {**result, "digest": digest}

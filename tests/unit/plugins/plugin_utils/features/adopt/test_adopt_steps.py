@@ -13,7 +13,7 @@ import yaml
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.adopt import steps as adopt
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import check_adoption
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.adopt.rules import check_adoption
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import JUDGED, Servers, members, plan, step
 
 ALL = ["n1", "n2", "n3"]

@@ -10,8 +10,8 @@ import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base import ephemeral
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.migrate import record, rules
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.migrate.clusters import as_restore, old_plan
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.migrate.clusters import as_restore
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan, old_plan
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import first_error
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import plan
 

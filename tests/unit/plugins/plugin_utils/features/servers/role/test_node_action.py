@@ -18,6 +18,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers.ro
     node_package,
     node_secrets,
 )
+from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.declarations import PLAYBOOKS
 
 DEFAULTS = {name: option.get("default") for name, option in SPEC.items()}
 HOLDFAST = Package("holdfast.tar", "0.4.0", [])
@@ -184,7 +185,7 @@ def test_key_files_complete_the_static_seal(tmp_path, block, previous_file, expe
     [("build", "present", True), ("build", "absent", False), ("rolling_restart", "present", False)],
 )
 def test_rclone_must_be_available_only_if_the_job_follows(playbook, schedule, checked):
-    task = new_task({"lacks_rclone": True}, holdfast_plan={"playbook": playbook, "schedule": schedule})
+    task = new_task({"lacks_rclone": True}, holdfast_plan={"builds": PLAYBOOKS[playbook].builds, "schedule": schedule})
     run(task)
     assert task.host.check_offered.called == checked
 
@@ -199,7 +200,7 @@ def test_a_users_play_is_warned_of_a_pending_restart(variables, warned):
 @pytest.mark.parametrize(("has_data", "empty"), [(True, []), (False, ["https://n1:8200"])])
 def test_only_check_mode_predicts_a_start(monkeypatch, has_data, empty):
     predictions = []
-    monkeypatch.setattr(node._forecast, "record", predictions.append)
+    monkeypatch.setattr(node.forecast, "record", predictions.append)
     for check_mode in (False, True):
         run(new_task({"done": ["start"], "has_data": has_data}, check_mode), api_addr="https://n1:8200")
     assert predictions == [{"started": ["https://n1:8200"], "empty": empty}]

@@ -8,9 +8,8 @@ import dataclasses
 import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.migrate.clusters import old_plan
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status import show
-from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks import closing
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status import closing, show
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import old_plan
 from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.runner import run_step
 from ansible_collections.holdfast.raft.tests.unit.plugins.clusters import (
     FOLLOWER,

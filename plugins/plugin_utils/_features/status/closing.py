@@ -2,28 +2,27 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The closing check of a playbook that changes a cluster. It collects the facts for _features/status/verdict.py."""
+"""The closing check of a playbook that changes a cluster. It collects the facts for verdict.py."""
 
 from __future__ import annotations
 
 import time
 import typing as t
 
-from ...module_utils._base.errors import RaftError
-from ...module_utils._cluster.models import Node
-from ...module_utils._cluster.raft.split_brain import rival_leaders
-from ...module_utils._features.status.availability import outage
-from ...module_utils._features.status.evidence import Evidence
-from ...module_utils._features.status.rules import diagnose
-from .._features.migrate.clusters import old_plan
-from .._features.status import leaders, verdict
-from .._features.status.evidence import gather
-from .._features.status.show import POLL_INTERVAL_S, STATUS_TIMEOUT_S, read_cluster
-from .._plan.changes import of_run, timeout_error
-from .._plan.modules import RunModule, raft_info
-from .._plan.plan import Plan
-from .._plan.playbook import Change, Repair
-from .._plan.result import ModuleResult, Options, PlanResult
+from ....module_utils._base.errors import RaftError
+from ....module_utils._cluster.models import Node
+from ....module_utils._cluster.raft.split_brain import rival_leaders
+from ....module_utils._features.status.availability import outage
+from ....module_utils._features.status.evidence import Evidence
+from ....module_utils._features.status.rules import diagnose
+from ..._plan.changes import of_run, timeout_error
+from ..._plan.modules import RunModule, raft_info
+from ..._plan.plan import Plan, old_plan
+from ..._plan.playbook import Change, Repair
+from ..._plan.result import ModuleResult, Options, PlanResult
+from . import leaders, verdict
+from .evidence import gather
+from .show import POLL_INTERVAL_S, STATUS_TIMEOUT_S, read_cluster
 
 # The rules of the diagnosis that find an unsealed server which does not get the leader's log.
 CUT_OFF = ("other_cluster", "removed", "not_joined", "old_address", "no_log")

@@ -1,0 +1,43 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The declaration of the playbook adopt."""
+
+from __future__ import annotations
+
+from ..._plan import changes, validation, written_paths
+from ..._plan.plan import Plan
+from ..._plan.playbook import Playbook
+from ..._plan.validation import SCHEDULE_RULES
+from ..servers import restarts
+from ..servers.playbooks import BUILD, BUILD_VARIABLES, SERVER_RULES
+from . import export, rules, steps
+
+ADOPT = Playbook[Plan](
+    "adopt",
+    variables=(
+        *BUILD_VARIABLES,
+        "holdfast_export_file",
+        "holdfast_accept_differences",
+        "holdfast_undo_adoption",
+        "holdfast_force",
+        "holdfast_confirm",
+    ),
+    includes=(BUILD,),
+    rules=(validation.check_in_service, rules.check_adoption, *SERVER_RULES, *SCHEDULE_RULES),
+    policies=("members", "snapshot", "status"),
+    steps={
+        **BUILD.steps,
+        "read": steps.read,
+        "write_inventory": export.write_inventory,
+        "plan": steps.adopt,
+        "report_rollback_snapshot": steps.require_snapshot,
+        "plan_rollback": restarts.plan_rollback,
+        "report_adoption": steps.report_adoption,
+    },
+    written_paths=written_paths.of_snapshot,
+    builds=True,
+    proves_keys=True,
+    changes=changes.of_build,
+)

@@ -1,0 +1,36 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The checks of the playbook adopt before any server is contacted."""
+
+from __future__ import annotations
+
+from ..._plan.plan import Plan
+from ..._plan.validation import check_export_file, check_token_password
+
+
+def check_adoption(plan: Plan) -> str:
+    """Refuse an adoption with the wrong inventory, with --limit, or without the cluster's name as confirmation."""
+    left_out = sorted(set(plan.groups[plan.group]) - set(plan.initial_hosts))
+    if left_out:
+        return f"An adoption needs all servers, and the play leaves out {', '.join(left_out)}. Run it without --limit"
+    if plan.service:
+        if plan.variables.text("holdfast_export_file") and not plan.variables.flag("holdfast_undo_adoption"):
+            return check_export_file(plan)
+        return (
+            "This inventory sets holdfast_service, so it describes the servers before their adoption. Nothing was "
+            "changed. Write the new one with -e holdfast_export_file=FILE, and give that one to all later runs"
+        )
+    if not plan.release:
+        return (
+            "This inventory has neither holdfast_service nor holdfast_release. Nothing was changed. To begin an "
+            "adoption, set holdfast_service to the servers' systemd unit; see docs/start/adopt.md"
+        )
+    confirmed = plan.variables.text("holdfast_confirm")
+    if confirmed == plan.name or (plan.check_mode and not confirmed):
+        return check_token_password(plan)
+    return (
+        f"All servers of the cluster {plan.name} would restart under another unit; nothing was changed. Run this with "
+        f"--check first. To confirm, set holdfast_confirm={plan.name}"
+    )

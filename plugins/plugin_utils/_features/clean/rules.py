@@ -1,0 +1,79 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The checks of the playbooks clean and decommission before any server is contacted."""
+
+from __future__ import annotations
+
+import os
+
+from ..._plan import jobs
+from ..._plan.plan import Plan
+from ..._plan.validation import snapshot_given
+
+
+def check_old_keys_directory(plan: Plan) -> str:
+    """Refuse to keep the keys of old snapshots in a job, or in holdfast_state_dir, which goes with the cluster."""
+    paths = plan.paths
+    if jobs.persists(paths.keys.shares_file) or jobs.persists(paths.seal_key):
+        if error := jobs.lost_key_error(paths.old_keys):
+            return f"{error}. Nothing was changed"
+    if not paths.state or not f"{paths.old_keys}/".startswith(f"{paths.state}/"):
+        return ""
+    return (
+        f"{paths.old_keys} would go with holdfast_state_dir; nothing was changed. Move it, and name it in "
+        "holdfast_old_keys_dir"
+    )
+
+
+def check_clean_confirmation(plan: Plan) -> str:
+    """Refuse to delete a cluster's data unless holdfast_clean is its name. An inventory of test clusters may set it."""
+    if plan.variables.text("holdfast_clean") == plan.name:
+        return ""
+    return f"All data of the cluster {plan.name} would be lost; to confirm, set holdfast_clean={plan.name}"
+
+
+def check_clean_covers_all(plan: Plan) -> str:
+    """Refuse to run the playbook clean with --limit.
+
+    The skipped servers would lose their keys and database tables while they still run.
+    """
+    left_out = sorted(set(plan.groups[plan.group]) - set(plan.initial_hosts))
+    if not left_out:
+        return ""
+    return (
+        f"This would remove the keys and the data of the whole cluster {plan.name}, and the play leaves out "
+        f"{', '.join(left_out)}; nothing was removed. Run it without --limit, after taking hosts that are gone out of "
+        "the inventory. To remove single servers, use the playbook shrink with holdfast_remove"
+    )
+
+
+def check_decommission_confirmation(plan: Plan) -> str:
+    """Refuse to decommission a cluster unless holdfast_confirm is its name."""
+    if plan.variables.text("holdfast_confirm") == plan.name:
+        return ""
+    return (
+        f"The cluster {plan.name} would be gone for good; nothing was changed. To confirm, set "
+        f"holdfast_confirm={plan.name}"
+    )
+
+
+def check_snapshot_directory(plan: Plan) -> str:
+    """Refuse to remove a cluster whose snapshots would be deleted with holdfast_state_dir."""
+    paths = plan.paths
+    if not paths.state:
+        return ""
+    directories = set()
+    if os.path.exists(paths.snapshots):
+        directories.add(paths.snapshots)
+    if plan.variables.flag("holdfast_backup", True):
+        snapshot_file = snapshot_given(plan)
+        directories.add(os.path.dirname(snapshot_file) if snapshot_file else paths.snapshots)
+    lost = [f"{path}/" for path in sorted(directories) if f"{path}/".startswith(f"{paths.state}/")]
+    if not lost:
+        return ""
+    return (
+        f"The snapshots in {' and '.join(lost)} would go with holdfast_state_dir, which is removed as a whole; nothing "
+        "was changed. Move them, and name another place with holdfast_snapshot_dir"
+    )

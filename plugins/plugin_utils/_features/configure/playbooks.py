@@ -1,0 +1,32 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The declarations of the playbooks configure and policies."""
+
+from __future__ import annotations
+
+from ..._plan import changes
+from ..._plan.plan import Plan
+from ..._plan.playbook import Home, Playbook
+from . import rules
+
+CONFIG_VARIABLES = (
+    "holdfast_config",
+    "holdfast_config_prune",
+    "holdfast_config_resend",
+    "holdfast_config_resend_only",
+    "holdfast_confirm",
+)
+CONFIGURE = Playbook[Plan](
+    "configure",
+    variables=CONFIG_VARIABLES,
+    rules=(rules.check_config, rules.check_config_is_set),
+    changes=changes.of_configure,
+)
+POLICIES = Playbook[Plan](
+    "policies",
+    home=Home.OWN_OR_EMPTY,
+    sends_secrets=False,
+    changes=changes.of_policies,
+)

@@ -1,0 +1,53 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The checks of the playbooks configure and policies before any server is contacted."""
+
+from __future__ import annotations
+
+from ....module_utils._base.errors import RaftError
+from ....module_utils._features.configure import entries, misplaced, mounts, pruning
+from ..._plan.plan import Plan
+
+
+def check_config(plan: Plan) -> str:
+    """Refuse an invalid holdfast_config or holdfast_config_prune."""
+    if not plan.applies_config:
+        return ""
+    variable = "holdfast_config"
+    try:
+        for entry in entries.parse(plan.variables.value(variable) or []):
+            if entry.is_mount:
+                mounts.declared(entry)
+        variable = "holdfast_config_prune"
+        paths = pruning.parse(plan.variables.names(variable))
+    except RaftError as exc:
+        return f"Nothing was changed, because {variable} is invalid: {exc}"
+    if paths and not plan.variables.has_list("holdfast_config"):
+        return (
+            f"holdfast_config is not set, so holdfast_config_prune would delete everything below {', '.join(paths)}. "
+            "Nothing was changed. If you want that, set holdfast_config to []"
+        )
+    return ""
+
+
+def check_new_mounts(plan: Plan) -> str:
+    """Refuse limits without effect in the mounts of a cluster that does not exist yet, and so has stored none."""
+    try:
+        for entry in entries.parse(plan.variables.value("holdfast_config") or []):
+            if entry.is_mount:
+                misplaced.check_mount(entry, {})
+    except RaftError as exc:
+        return f"Nothing was changed, because holdfast_config is invalid: {exc}"
+    return ""
+
+
+def check_config_is_set(plan: Plan) -> str:
+    """Refuse configure without a configuration. It would report success for a misplaced variable."""
+    if plan.variables.has_list("holdfast_config"):
+        return ""
+    return (
+        f"holdfast_config is not set for the group {plan.group}, so there is nothing to apply; "
+        "see docs/use/configure.md"
+    )

@@ -1,0 +1,35 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The declaration of the playbook drill."""
+
+from __future__ import annotations
+
+from ..._plan import validation
+from ..._plan.inventory.variables import RELEASE_VARIABLES
+from ..._plan.plan import Plan
+from ..._plan.playbook import Home, Lock, Playbook
+from . import rules, steps
+
+DRILL = Playbook[Plan](
+    "drill",
+    lock=Lock.IN_AWX,
+    home=Home.OWN_OR_EMPTY,
+    variables=(
+        *RELEASE_VARIABLES,
+        "holdfast_node_archive",
+        "holdfast_seal",
+        "holdfast_extras",
+        "holdfast_snapshot_file",
+        "holdfast_snapshot_schedule",
+        "holdfast_restore_shares_file",
+        "holdfast_restore_timeout",
+        "holdfast_drill_host",
+        "holdfast_drill_from",
+    ),
+    rules=(rules.check_drill, validation.check_schedule),
+    steps={"read": steps.read_drill, "plan": steps.plan_drill},
+    sends_secrets=False,
+    needs_one_leader=False,
+)

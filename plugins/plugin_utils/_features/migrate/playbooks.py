@@ -1,0 +1,32 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The declaration of the playbook migrate."""
+
+from __future__ import annotations
+
+from ..._plan import changes, validation, written_paths
+from ..._plan.plan import Plan
+from ..._plan.playbook import Playbook
+from ..restore import steps as restore
+from ..restore.playbooks import RESTORE
+from . import steps
+
+MIGRATE = Playbook[Plan](
+    "migrate",
+    variables=(
+        "holdfast_audit",
+        "holdfast_restore_timeout",
+        "holdfast_leave_behind",
+        "holdfast_migrate_from",
+        "holdfast_back",
+        "holdfast_confirm",
+    ),
+    includes=(RESTORE,),
+    rules=(validation.check_schedule,),
+    steps={"read": steps.both_clusters, "report_restore": restore.report_restore, "plan_token": steps.plan_token},
+    written_paths=written_paths.of_migration,
+    proves_keys=True,
+    changes=changes.of_migration,
+)

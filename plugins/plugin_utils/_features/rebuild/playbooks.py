@@ -1,0 +1,26 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The declaration of the playbook rebuild."""
+
+from __future__ import annotations
+
+from ..._plan import validation, written_paths
+from ..._plan.plan import Plan
+from ..._plan.playbook import Playbook
+from ..restore.playbooks import RESTORE
+from ..servers.playbooks import BUILD, BUILD_RULES
+from ..status.playbooks import STATUS
+from . import steps
+
+REBUILD = Playbook[Plan](
+    "rebuild",
+    variables=("holdfast_snapshot_file", "holdfast_restore_from", "holdfast_take_over", "holdfast_confirm"),
+    includes=(BUILD, RESTORE, STATUS),
+    rules=(steps.check_rebuild, steps.check_source, *BUILD_RULES, validation.check_token_password),
+    policies=("members", "status"),
+    steps={"plan": steps.choose_snapshot, "plan_phases": steps.plan_phases, "check_empty": steps.check_empty},
+    written_paths=written_paths.of_new_cluster,
+    needs_one_leader=False,
+)

@@ -1,0 +1,55 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The declaration of the playbook recover_quorum."""
+
+from __future__ import annotations
+
+from ..._plan import addresses, changes, validation, written_paths, zones
+from ..._plan.plan import Plan
+from ..._plan.playbook import Playbook
+from ..servers.playbooks import BUILD
+from ..snapshot.playbooks import SNAPSHOT
+from . import rules, steps
+
+RECOVER_QUORUM = Playbook[Plan](
+    "recover_quorum",
+    variables=(
+        "holdfast_data_dir",
+        "holdfast_firewall",
+        "holdfast_leave_sealed",
+        "holdfast_remove",
+        "holdfast_force",
+        "holdfast_recover_despite_quorum",
+        "holdfast_confirm",
+    ),
+    includes=(BUILD, SNAPSHOT),
+    rules=(
+        validation.check_in_service,
+        validation.check_service_is_known,
+        rules.check_raft_storage,
+        zones.check_active_zone,
+        validation.check_removed_hosts,
+        validation.check_removed_hosts_cluster,
+        rules.check_recovery_covers_all,
+        rules.check_recovery_confirmation,
+        addresses.check_loopback,
+        validation.check_unique_settings,
+        validation.check_ca_is_present,
+        rules.check_snapshot_storage,
+        validation.check_schedule,
+        validation.check_token_password,
+    ),
+    policies=("members", "snapshot"),
+    steps={
+        "read": steps.all_hosts,
+        "plan": steps.recover,
+        "plan_joins": steps.plan_joins,
+        "check_members": steps.check_members,
+    },
+    written_paths=written_paths.of_snapshot,
+    removes_servers=True,
+    needs_one_leader=False,
+    changes=changes.of_recovery,
+)

@@ -1,0 +1,54 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The checks of the playbook recover_quorum before any server is contacted."""
+
+from __future__ import annotations
+
+from ....module_utils._base import ephemeral
+from ..._plan.plan import Plan
+from ..._plan.validation import snapshot_given
+
+
+def check_raft_storage(plan: Plan) -> str:
+    """Refuse to recover a cluster whose data is in a database. Its Raft log only serves to elect the active server."""
+    if not plan.in_database:
+        return ""
+    return (
+        f"The data of the cluster {plan.name} is in PostgreSQL, so no server's log has to be recovered. Nothing was "
+        "changed. Form a new cluster on the same database; see With PostgreSQL in docs/operate/quorum-loss.md"
+    )
+
+
+def check_recovery_confirmation(plan: Plan) -> str:
+    """Refuse a recovery unless holdfast_confirm is the cluster's name.
+
+    Check mode needs no confirmation, but refuses a wrong one.
+    """
+    confirmed = plan.variables.text("holdfast_confirm")
+    if confirmed == plan.name or (plan.check_mode and not confirmed):
+        return ""
+    return (
+        f"Writes that only the lost servers of the cluster {plan.name} have would be gone for good; nothing was "
+        f"changed. Run this with --check to see the survivors. To confirm, set holdfast_confirm={plan.name}"
+    )
+
+
+def check_recovery_covers_all(plan: Plan) -> str:
+    """Refuse a recovery with --limit. A skipped server could have the newest writes, or bring the old cluster back."""
+    left_out = sorted(set(plan.groups[plan.group]) - set(plan.initial_hosts))
+    if not left_out:
+        return ""
+    return (
+        f"A recovery must compare all servers, and the play leaves out {', '.join(left_out)}; nothing was changed. Run "
+        "it without --limit, and name the lost hosts in holdfast_remove"
+    )
+
+
+def check_snapshot_storage(plan: Plan) -> str:
+    """Refuse a run whose final snapshot would be lost with the job's container."""
+    if plan.variables.flag("holdfast_allow_ephemeral"):
+        return ""
+    error = ephemeral.loss_error(snapshot_given(plan) or plan.paths.snapshots)
+    return f"{error}. Nothing was changed" if error else ""

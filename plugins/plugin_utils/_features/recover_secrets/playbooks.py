@@ -1,0 +1,32 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The declaration of the playbook recover_secrets."""
+
+from __future__ import annotations
+
+from ..._plan import changes, validation
+from ..._plan.plan import Plan
+from ..._plan.playbook import Home, Playbook
+from ..drill import steps as drill
+from ..drill.playbooks import DRILL
+from ..drill.rules import check_drill
+from . import rules
+
+RECOVER_SECRETS = Playbook[Plan](
+    "recover_secrets",
+    home=Home.OWN_OR_EMPTY,
+    variables=(
+        "holdfast_items",
+        "holdfast_items_overwrite",
+        "holdfast_items_to",
+        "holdfast_items_before",
+        "holdfast_items_max_snapshots",
+    ),
+    includes=(DRILL,),
+    rules=(rules.check_items, check_drill, validation.check_schedule),
+    steps={"read": drill.read_recovery, "plan": drill.plan_recovery},
+    sends_secrets=False,
+    changes=changes.of_secret_recovery,
+)

@@ -1,0 +1,26 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The checks of the playbook recover_secrets before any server is contacted."""
+
+from __future__ import annotations
+
+import os
+
+from ....module_utils._base.errors import RaftError
+from ....module_utils._features.recover_secrets.names import Wanted, parse_time
+from ..._plan.plan import Plan
+from ..._plan.validation import snapshot_given
+
+
+def check_items(plan: Plan) -> str:
+    """Refuse a recovery of invalid items, or with two choices of its snapshot."""
+    variables = plan.variables
+    try:
+        Wanted.parse(variables.value("holdfast_items"), variables.text("holdfast_items_to"))
+        before = parse_time(variables.text("holdfast_items_before"))
+    except RaftError as exc:
+        return str(exc)
+    is_named = os.path.isfile(snapshot_given(plan)) or variables.text("holdfast_drill_from").endswith(".snap")
+    return "Either name a snapshot, or set holdfast_items_before" if before and is_named else ""

@@ -1,0 +1,37 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The declaration of the playbook rekey."""
+
+from __future__ import annotations
+
+from ..._plan import changes, validation, written_paths
+from ..._plan.plan import Plan
+from ..._plan.playbook import Playbook
+from . import rules, steps
+
+REKEY = Playbook[Plan](
+    "rekey",
+    variables=(
+        "holdfast_allow_ephemeral",
+        "holdfast_secret_shares",
+        "holdfast_secret_threshold",
+        "holdfast_pgp_keys",
+        "holdfast_seal",
+        "holdfast_rotate_seal_key",
+        "holdfast_force",
+        "holdfast_snapshot_schedule",
+    ),
+    rules=(
+        validation.check_in_service,
+        rules.check_seal_key_rotation,
+        rules.check_new_key_storage,
+        validation.check_schedule,
+    ),
+    policies=("rekey",),
+    steps={"read": steps.hosts, "plan": steps.rekey, "prove_keys": steps.prove_keys},
+    written_paths=written_paths.of_rekey,
+    proves_keys=True,
+    changes=changes.of_rekey,
+)

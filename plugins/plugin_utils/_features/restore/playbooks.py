@@ -1,0 +1,53 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The declaration of the playbook restore."""
+
+from __future__ import annotations
+
+from ..._plan import changes, validation, written_paths, zones
+from ..._plan.plan import Plan
+from ..._plan.playbook import Playbook
+from . import rules, steps
+
+RESTORE = Playbook[Plan](
+    "restore",
+    variables=(
+        "holdfast_allow_ephemeral",
+        "holdfast_seal",
+        "holdfast_audit",
+        "holdfast_postgresql_controller_url",
+        "holdfast_leave_sealed",
+        "holdfast_force",
+        "holdfast_snapshot_file",
+        "holdfast_snapshot_schedule",
+        "holdfast_restore_from",
+        "holdfast_restore_shares_file",
+        "holdfast_take_over",
+        "holdfast_restore_timeout",
+        "holdfast_backup",
+        "holdfast_convert",
+        "holdfast_leave_behind",
+        "holdfast_confirm",
+    ),
+    rules=(
+        validation.check_in_service,
+        zones.check_active_zone,
+        rules.check_snapshot_file,
+        rules.check_restore_confirmation,
+        rules.check_key_storage,
+        rules.check_key_encryption,
+        validation.check_schedule,
+    ),
+    policies=("restore",),
+    steps={
+        "plan": steps.plan_start,
+        "plan_repair": steps.plan_repair,
+        "plan_report": steps.plan_report,
+        "report_restore": steps.report_restore,
+    },
+    written_paths=written_paths.of_restore,
+    proves_keys=True,
+    changes=changes.of_restore,
+)

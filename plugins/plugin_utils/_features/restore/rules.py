@@ -1,0 +1,87 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The checks of the playbook restore before any server is contacted."""
+
+from __future__ import annotations
+
+import glob
+import os
+
+from ....module_utils._base import secret_files
+from ....module_utils._cluster.backup import choice
+from ..._plan import jobs
+from ..._plan.inventory.values import absolute
+from ..._plan.plan import Plan
+from ..._plan.validation import snapshot_given
+
+
+def check_snapshot_file(plan: Plan) -> str:
+    """Refuse a restore without a snapshot file.
+
+    In an AWX workflow, the file that an earlier job saved is the default.
+    """
+    if plan.variables.text("holdfast_restore_from"):
+        return check_stored_snapshot(plan)
+    path = snapshot_given(plan) or absolute(plan.variables.text("holdfast_result_snapshot"))
+    if path and os.path.isfile(path):
+        return ""
+    message = "Name the file of a snapshot: -e holdfast_snapshot_file=FILE"
+    if path:
+        message = f"There is no file {path} on this controller; nothing was restored. {message}"
+    if snapshots := glob.glob(f"{glob.escape(plan.paths.snapshots)}/{glob.escape(plan.name)}-*"):
+        message += f". The newest here is {max(snapshots)}"
+    if plan.schedule_state == "present":
+        message += ". For a scheduled snapshot, use -e holdfast_restore_from=latest"
+    return message
+
+
+def check_stored_snapshot(plan: Plan) -> str:
+    """Refuse a holdfast_restore_from that cannot mean a snapshot at the schedule's target."""
+    wanted = plan.variables.text("holdfast_restore_from")
+    keys = plan.variables.path("holdfast_restore_shares_file")
+    if snapshot_given(plan):
+        return (
+            "holdfast_restore_from and holdfast_snapshot_file both name a snapshot; nothing was restored. Set only one "
+            "of them"
+        )
+    if not plan.schedule:
+        return (
+            "holdfast_restore_from needs the target in holdfast_snapshot_schedule, which is not set. Nothing was "
+            "restored"
+        )
+    if not choice.is_valid(wanted):
+        return (
+            "holdfast_restore_from must be latest, a cluster ID, or a stored name such as "
+            f"{plan.name}-1a2b3c4d-20260101T020000Z.snap, and not {wanted}. Nothing was restored. For a file on the "
+            "controller, use holdfast_snapshot_file"
+        )
+    if keys and not os.path.exists(keys):
+        return f"There is no file {keys} on this controller; nothing was restored"
+    return ""
+
+
+def check_restore_confirmation(plan: Plan) -> str:
+    """Refuse a restore if holdfast_confirm names another cluster. The confirmation itself is optional."""
+    confirmed = plan.variables.text("holdfast_confirm")
+    if confirmed in ("", plan.name):
+        return ""
+    return f"This is the cluster {plan.name}, not {confirmed}; nothing was restored."
+
+
+def check_key_storage(plan: Plan) -> str:
+    """Refuse to store the snapshot's keys on ephemeral storage. After the restore they are the only valid keys."""
+    if not plan.variables.text("holdfast_restore_shares_file"):
+        return ""
+    error = jobs.lost_key_error(plan.paths.keys.shares_file, plan.paths.old_keys)
+    return f"{error}. Nothing was restored" if error else ""
+
+
+def check_key_encryption(plan: Plan) -> str:
+    """Refuse to replace an encrypted key file by plain keys if this run could not encrypt them."""
+    replacement = plan.variables.path("holdfast_restore_shares_file")
+    if not replacement or secret_files.is_encrypted(replacement):
+        return ""
+    error = secret_files.encryption_error(plan.paths.keys.shares_file)
+    return f"{error}. Nothing was restored" if error else ""

@@ -1,0 +1,36 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The declarations of the playbooks seal and unseal."""
+
+from __future__ import annotations
+
+from ..._plan import changes, validation
+from ..._plan.plan import Plan
+from ..._plan.playbook import Home, Lock, Playbook, Repair
+from ..status import closing
+from . import steps
+
+SEAL = Playbook[Plan](
+    "seal",
+    lock=Lock.NEVER,
+    home=Home.ANY,
+    policies=("seal",),
+    sends_secrets=False,
+    needs_one_leader=False,
+)
+UNSEAL = Playbook[Plan](
+    "unseal",
+    lock=Lock.NEVER,
+    home=Home.OWN_OR_EMPTY,
+    variables=("holdfast_partial",),
+    rules=(validation.check_in_service,),
+    # A user's copy of 0.5.0's unseal.yml calls wait_for_leader.
+    steps={"read": steps.without_lost_site, "wait_for_leader": closing.check_result},
+    sends_secrets=False,
+    needs_one_leader=False,
+    changes=changes.of_unseal,
+    repairs=Repair.SERVERS,
+    closes_with_token=False,
+)

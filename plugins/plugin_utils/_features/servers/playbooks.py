@@ -1,0 +1,126 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The declarations of the playbooks build, grow, rolling_restart and shrink."""
+
+from __future__ import annotations
+
+from ..._plan import addresses, changes, validation, zones
+from ..._plan.inventory.variables import RELEASE_VARIABLES, role_variables
+from ..._plan.plan import Plan
+from ..._plan.playbook import Playbook, Repair
+from ..._plan.validation import SCHEDULE_RULES
+from ..configure.playbooks import CONFIG_VARIABLES
+from ..configure.rules import check_config
+from . import build, restarts, rules, shrink, switchover
+
+SERVER_VARIABLES = (
+    *role_variables(),
+    *RELEASE_VARIABLES,
+    "holdfast_tls_cert",
+    "holdfast_tls_key",
+    "holdfast_pgp_keys",
+    "holdfast_seal",
+    "holdfast_audit",
+    "holdfast_retry_join",
+    "holdfast_environment",
+    "holdfast_leave_sealed",
+)
+BUILD_VARIABLES = (
+    *SERVER_VARIABLES,
+    "holdfast_allow_ephemeral",
+    "holdfast_pki",
+    "holdfast_pki_new_ca",
+    "holdfast_secret_shares",
+    "holdfast_secret_threshold",
+    "holdfast_firewall",
+    "holdfast_auto_join",
+    "holdfast_auto_join_scheme",
+    "holdfast_auto_join_port",
+    "holdfast_leader_tls_servername",
+    "holdfast_extras",
+    "holdfast_restart",
+    "holdfast_snapshot_schedule",
+)
+ZONE_RULES = (zones.check_zones, zones.check_active_zone)
+SERVER_RULES = (
+    *ZONE_RULES,
+    addresses.check_loopback,
+    validation.check_unique_settings,
+    validation.check_ca_change_covers_all,
+    rules.check_pgp_keys_with_seal,
+    rules.check_seal_key_storage,
+)
+BUILD_RULES = (validation.check_in_service, validation.check_managed_servers, *SERVER_RULES, *SCHEDULE_RULES)
+BUILD = Playbook[Plan](
+    "build",
+    variables=(*BUILD_VARIABLES, *CONFIG_VARIABLES, "holdfast_remove", "holdfast_force"),
+    rules=(*BUILD_RULES, check_config, validation.check_token_password),
+    policies=("members",),
+    steps={
+        "plan": build.build,
+        "check_switchover": switchover.check_after_unseal,
+        "instruct_key_holders": build.instruct_key_holders,
+        "plan_rollback": restarts.plan_rollback_unless_denied,
+    },
+    creates_cluster=True,
+    builds=True,
+    proves_keys=True,
+    shows_ui=True,
+    changes=changes.of_build,
+    repairs=Repair.SERVERS,
+)
+GROW = Playbook[Plan](
+    "grow",
+    variables=(*BUILD_VARIABLES, "holdfast_force"),
+    includes=(BUILD,),
+    rules=(*BUILD_RULES, validation.check_ca_is_present, validation.check_token_password),
+    policies=("members",),
+    steps={**BUILD.steps, "plan": build.grow},
+    builds=True,
+    proves_keys=True,
+    shows_ui=True,
+    changes=changes.of_build,
+    repairs=Repair.SERVERS,
+)
+ROLLING_RESTART = Playbook[Plan](
+    "rolling_restart",
+    variables=(
+        *SERVER_VARIABLES,
+        "holdfast_reboot",
+        "holdfast_reboot_timeout",
+        "holdfast_before_host",
+        "holdfast_after_host",
+        "holdfast_force",
+    ),
+    rules=(
+        validation.check_in_service,
+        validation.check_service_is_known,
+        *SERVER_RULES,
+        rules.check_hook_files,
+        validation.check_token_password,
+    ),
+    policies=("members",),
+    steps={"plan": build.rolling_restart, "plan_rollback": restarts.plan_rollback},
+    changes=changes.of_restarts,
+    repairs=Repair.SERVERS,
+)
+SHRINK = Playbook[Plan](
+    "shrink",
+    variables=(
+        *role_variables(),
+        "holdfast_firewall",
+        "holdfast_remove",
+        "holdfast_wipe",
+        "holdfast_force",
+        "holdfast_confirm",
+    ),
+    rules=(validation.check_service_is_known, validation.check_removed_hosts, validation.check_removed_hosts_cluster),
+    policies=("members",),
+    steps={"read": shrink.all_hosts, "plan": shrink.shrink},
+    sends_secrets=False,
+    removes_servers=True,
+    needs_one_leader=False,
+    changes=changes.of_shrink,
+)

@@ -1,0 +1,38 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The declarations of the playbooks snapshot and snapshot_schedule."""
+
+from __future__ import annotations
+
+from ..._plan import changes, written_paths
+from ..._plan.plan import Plan
+from ..._plan.playbook import Lock, Playbook, Repair
+from ..._plan.validation import SCHEDULE_RULES
+from . import rules, steps
+
+SNAPSHOT = Playbook[Plan](
+    "snapshot",
+    lock=Lock.IN_AWX,
+    variables=(
+        "holdfast_allow_ephemeral",
+        "holdfast_postgresql_controller_url",
+        "holdfast_force",
+        "holdfast_snapshot_file",
+        "holdfast_snapshot_keep",
+    ),
+    policies=("snapshot",),
+    steps={"plan": steps.snapshot, "report_snapshot": steps.report_snapshot},
+    first_step="plan",
+    written_paths=written_paths.of_snapshot,
+    sends_secrets=False,
+)
+SNAPSHOT_SCHEDULE = Playbook[Plan](
+    "snapshot_schedule",
+    variables=("holdfast_snapshot_schedule",),
+    rules=(rules.check_schedule_is_set, *SCHEDULE_RULES),
+    changes=changes.of_schedule,
+    repairs=Repair.FILES,
+    closes_with_token=False,
+)

@@ -1,0 +1,26 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The declaration of the playbook status."""
+
+from __future__ import annotations
+
+from ..._plan import validation, zones
+from ..._plan.plan import Plan
+from ..._plan.playbook import Home, Lock, Playbook
+from . import steps
+
+STATUS = Playbook[Plan](
+    "status",
+    lock=Lock.NEVER,
+    home=Home.ANY,
+    variables=("holdfast_data_dir", "holdfast_snapshot_schedule", "holdfast_status_fail", "holdfast_certificate_days"),
+    rules=(validation.check_schedule, zones.check_active_zone),
+    policies=("status",),
+    steps={"plan": steps.status},
+    first_step="plan",
+    sends_secrets=False,
+    diagnoses=True,
+    needs_one_leader=False,
+)
