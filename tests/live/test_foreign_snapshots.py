@@ -116,7 +116,7 @@ def test_harmful_restores_are_refused(bao: Bao) -> None:
 
 def test_a_transit_seal_unseals_only_on_restart(bao: Bao, monkeypatch: pytest.MonkeyPatch) -> None:
     said: list[str] = []
-    monkeypatch.setattr(raft_seal._module, "warn", lambda _module, text: said.append(text))
+    monkeypatch.setattr(raft_seal.module_base, "warn", lambda _module, text: said.append(text))
     monkeypatch.setattr(raft_unseal, "AUTO_UNSEAL_TIMEOUT_S", 2.0)
     server = bao["same-key"]
     seal = {"url": [server.url], "token_file": keys(bao, "first")}

@@ -173,7 +173,7 @@ def test_servers_that_only_seal_as_leader_are_sealed_in_turn(
 ) -> None:
     """This applies to Vault and some OpenBao servers. Sealing the leader makes the next server lead."""
     said: list[str] = []
-    monkeypatch.setattr(raft_seal._module, "warn", lambda _module, text: said.append(text))
+    monkeypatch.setattr(raft_seal.module_base, "warn", lambda _module, text: said.append(text))
     cluster.vault = vault
     urls = [lab.nodes[name].url for name in ("n1", "n2", "n3")]
     if vault:
@@ -204,7 +204,7 @@ def test_seal_warns_about_servers_that_unseal_only_on_restart(
     lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch, check: bool
 ) -> None:
     said: list[str] = []
-    monkeypatch.setattr(raft_seal._module, "warn", lambda _module, text: said.append(text))
+    monkeypatch.setattr(raft_seal.module_base, "warn", lambda _module, text: said.append(text))
     cluster.holdfast, lab.nodes["n2"].seal_type = True, "transit"
     assert run_module(raft_seal.main, lab.params(cluster), check=check)["changed"]
     assert said == [f"{lab.nodes['n2'].url}: {raft_seal.OPENS_BY_RESTART}"]
@@ -218,7 +218,7 @@ def test_seal_advises_stopping_servers_that_a_restart_would_unseal(
 ) -> None:
     """A restart would not remove the keys from their memory."""
     said: list[str] = []
-    monkeypatch.setattr(raft_seal._module, "warn", lambda _module, text: said.append(text))
+    monkeypatch.setattr(raft_seal.module_base, "warn", lambda _module, text: said.append(text))
     cluster.vault = True
     for node in lab.nodes.values():
         node.seal_type = "transit"

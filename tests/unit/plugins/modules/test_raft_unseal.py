@@ -111,7 +111,7 @@ def test_a_damaged_key_with_a_note_gets_a_warning_and_the_others_are_used(
 ) -> None:
     """Version 0.4.0 skipped such a line, and unsealed."""
     warnings: list[str] = []
-    monkeypatch.setattr(raft_unseal._module, "warn", lambda _module, text: warnings.append(text))
+    monkeypatch.setattr(raft_unseal.module_base, "warn", lambda _module, text: warnings.append(text))
     damaged = "Ab1/" * 10 + "c"
     (tmp_path / "init").write_text(f"Our keys\nUnseal Key 9: {damaged} (safe B)\n{printed(cluster)}")
     assert run(params(lab, shares_file=str(tmp_path / "init")))["changed"]
@@ -308,7 +308,7 @@ def test_a_sealed_auto_unseal_server_is_reported_as_needing_a_restart(
     with pytest.raises(ModuleFailed, match=r"unseals only when it is restarted$"):
         run(params(lab, shares=cluster.shares), check=True)
     said: list[str] = []
-    monkeypatch.setattr(raft_unseal._module, "warn", lambda _module, text: said.append(text))
+    monkeypatch.setattr(raft_unseal.module_base, "warn", lambda _module, text: said.append(text))
     for check in (True, False):
         done = run(params(lab, shares=cluster.shares, wait=False), check=check)
         assert (done["changed"], done["unsealed"]) == (False, [])
