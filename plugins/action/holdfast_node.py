@@ -7,7 +7,6 @@
 from __future__ import annotations
 
 import copy
-import os
 
 from ansible.plugins.action import ActionBase
 
@@ -17,6 +16,7 @@ from ..plugin_utils._actions.controller import Values, is_controller, run_module
 from ..plugin_utils._actions.packages import check_offered, install_package, package_offered
 from ..plugin_utils._actions.proxy.action import serving_routes
 from ..plugin_utils._actions.release import installations
+from ..plugin_utils._ansible import internals
 from ..plugin_utils._ansible.forked import fork_modules
 from ..plugin_utils._features.servers.role.node import NodeTask
 
@@ -42,12 +42,12 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         task = NodeTask(
             self, task_vars, bool(self._task.check_mode), self._templar, self._loader, self._display.warning
         )
-        if self._task._role is not None:
+        if internals.is_in_role(self._task):
             task.check_role_variables(options)
         return task.run(options, self._task.args)
 
     def list_installations(self, prefix: str) -> str:
-        process = self._low_level_execute_command(installations.command(prefix))
+        process = internals.run_command(self, installations.command(prefix))
         if process["rc"]:
             reason = process["stderr"].strip() or process["stdout"].strip()
             raise RaftError(f"the versions on this host cannot be listed: {reason}. Nothing was changed")
@@ -74,10 +74,4 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         """Copy the installation file to the host unless that is the controller itself, and return its path there."""
         if self._connection.transport == "local" and not self._play_context.become:
             return archive
-        shell = self._connection._shell
-        if shell.tmpdir is None:
-            self._make_tmp_path()
-        remote = shell.join_path(shell.tmpdir, os.path.basename(archive))
-        self._transfer_file(archive, remote)
-        self._fixup_perms2((shell.tmpdir, remote))
-        return str(remote)
+        return internals.upload(self, archive)

@@ -13,6 +13,7 @@ from ..modules.on_controller import SPEC
 from ..plugin_utils._actions.controller import Values, use_controller
 from ..plugin_utils._actions.key_files import KEY_OPERATIONS
 from ..plugin_utils._actions.proxy.action import uses_proxy
+from ..plugin_utils._ansible import internals
 from ..plugin_utils._ansible.forked import fork_modules
 from ..plugin_utils._ansible.vault_files import serve_cipher
 
@@ -36,16 +37,6 @@ class ActionModule(ActionBase):  # type: ignore[misc]
                 return {**result, "changed": KEY_OPERATIONS[name](self._task.check_mode, **arguments)}
             except (OSError, KeyStoreError) as exc:
                 return {**result, "failed": True, "msg": f"{exc}. Remove the cause, and run again"}
-        task = self._task.copy()  # copy is an action plugin itself, and takes its arguments from the task.
-        task.args = dict(arguments)
-        copy = self._shared_loader_obj.action_loader.get(
-            "ansible.builtin.copy",
-            task=task,
-            connection=self._connection,
-            play_context=self._play_context,
-            loader=self._loader,
-            templar=self._templar,
-            shared_loader_obj=self._shared_loader_obj,
-        )
+        copy = internals.other_action(self, "ansible.builtin.copy", arguments)
         fork_modules(copy)
         return {**result, **copy.run(task_vars=variables)}

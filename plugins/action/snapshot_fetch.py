@@ -18,6 +18,7 @@ from ..modules.snapshot_fetch import SPEC
 from ..plugin_utils._actions.controller import Values
 from ..plugin_utils._actions.host_python import explain_old_python
 from ..plugin_utils._actions.packages import install_package
+from ..plugin_utils._ansible import internals
 from ..plugin_utils._features.restore.snapshot_fetch import fetch_snapshot
 
 
@@ -32,7 +33,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         except RaftError as exc:
             return {**result, "failed": True, "msg": str(exc)}
         finally:
-            self._remove_tmp_path(self._connection._shell.tmpdir, force=True)
+            internals.remove_temporary_directory(self, force=True)
 
     def _run(self, options: Values, task_vars: Values) -> Values:
         download = functools.partial(self._download, options, task_vars)
@@ -42,7 +43,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
     def _download(self, options: Values, task_vars: Values) -> Values:
         controller_inputs = {
             "environment": Schedule.parse(options["schedule"]).environment,
-            "directory": self._connection._shell.tmpdir or self._make_tmp_path(),
+            "directory": internals.temporary_directory(self),
             "now": time.time(),  # A new host whose clock is behind would ignore the newest snapshots.
         }
         arguments = {**options, "schedule": {"to": options["schedule"]["to"]}, "_given": json.dumps(controller_inputs)}

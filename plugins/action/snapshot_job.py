@@ -19,6 +19,7 @@ from ..plugin_utils._actions.controller import Values, run_module, use_controlle
 from ..plugin_utils._actions.host_python import explain_old_python
 from ..plugin_utils._actions.packages import install_package
 from ..plugin_utils._actions.proxy.action import uses_proxy
+from ..plugin_utils._ansible import internals
 from ..plugin_utils._features.snapshot.action import apply_job
 
 POLICY = pathlib.Path(__file__).resolve().parents[2] / "playbooks" / "files" / "policies" / "snapshot.hcl"
@@ -64,5 +65,5 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             result = run_module(self, values, "snapshot_token", **arguments)
             return str(result["client_token"])
         finally:
-            self._remove_tmp_path(self._connection._shell.tmpdir)
+            internals.remove_temporary_directory(self)
             self._connection = host_connection

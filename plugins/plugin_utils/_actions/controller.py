@@ -14,6 +14,7 @@ from ansible.errors import AnsibleUndefinedVariable
 from ansible.plugins.action import ActionBase
 
 from ...module_utils._base.errors import RaftError
+from .._ansible import internals
 from .._ansible.forked import fork_modules
 from .._ansible.vault_files import serve_cipher, use_passwords
 from .._plan.inventory.paths import export_persistent_paths
@@ -80,9 +81,7 @@ def with_api_defaults(module: str, arguments: t.Mapping[str, t.Any], api: t.Mapp
 
 def use_controller(action: ActionBase, values: Values) -> Values:
     """Make `action` run its modules on the controller without `become`, and return the task variables to use."""
-    action._connection = action._shared_loader_obj.connection_loader.get(
-        "ansible.builtin.local", action._play_context, None
-    )
+    internals.connect_locally(action)
     fork_modules(action)
     use_passwords(action._loader)
     variables = RunVariables(Templated(values, action._templar.template))

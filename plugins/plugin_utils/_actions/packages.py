@@ -16,6 +16,7 @@ import typing as t
 from ansible.plugins.action import ActionBase
 
 from ...module_utils._base.errors import Refused
+from .._ansible import internals
 
 OTHER_MANAGER = 99
 # needrestart must not act, because restarting every server at once would seal the cluster.
@@ -69,24 +70,15 @@ def _run(action: ActionBase, script: str, name: str) -> tuple[int, str]:
 
     Return its status and the end of its error output.
     """
-    environment = action._compute_environment_string()
+    environment = internals.environment_prefix(action)
     command = shlex.join(["/bin/sh", "-c", script, "sh", name])
-    process = action._low_level_execute_command(f"{environment} {command} </dev/null 2>&1".strip())
+    process = internals.run_command(action, f"{environment} {command} </dev/null 2>&1".strip())
     lines = (process["stdout"].strip() or process["stderr"].strip()).splitlines()
     return process["rc"], " ".join(lines[-2:]).rstrip(".")
 
 
 def _install_with_module(action: ActionBase, task_vars: t.Mapping[str, t.Any], name: str) -> tuple[int, str]:
-    task = action._task.copy()
-    task.args = {"name": name, "state": "present", "update_cache": True}
-    package = action._shared_loader_obj.action_loader.get(
-        "ansible.builtin.package",
-        task=task,
-        connection=action._connection,
-        play_context=action._play_context,
-        loader=action._loader,
-        templar=action._templar,
-        shared_loader_obj=action._shared_loader_obj,
-    )
+    arguments = {"name": name, "state": "present", "update_cache": True}
+    package = internals.other_action(action, "ansible.builtin.package", arguments)
     result = package.run(task_vars=dict(task_vars))
     return int(bool(result.get("failed"))), str(result.get("msg"))

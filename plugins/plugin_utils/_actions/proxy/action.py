@@ -20,6 +20,7 @@ from ansible.errors import AnsibleError
 
 from ....module_utils._base.errors import ProxyError, RaftError, Unreachable
 from ....module_utils._http.proxy.connect import SOCKET_VARIABLE
+from ..._ansible import internals
 from ..._ansible.task_socket import serve, task_environment
 from ..._plan.inventory.local import WithLocalDefaults
 from ..._plan.inventory.unmanaged import group_of
@@ -104,10 +105,7 @@ def _hosts(action: t.Any, task_vars: Values) -> list[str]:
 
 def _variables_of(host: str, action: t.Any, task_vars: Values) -> Variables:
     """Return the variables that this task would have for `host`. Unlike hostvars, they include the play's."""
-    hostvars = task_vars["hostvars"]
-    untemplated = hostvars._variable_manager.get_vars(
-        play=action._task.get_play(), host=hostvars._inventory.get_host(host), task=action._task
-    )
+    untemplated = internals.task_variables(action._task, task_vars["hostvars"], host)
     templar = action._templar.copy_with_new_env(available_variables=untemplated)
     try:
         str(templar.template(untemplated.get(VARIABLE)))

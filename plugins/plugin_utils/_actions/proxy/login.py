@@ -17,6 +17,7 @@ from ansible.plugins.loader import connection_loader
 
 from ....module_utils._base.errors import Unreachable
 from ....module_utils._http.proxy.ssh import Tunnel
+from ..._ansible import internals
 from ..._plan.inventory.values import Variables
 
 # For each option, ssh takes the first value that it gets.
@@ -36,7 +37,7 @@ ARGUMENT_OPTIONS = ("ssh_args", "ssh_common_args", "ssh_extra_args")
 def log_in(variables: Variables, keywords: t.Mapping[str, t.Any], tunnel: Tunnel) -> None:
     """Start the SSH client of a tunnel, with a host's variables and the task's keywords. Raise Unreachable."""
     connection = connection_loader.get("ansible.builtin.ssh", PlayContext(), None)
-    names = constants.config.get_plugin_vars("connection", connection._load_name)
+    names = constants.config.get_plugin_vars("connection", internals.plugin_name(connection))
     connection.set_options(
         task_keys={name: value for name, value in keywords.items() if value},
         var_options={name: variables[name] for name in names if name in variables},

@@ -34,6 +34,7 @@ from ..._actions.host_programs import pack
 from ..._actions.host_python import explain_old_python
 from ..._actions.packages import install_package
 from ..._actions.progress import showing
+from ..._ansible import internals
 
 PACKAGES = {"bwrap": "bubblewrap", "rclone": "rclone"}
 PROGRESS_MARK = "progress:"  # A login script may print other text.
@@ -55,7 +56,7 @@ class SandboxHost:
         inspection = explain_old_python(
             action._execute_module("holdfast.raft.raft_drill", arguments, task_vars=task_vars)
         )
-        action._remove_tmp_path(action._connection._shell.tmpdir)
+        internals.remove_temporary_directory(action)
         if inspection.get("failed"):
             error = str(inspection.get("module_stderr") or inspection.get("msg"))
             raise Refused(" ".join(error.split())[-400:])
@@ -67,7 +68,7 @@ class SandboxHost:
 
     def install(self, package: str) -> None:
         install_package(self._action, self._task_vars, package)
-        self._action._remove_tmp_path(self._action._connection._shell.tmpdir)
+        internals.remove_temporary_directory(self._action)
 
     def require(self, *programs: str, check_mode: bool) -> bool:
         """Install the programs that are missing, and return whether there were any.
@@ -93,7 +94,7 @@ class SandboxHost:
         command = shlex.join([self.server["interpreter"], "-I", "-S", "-c", host.START, str(len(program))])
         second_connection = copy.copy(self._action._connection)
         with showing(lambda: self._progress(second_connection, order)):
-            process = self._action._low_level_execute_command(f"exec {command}", in_data=payload)
+            process = internals.run_command(self._action, f"exec {command}", stdin=payload)
         with contextlib.suppress(ValueError, IndexError):
             if process["rc"] == 0:
                 return dict(json.loads(process["stdout"].strip().splitlines()[-1]))

@@ -1,0 +1,76 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Operations for which Ansible has only private names. A new ansible-core may change any of them."""
+
+from __future__ import annotations
+
+import os
+import typing as t
+
+from ansible.plugins.action import ActionBase
+
+
+def run_command(action: ActionBase, command: str, stdin: bytes | None = None) -> dict[str, t.Any]:
+    """Run a shell command on the action's host, and return its `rc`, `stdout` and `stderr`."""
+    return dict(action._low_level_execute_command(command, in_data=stdin))
+
+
+def environment_prefix(action: ActionBase) -> str:
+    """Return the shell assignments of the task's `environment`."""
+    return str(action._compute_environment_string())
+
+
+def temporary_directory(action: ActionBase) -> str:
+    """Return the task's temporary directory on its host. Create it if necessary."""
+    return str(action._connection._shell.tmpdir or action._make_tmp_path())
+
+
+def remove_temporary_directory(action: ActionBase, force: bool = False) -> None:
+    """Remove that directory. With `force`, do so even if Ansible is set to keep remote files."""
+    action._remove_tmp_path(action._connection._shell.tmpdir, force=force)
+
+
+def upload(action: ActionBase, path: str) -> str:
+    """Copy a file into the task's temporary directory, readable with `become`, and return its path there."""
+    directory = temporary_directory(action)
+    remote_path = action._connection._shell.join_path(directory, os.path.basename(path))
+    action._transfer_file(path, remote_path)
+    action._fixup_perms2((directory, remote_path))
+    return str(remote_path)
+
+
+def connect_locally(action: ActionBase) -> None:
+    """Replace the action's connection with a local one, without `become`."""
+    loader = action._shared_loader_obj.connection_loader
+    action._connection = loader.get("ansible.builtin.local", action._play_context, None)
+
+
+def other_action(action: ActionBase, name: str, arguments: t.Mapping[str, t.Any]) -> ActionBase:
+    """Return the action plugin `name` for the same connection, and a copy of the task with these arguments."""
+    task = action._task.copy()
+    task.args = dict(arguments)
+    return action._shared_loader_obj.action_loader.get(
+        name,
+        task=task,
+        connection=action._connection,
+        play_context=action._play_context,
+        loader=action._loader,
+        templar=action._templar,
+        shared_loader_obj=action._shared_loader_obj,
+    )
+
+
+def task_variables(task: t.Any, hostvars: t.Any, host: str) -> t.Any:
+    """Return the untemplated variables that a task would have for another host."""
+    return hostvars._variable_manager.get_vars(play=task.get_play(), host=hostvars._inventory.get_host(host), task=task)
+
+
+def is_in_role(task: t.Any) -> bool:
+    return task._role is not None
+
+
+def plugin_name(plugin: t.Any) -> str:
+    """Return the name under which Ansible keeps a plugin's settings."""
+    return str(plugin._load_name)
