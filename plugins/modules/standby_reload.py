@@ -8,7 +8,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: standby_reload
-short_description: Internal. Make OpenBao's standbys load restored data
+short_description: Internal. Private. Make OpenBao's standbys load restored data
 version_added: 0.6.0
 description:
   - Internal. Its options and results are private, and may change in any version.

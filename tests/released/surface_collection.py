@@ -21,6 +21,8 @@ from facts import Caught, Facts, catch, table
 
 OPTION_KEYS = ("type", "elements", "choices", "default", "required", "aliases")  # of an option
 CONSTRAINTS = ("mutually_exclusive", "required_together", "required_one_of", "required_if", "required_by")
+# The last version that has promised the options and results of its internal modules.
+LAST_WITH_INTERNALS = Path(__file__).with_name("0.5.0") / "surface.json"
 
 
 def plugins(root: Path, facts: Facts) -> None:
@@ -50,6 +52,32 @@ def plugins(root: Path, facts: Facts) -> None:
             [rule, *_words(group)] for rule in CONSTRAINTS for group in _groups(named.get(rule) or ())
         ]
         facts.variables.update(name for item in spec.values() for name in (*item.get("fallback", ()), (), ())[1])
+    promised = json.loads(LAST_WITH_INTERNALS.read_text())
+    for name, about in documentation["module"].items():
+        if about["doc"]["short_description"].startswith("Internal. "):
+            remove_private(facts, f"module {name}", promised)
+
+
+def remove_private(facts: Facts, title: str, promised: dict[str, Any]) -> None:
+    """Remove all that an internal module has gained since the surface `promised`."""
+    results = f"{title}, what it returns"
+    if title in promised["options"]:
+        facts.options[title] = _promised_options(facts.options[title], promised["options"][title])
+        facts.names[results] = [name for name in facts.names[results] if name in promised["names"][results]]
+    else:
+        del facts.options[title], facts.names[results]
+        facts.constraints.pop(title, None)
+
+
+def _promised_options(options: dict[str, Any], promised: dict[str, Any]) -> dict[str, Any]:
+    kept = {}
+    for name, about in options.items():
+        old_names = [old_name for old_name in (name, *about.get("aliases", ())) if old_name in promised]
+        if old_names or about.get("required"):  # A new required option breaks released calls, so the check must see it.
+            kept[name] = dict(about)
+        if old_names and "options" in about:
+            kept[name]["options"] = _promised_options(about["options"], promised[old_names[0]].get("options", {}))
+    return kept
 
 
 def _options(spec: dict[str, Any]) -> dict[str, Any]:

@@ -19,8 +19,10 @@ import pytest
 import check_inventories
 import check_requests
 from check_surface import compare
+from facts import Facts
 from replay import load
 from sets import audit_error
+from surface_collection import remove_private
 
 pytestmark = pytest.mark.gate
 
@@ -83,6 +85,18 @@ def test_additions_are_fine() -> None:
         now["constraints"]["module join"].append(["mutually_exclusive", "url", "new"])
 
     assert changed(add) == []
+
+
+def test_additions_to_internal_modules_are_not_recorded() -> None:
+    results = "module join, what it returns"
+    kept = {"renamed": {"aliases": ["port"]}, "needed": {"required": True}}
+    facts = Facts()
+    facts.options = {"module join": {**kept, "later": {}, "url": {"options": {"later": {}}}}, "module later": {}}
+    facts.names = {results: ["joined (bool)", "later (str)"], "module later, what it returns": []}
+    for title in list(facts.options):
+        remove_private(facts, title, {**SURFACE, "names": {results: ["joined (bool)"]}})
+    assert facts.options == {"module join": {**kept, "url": {"options": {}}}}
+    assert facts.names == {results: ["joined (bool)"]}
 
 
 def faults_of(name: str, tmp_path: Path, change: Callable[[dict[str, Any]], Any]) -> list[str]:
