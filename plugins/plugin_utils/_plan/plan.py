@@ -277,6 +277,10 @@ class Plan:
             **options,
         }
 
+    def left_out(self, hosts: t.Iterable[str]) -> str:
+        """Return those of the hosts that --limit leaves out, separated by commas."""
+        return ", ".join(sorted(set(hosts) - set(self.initial_hosts)))
+
     def described(self) -> PlanResult:
         """Return the plan as plain data for the playbooks."""
         play_servers = self.servers(host for host in self.play_hosts if host in self.groups[self.group])

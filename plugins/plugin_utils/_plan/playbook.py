@@ -63,6 +63,8 @@ class Playbook(t.Generic[PlanT]):
     includes: tuple[Playbook[PlanT], ...] = ()
     # The checks before any server is contacted. Each returns an error message, or an empty string.
     rules: tuple[t.Callable[[PlanT], str], ...] = ()
+    # If it needs every host of the group, the error for a --limit that leaves out `{hosts}` of the `{cluster}`.
+    limit_error: str = ""
     # The ACL policies that its token needs, without the prefix holdfast-.
     policies: tuple[str, ...] = ()
     # Its own steps of cluster_plan. `read`, and those whose names begin with `plan`, return a new plan.

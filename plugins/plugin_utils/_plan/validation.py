@@ -43,6 +43,12 @@ def check_local_cluster(plan: Plan) -> str:
     return ""
 
 
+def check_limit(plan: Plan) -> str:
+    """Refuse --limit if the playbook needs every host of the group."""
+    left_out = plan.left_out(plan.groups[plan.group])
+    return plan.playbook.limit_error.format(hosts=left_out, cluster=plan.name) if left_out else ""
+
+
 def check_unique_settings(plan: Plan) -> str:
     """Refuse an inventory in which two servers share a node ID, address, port or directory."""
     shared_settings = conflicts([(member, plan.hostvars[host]) for host, member in plan.members.items()])
@@ -57,11 +63,11 @@ def check_unique_settings(plan: Plan) -> str:
 def check_ca_change_covers_all(plan: Plan) -> str:
     """Refuse to change the CA with --limit. The skipped hosts would keep certificates of the old CA."""
     rotated = plan.rotation.startswith("ca_")
-    left_out = sorted(set(plan.wanted) - set(plan.initial_hosts))
+    left_out = plan.left_out(plan.wanted)
     if not left_out or not (rotated or plan.variables.flag("holdfast_pki_new_ca")):
         return ""
     return (
-        f"All servers of a cluster have one CA, and the play leaves out {', '.join(left_out)}; nothing was changed. "
+        f"All servers of a cluster have one CA, and the play leaves out {left_out}; nothing was changed. "
         "Run it without --limit, after taking hosts that are gone out of the inventory"
     )
 
@@ -162,7 +168,7 @@ def snapshot_given(plan: Plan) -> str:
 
 def first_error(plan: Plan) -> str:
     """Return the first error that stops the playbook, or an empty string if it may run."""
-    for rule in (check_local_cluster, *plan.playbook.rules):
+    for rule in (check_local_cluster, check_limit, *plan.playbook.rules):
         if error := rule(plan):
             return error
     return ""

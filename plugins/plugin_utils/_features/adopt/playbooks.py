@@ -26,6 +26,7 @@ ADOPT = Playbook[Plan](
     ),
     includes=(BUILD,),
     rules=(validation.check_in_service, rules.check_adoption, *SERVER_RULES, *SCHEDULE_RULES),
+    limit_error="An adoption needs all servers, and the play leaves out {hosts}. Run it without --limit",
     policies=("members", "snapshot", "status"),
     steps={
         **BUILD.steps,

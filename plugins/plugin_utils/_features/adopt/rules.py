@@ -11,10 +11,7 @@ from ..._plan.validation import check_export_file, check_token_password
 
 
 def check_adoption(plan: Plan) -> str:
-    """Refuse an adoption with the wrong inventory, with --limit, or without the cluster's name as confirmation."""
-    left_out = sorted(set(plan.groups[plan.group]) - set(plan.initial_hosts))
-    if left_out:
-        return f"An adoption needs all servers, and the play leaves out {', '.join(left_out)}. Run it without --limit"
+    """Refuse an adoption with the wrong inventory, or without the cluster's name as confirmation."""
     if plan.service:
         if plan.variables.text("holdfast_export_file") and not plan.variables.flag("holdfast_undo_adoption"):
             return check_export_file(plan)

@@ -26,8 +26,12 @@ CLEAN = Playbook[Plan](
     rules=(
         validation.check_managed_servers,
         rules.check_clean_confirmation,
-        rules.check_clean_covers_all,
         rules.check_old_keys_directory,
+    ),
+    limit_error=(
+        "This would remove the keys and the data of the whole cluster {cluster}, and the play leaves out {hosts}; "
+        "nothing was removed. Run it without --limit, after taking hosts that are gone out of the inventory. To remove "
+        "single servers, use the playbook shrink with holdfast_remove"
     ),
     steps={"read": steps.all_hosts, "plan": steps.clean, "list_controller_files": steps.list_controller_files},
     written_paths=written_paths.of_clean,

@@ -34,21 +34,6 @@ def check_clean_confirmation(plan: Plan) -> str:
     return f"All data of the cluster {plan.name} would be lost; to confirm, set holdfast_clean={plan.name}"
 
 
-def check_clean_covers_all(plan: Plan) -> str:
-    """Refuse to run the playbook clean with --limit.
-
-    The skipped servers would lose their keys and database tables while they still run.
-    """
-    left_out = sorted(set(plan.groups[plan.group]) - set(plan.initial_hosts))
-    if not left_out:
-        return ""
-    return (
-        f"This would remove the keys and the data of the whole cluster {plan.name}, and the play leaves out "
-        f"{', '.join(left_out)}; nothing was removed. Run it without --limit, after taking hosts that are gone out of "
-        "the inventory. To remove single servers, use the playbook shrink with holdfast_remove"
-    )
-
-
 def check_decommission_confirmation(plan: Plan) -> str:
     """Refuse to decommission a cluster unless holdfast_confirm is its name."""
     if plan.variables.text("holdfast_confirm") == plan.name:

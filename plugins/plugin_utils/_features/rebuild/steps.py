@@ -47,14 +47,14 @@ class _Files(t.NamedTuple):
 def check_rebuild(plan: Plan) -> str:
     """Refuse a rebuild without its confirmation, without the saved keys, or of a cluster that it cannot build."""
     confirmed = plan.variables.text("holdfast_confirm")
-    left_out = sorted(set(plan.wanted) - set(plan.initial_hosts))
+    left_out = plan.left_out(plan.wanted)
     missing = [path for path in (plan.paths.keys.shares_file, plan.seal_key) if path and not os.path.isfile(path)]
     if confirmed != plan.name and (confirmed or not plan.check_mode):
         error = f"A rebuild loses all writes since its snapshot. To confirm, set holdfast_confirm={plan.name}"
     elif plan.foreign(installs=True) or plan.in_database:
         error = f"A rebuild needs Raft storage, and servers that this collection installs; see {MANUAL}"
     elif left_out:
-        error = f"A rebuild needs all hosts, and the play leaves out {', '.join(left_out)}. Run it without --limit"
+        error = f"A rebuild needs all hosts, and the play leaves out {left_out}. Run it without --limit"
     elif plan.leave_sealed:
         error = f"A rebuild needs the key holders' keys in one file; see {MANUAL}"
     elif missing:

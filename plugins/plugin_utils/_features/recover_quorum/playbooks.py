@@ -32,7 +32,6 @@ RECOVER_QUORUM = Playbook[Plan](
         zones.check_active_zone,
         validation.check_removed_hosts,
         validation.check_removed_hosts_cluster,
-        rules.check_recovery_covers_all,
         rules.check_recovery_confirmation,
         addresses.check_loopback,
         validation.check_unique_settings,
@@ -40,6 +39,11 @@ RECOVER_QUORUM = Playbook[Plan](
         rules.check_snapshot_storage,
         validation.check_schedule,
         validation.check_token_password,
+    ),
+    # A skipped server could have the newest writes, or bring the old cluster back.
+    limit_error=(
+        "A recovery must compare all servers, and the play leaves out {hosts}; nothing was changed. Run it without "
+        "--limit, and name the lost hosts in holdfast_remove"
     ),
     policies=("members", "snapshot"),
     steps={

@@ -35,17 +35,6 @@ def check_recovery_confirmation(plan: Plan) -> str:
     )
 
 
-def check_recovery_covers_all(plan: Plan) -> str:
-    """Refuse a recovery with --limit. A skipped server could have the newest writes, or bring the old cluster back."""
-    left_out = sorted(set(plan.groups[plan.group]) - set(plan.initial_hosts))
-    if not left_out:
-        return ""
-    return (
-        f"A recovery must compare all servers, and the play leaves out {', '.join(left_out)}; nothing was changed. Run "
-        "it without --limit, and name the lost hosts in holdfast_remove"
-    )
-
-
 def check_snapshot_storage(plan: Plan) -> str:
     """Refuse a run whose final snapshot would be lost with the job's container."""
     if plan.variables.flag("holdfast_allow_ephemeral"):
