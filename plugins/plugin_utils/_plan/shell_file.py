@@ -15,6 +15,8 @@ import re
 import shlex
 import typing as t
 
+from ...module_utils._base.errors import RaftError
+
 HOME = '"$_holdfast_home"'
 FALLBACK_HOME = re.compile(r"^_holdfast_home=.*$", re.MULTILINE)
 ADDRESS = re.compile(r"""^(?:export )?(?:BAO|VAULT)_ADDR=['"]?(https?://[^\s'"]+)""", re.MULTILINE)
@@ -80,11 +82,13 @@ def is_current(path: str, text: str) -> bool:
 
 
 def addresses(path: str) -> list[str]:
-    """Return the API addresses that the file sets, or none if it cannot be read."""
+    """Return the API addresses that the file sets, or none if there is no such file."""
     try:
         return ADDRESS.findall(pathlib.Path(path).read_text(encoding="utf-8", errors="replace"))
-    except OSError:
+    except (FileNotFoundError, IsADirectoryError):
         return []
+    except OSError as exc:
+        raise RaftError(f"{path} cannot be read: {exc.strerror}. Nothing was changed. Repair or delete it") from None
 
 
 def _export(name: str, value: str) -> str:

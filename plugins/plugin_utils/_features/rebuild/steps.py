@@ -15,9 +15,10 @@ import typing as t
 
 from ....module_utils._base.errors import RaftError, Refused
 from ....module_utils._base.products import HOLDFAST
+from ....module_utils._base.results import NodeStatus
 from ....module_utils._base.secret_files import same_content
 from ....module_utils._cluster.backup import choice
-from ....module_utils._cluster.backup.names import CHECKSUM
+from ....module_utils._cluster.backup.names import CHECKSUM, SnapshotName
 from ..._plan import jobs, shell_file, validation
 from ..._plan.modules import RunModule, raft_info
 from ..._plan.plan import Plan
@@ -104,21 +105,34 @@ def _check_old_cluster(plan: Plan, run_module: RunModule) -> None:
     is_resumed = _is_resumed(plan)
     own_urls = plan.api()["url"]
     retired_urls = [member.url for member in plan.servers(plan.leavers).values()]
-    # The last build wrote the shell file, maybe after all of the first hosts were replaced.
-    client_urls = shell_file.addresses(plan.paths.environment)
-    urls = {*own_urls, *retired_urls, *plan.paths.keys.owners, *client_urls}
+    urls = {*own_urls, *retired_urls, *plan.paths.keys.owners}
     if is_resumed:
         urls.difference_update(own_urls)
-    nodes = leaders.statuses(run_module, sorted(urls)) if urls else []
-    if answering := [node["url"] for node in nodes if node["initialized"]]:
-        raise RaftError(
-            f"The old cluster still answers at {', '.join(answering)}. Nothing was changed. Run the playbook status, "
-            "because its data is newer than any snapshot. To rebuild all the same, stop those servers first"
-        )
+    _check_gone(leaders.statuses(run_module, sorted(urls)) if urls else [])
     if _hosts_with_data(plan) and not is_resumed:
         raise RaftError(
             f"{', '.join(_hosts_with_data(plan))}: the data directory is not empty. Nothing was changed. The playbook "
             "build or recover_quorum continues from that data. To rebuild all the same, move it aside first"
+        )
+
+
+def _check_client_address(plan: Plan, run_module: RunModule, snapshot_path: str) -> None:
+    """Raise RaftError if the address in the shell file has a server, unless that is known to be of another cluster.
+
+    The last build wrote that file, maybe after all of the first hosts were replaced.
+    """
+    urls = set(shell_file.addresses(plan.paths.environment)) - set(plan.api()["url"])
+    nodes = leaders.statuses(run_module, sorted(urls)) if urls else []
+    if name := SnapshotName.parse(os.path.basename(snapshot_path)):
+        nodes = [node for node in nodes if not node.get("cluster_id") or node["cluster_id"].startswith(name.cluster_id)]
+    _check_gone(nodes, f". If another cluster has that address now, delete {plan.paths.environment}")
+
+
+def _check_gone(nodes: t.Iterable[NodeStatus], advice: str = "") -> None:
+    if answering := [node["url"] for node in nodes if node["initialized"]]:
+        raise RaftError(
+            f"The old cluster still answers at {', '.join(answering)}. Nothing was changed. Run the playbook status, "
+            f"because its data is newer than any snapshot. To rebuild all the same, stop those servers first{advice}"
         )
 
 
@@ -135,6 +149,7 @@ def _newest_on_controller(plan: Plan, wanted: str) -> str:
 def plan_phases(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
     """Try the saved keys on the snapshot, and plan the phases that are left. `result` is that of fetching it."""
     path = plan.result.get("path") or earlier["restored_file"]
+    _check_client_address(plan, run_module, path)
     keys = plan.paths.keys
     snapshot = run_module(
         "raft_snapshot",

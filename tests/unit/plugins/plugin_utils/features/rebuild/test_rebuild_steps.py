@@ -130,6 +130,8 @@ def test_a_resumed_rebuild_repeats_the_restarts_of_the_takeover(rebuild, tmp_pat
         ("retired", {}, True, True),
         ("key-owner", {}, False, True),
         ("in-env", {}, False, True),
+        ("in-env", {"cluster_id": "1a2b3c4d-0000"}, False, True),
+        ("in-env", {"cluster_id": "ffffffff-0000"}, False, False),
         ("[fd00::1]", {}, False, True),
     ],
 )
@@ -143,12 +145,19 @@ def test_no_old_server_may_respond_at_a_known_address(rebuild, tmp_path, host, s
         write(tmp_path, {"unfinished-rebuild/keys.json.pending": ""})
     old_server = {"url": f"https://{host}:8200", "reachable": True, "initialized": True, "sealed": False, **status}
 
-    def run_module(_module, url, **_options):
-        return {"nodes": [old_server] if old_server["url"] in url else []}
+    def run_module(_module, url=(), **_options):
+        return {**SNAPSHOT, "nodes": [old_server] if old_server["url"] in url else []}
 
     for overrides in ({}, OVERRIDES):
         with expecting("The old cluster still answers" if is_refused else ""):
-            step("rebuild", "plan")(rebuild(is_resumed, **overrides), run_module, {})
+            run = rebuild(is_resumed, **overrides)
+            step("rebuild", "plan_phases")(run, run_module, step("rebuild", "plan")(run, run_module, {}))
+
+
+def test_an_unreadable_shell_file_is_not_taken_for_a_missing_one(rebuild, tmp_path):
+    (tmp_path / "env").symlink_to("env")
+    with expecting("env cannot be read"):
+        phases(rebuild())
 
 
 ON_VAULT = {"holdfast_release": "vault 2.0.1"}
