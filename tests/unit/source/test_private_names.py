@@ -23,7 +23,11 @@ def foreign_private_names(source):
     """Return the private attributes that a file uses, but does not define."""
     source = re.sub(r"(?m)^ *(from \.|- holdfast\.raft\.)\S*", "", source)  # imports and doc fragments
     used = re.findall(r"\.(?<=[\w)\]]\.)(_[a-z]\w*)", source)
-    return {name for name in set(used) - ALLOWED if not re.search(rf"(def {name}\(|(self\.|    ){name}(:| =))", source)}
+    return {
+        name
+        for name in set(used) - ALLOWED
+        if not re.search(rf"(def {name}\(|(self\.|    ){name}(:|(, \S+)? =))", source)
+    }
 
 
 @pytest.mark.parametrize(

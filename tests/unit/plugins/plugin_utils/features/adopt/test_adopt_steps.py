@@ -14,6 +14,7 @@ import yaml
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.adopt import steps as adopt
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.adopt.rules import check_adoption
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import check_limit
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import JUDGED, Servers, members, plan, step
 
 ALL = ["n1", "n2", "n3"]
@@ -108,7 +109,8 @@ def test_no_inventory_is_written_for_servers_that_were_not_understood(tmp_path):
     ],
 )
 def test_each_run_needs_its_inventory_and_its_confirmation(variables, error):
-    message = check_adoption(plan("adopt", **variables))
+    run = plan("adopt", **variables)
+    message = check_limit(run) or check_adoption(run)
     assert error in message if error else not message
 
 
