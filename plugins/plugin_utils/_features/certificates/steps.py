@@ -13,7 +13,7 @@ from ....module_utils._host.pki import ca_checks, certificate, store
 from ..._plan.modules import RunModule
 from ..._plan.plan import Plan
 from ..._plan.result import PlanResult
-from ..servers.build import ca_name, pki_options
+from ..servers.options import ca_name, pki_options
 
 
 def hosts(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> PlanResult:

@@ -12,7 +12,8 @@ from ....module_utils._base.errors import RaftError
 from ..._plan.modules import RunModule, raft_info
 from ..._plan.plan import Plan
 from ..._plan.result import ModuleResult, PlanResult
-from ..servers.build import new_cluster, rolling_restart
+from ..servers.build import rolling_restart
+from ..servers.options import new_cluster
 from ..servers.shrink import leaving
 from ..status.show import report_keys
 

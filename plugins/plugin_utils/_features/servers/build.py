@@ -9,7 +9,6 @@ They run raft_preflight and decide what to do on each host.
 
 from __future__ import annotations
 
-import json
 import os
 import typing as t
 
@@ -26,16 +25,14 @@ from ..._plan.result import ModuleResult, Options, PlanResult
 from ..configure.rules import check_new_mounts
 from ..status import leaders
 from . import firewall, ports, restarts, seal_check, switchover, version_change
-
-# Variables of the holdfast_pki role that the playbooks also read.
-PKI = ("ca_common_name", "ca_valid_days", "valid_days", "renew_before_days")
+from .options import ca_key, new_cluster, pki_options, preflight_hosts, preflight_options, server_versions
 
 
 def build(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResult:
     """Plan build, grow, upgrade or rotate_certificates. Raise RaftError if the run could not be finished."""
     _check_addresses(plan, issues=True)
     pki = pki_options(plan) if plan.paths.certificates.issued_by_us else {}
-    hosts = _preflight_hosts(plan)
+    hosts = preflight_hosts(plan)
     for entry in hosts:
         entry["new_defaults"] = bool(plan.registered(entry["host"]).inspection.get("new_defaults"))
     preflight = raft_preflight(
@@ -43,9 +40,9 @@ def build(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResult
         hosts=hosts,
         restart=plan.variables.flag("holdfast_restart", True),
         pki=pki or None,
-        ca_key=_ca_key(plan),
+        ca_key=ca_key(plan),
         audit=bool(plan.variables.value("holdfast_audit")),
-        **_options(plan),
+        **preflight_options(plan),
         **_closed_ports(plan, hosts),
     )
     leaders.check_former_members(plan, preflight)
@@ -126,7 +123,7 @@ def _network(plan: Plan, preflight: Preflight, switches_over: bool) -> PlanResul
     # Lost members of holdfast stop once they reach the cluster. Those of OpenBao and Vault would take it back.
     lost = leaders.lost_members(plan, preflight)
     kept_out = []
-    if _servers(plan) != [HOLDFAST.name]:
+    if server_versions(plan) != [HOLDFAST.name]:
         for host, member in plan.members.items():
             may_be_lost = plan.active_zone and member.node_id not in preflight["roles"]
             if host not in play_hosts and (may_be_lost or member.node_id in lost):
@@ -187,7 +184,7 @@ def _needs_audit_api(plan: Plan, initialized: bool) -> bool:
     """Return whether audit devices must be enabled through the API, because the servers cannot declare them."""
     if not plan.variables.value("holdfast_audit"):
         return False
-    products = [KINDS[server.partition(" ")[0]] for server in _servers(plan)]
+    products = [KINDS[server.partition(" ")[0]] for server in server_versions(plan)]
     if all(product.declares_audit for product in products):
         return False
     return initialized or not (plan.leave_sealed or plan.check_mode)
@@ -217,12 +214,14 @@ def rolling_restart(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> 
         for host in plan.play_hosts:
             if error := unit_error(plan.registered(host).unit, plan.service_of(host), reboots):
                 raise RaftError(f"{host}: {error}. Nothing was changed")
-    hosts = [{**host, "restart": True} for host in _preflight_hosts(plan)]
+    hosts = [{**host, "restart": True} for host in preflight_hosts(plan)]
     installs = not (service or reboots)
     if installs:
         _check_addresses(plan, issues=False)
     audit = installs and bool(plan.variables.value("holdfast_audit"))
-    preflight = raft_preflight(run_module, **_options(plan), hosts=hosts, restart=True, installs=installs, audit=audit)
+    preflight = raft_preflight(
+        run_module, **preflight_options(plan), hosts=hosts, restart=True, installs=installs, audit=audit
+    )
     if not service:
         leaders.check_former_members(plan, preflight)
     sealed_hosts = preflight["unsealing"]
@@ -266,103 +265,17 @@ def check_recovery(plan: Plan, run_module: RunModule, hosts: list[Options], keyl
     _check_addresses(plan, issues=True)
     pki = pki_options(plan) if not plan.service and plan.paths.certificates.issued_by_us else {}
     options = {
-        **_options(plan),
+        **preflight_options(plan),
         "leave_sealed": keyless,
         "installs": not plan.service,
         "pki": pki or None,
-        "ca_key": _ca_key(plan),
+        "ca_key": ca_key(plan),
     }
     options.update(_closed_ports(plan, hosts))
     preflight = raft_preflight(run_module, **options, hosts=hosts, recovery=True)
     if plan.active_zone and (error := zones.product_error(plan, preflight["product"], preflight["versions"])):
         raise RaftError(error)
     return {"pki": pki, "certificates_due": preflight["certificates_due"]}
-
-
-def _preflight_hosts(plan: Plan) -> list[Options]:
-    return [
-        preflight_host(member, plan.hostvars[host], host in plan.play_hosts) for host, member in plan.members.items()
-    ]
-
-
-def _options(plan: Plan) -> Options:
-    """Return the raft_preflight options that builds and rolling restarts share."""
-    variables = plan.variables
-    paths = plan.paths
-    audit = plan.variables.value("holdfast_audit")
-    audit_devices = None
-    if audit and _servers(plan) and not plan.reboots:
-        audit_devices = json.dumps(audit, default=str)
-    return {
-        "servers": _servers(plan),
-        "audit_devices": audit_devices,
-        "ca_cert": paths.certificates.ca,
-        "ca_common_name": ca_name(plan),
-        "new_ca": variables.flag("holdfast_pki_new_ca"),
-        "certificate_dir": paths.certificates.directory,
-        "own_certificates": plan.own_certificates,
-        # With the collection's own CA, the better remedy is to issue new keys for all hosts.
-        "older_certificates": not paths.certificates.own_ca and variables.flag("holdfast_force"),
-        "force_seal": variables.flag("holdfast_force"),
-        "leave_sealed": plan.leave_sealed,
-        "ha_storage": plan.in_database,
-        **new_cluster(plan),
-    }
-
-
-def _servers(plan: Plan) -> list[str]:
-    """Return the products and versions that the hosts will run, such as `Vault 2.0.1`."""
-    servers = [plan.registered(host).inspection.get("server") for host in plan.play_hosts]
-    return sorted(set(filter(None, servers)))
-
-
-def new_cluster(plan: Plan) -> Options:
-    """Return the initialization options of a new cluster, for raft_preflight and raft_bootstrap."""
-    return {
-        "secret_shares": plan.variables.number("holdfast_secret_shares", 5),
-        "secret_threshold": plan.variables.number("holdfast_secret_threshold", 3),
-        "pgp_key_files": plan.pgp_keys or None,
-        "share_dir": plan.paths.shares if plan.pgp_keys else None,
-        "allow_ephemeral": plan.variables.flag("holdfast_allow_ephemeral"),
-    }
-
-
-def ca_name(plan: Plan) -> str:
-    return plan.variables.text("holdfast_pki_ca_common_name", "holdfast API CA")
-
-
-def _ca_key(plan: Plan) -> str:
-    certificates = plan.paths.certificates
-    return f"{certificates.directory}/ca.key" if certificates.own_ca else ""
-
-
-def pki_options(plan: Plan) -> Options:
-    """Return the options for the holdfast_pki module."""
-    variables = plan.variables
-    options: Options = {
-        "path": plan.paths.certificates.directory,
-        "servers": [vars(member) for host, member in plan.members.items() if host in plan.play_hosts],
-        "allow_ephemeral": variables.flag("holdfast_allow_ephemeral"),
-    }
-    settings = {name: variables.value(f"holdfast_pki_{name}") for name in PKI}
-    settings["clients"] = variables.value("holdfast_pki_client_names")
-    for name, value in settings.items():
-        if value is not None:
-            options[name] = value
-    if plan.rotation == "certificates":
-        options["new_keys"] = True
-        options["older_than"] = rotated_after(plan)
-    elif plan.rotation:
-        options["ca_rotation"] = plan.rotation.removeprefix("ca_")
-    return options
-
-
-def rotated_after(plan: Plan) -> int:
-    """Return the age in days from which rotate_certificates replaces a certificate.
-
-    With one day, a second run right after the first changes nothing.
-    """
-    return 0 if plan.variables.flag("holdfast_force") else 1
 
 
 def _restart_entries(plan: Plan, preflight: Preflight) -> PlanResult:
@@ -473,7 +386,7 @@ def _joins_at_once(plan: Plan, api: Options) -> bool:
     Only holdfast is known to queue joins. A command that supplies keys or the token may ask its user, so it runs for
     one server at a time.
     """
-    return _servers(plan) == [HOLDFAST.name] and not (api["shares_command"] or api["token_command"])
+    return server_versions(plan) == [HOLDFAST.name] and not (api["shares_command"] or api["token_command"])
 
 
 def instruct_key_holders(plan: Plan, _run_module: RunModule, earlier: PlanResult) -> ModuleResult:
