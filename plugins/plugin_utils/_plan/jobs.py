@@ -13,7 +13,7 @@ import typing as t
 from ...module_utils._base import durable, ephemeral
 from ...module_utils._base.errors import RaftError
 from ...module_utils._base.results import NodeStatus
-from .modules import RunModule, raft_info
+from .modules import ANONYMOUS, RunModule, raft_info
 from .plan import Plan
 from .playbook import Home
 from .result import PlanResult
@@ -158,8 +158,7 @@ def _nodes(urls: list[str], run_module: RunModule) -> list[NodeStatus]:
 
     No secret is sent, and the wrong home has no CA with which to verify the certificates.
     """
-    anonymous = {"token": "", "token_file": "", "token_command": [], "ca_cert": "", "validate_certs": False}
-    return list(raft_info(run_module, url=urls, probe=False, timeout=5, **anonymous)["nodes"])
+    return list(raft_info(run_module, url=urls, probe=False, timeout=5, **ANONYMOUS)["nodes"])
 
 
 def _cluster_id(nodes: list[NodeStatus]) -> str:

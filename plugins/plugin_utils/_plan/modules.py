@@ -9,10 +9,14 @@ from __future__ import annotations
 import typing as t
 
 from ...module_utils._base.results import ClusterInfo, Preflight
+from .result import Options
 
 # Runs a module on the controller with the given options, and returns its result. It raises RaftError if the module
 # fails. With `tolerate=True`, it returns only `failed` and `msg` instead.
 RunModule = t.Callable[..., t.Dict[str, t.Any]]
+NO_TOKEN: Options = {"token": "", "token_file": "", "token_command": []}
+# These requests carry no secret. They accept any certificate, because the addresses or the CA may have changed.
+ANONYMOUS: Options = {**NO_TOKEN, "ca_cert": "", "validate_certs": False}
 
 
 def raft_info(run_module: RunModule, **options: t.Any) -> ClusterInfo:

@@ -277,6 +277,11 @@ class Plan:
             **options,
         }
 
+    def confirms(self, cluster: str) -> bool:
+        """Return whether holdfast_confirm names the cluster. Check mode needs no name, but accepts no wrong one."""
+        confirmed = self.variables.text("holdfast_confirm")
+        return confirmed == cluster or (self.check_mode and not confirmed)
+
     def left_out(self, hosts: t.Iterable[str]) -> str:
         """Return those of the hosts that --limit leaves out, separated by commas."""
         return ", ".join(sorted(set(hosts) - set(self.initial_hosts)))

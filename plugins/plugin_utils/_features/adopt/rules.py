@@ -24,8 +24,7 @@ def check_adoption(plan: Plan) -> str:
             "This inventory has neither holdfast_service nor holdfast_release. Nothing was changed. To begin an "
             "adoption, set holdfast_service to the servers' systemd unit; see docs/start/adopt.md"
         )
-    confirmed = plan.variables.text("holdfast_confirm")
-    if confirmed == plan.name or (plan.check_mode and not confirmed):
+    if plan.confirms(plan.name):
         return check_token_password(plan)
     return (
         f"All servers of the cluster {plan.name} would restart under another unit; nothing was changed. Run this with "

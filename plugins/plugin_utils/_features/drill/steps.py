@@ -10,7 +10,7 @@ from ....module_utils._base.errors import RaftError
 from ....module_utils._base.results import NodeStatus
 from ..._actions.release.download import is_download
 from ..._plan.inventory.values import RunVariables, absolute
-from ..._plan.modules import RunModule, raft_info
+from ..._plan.modules import NO_TOKEN, RunModule, raft_info
 from ..._plan.plan import Plan
 from ..._plan.result import Options, PlanResult
 from ..._plan.validation import snapshot_given
@@ -70,7 +70,7 @@ def _plan_sandbox(plan: Plan, run_module: RunModule, earlier: PlanResult, workfl
     The cluster need not respond, and no token is needed.
     """
     errors = {host: plan.registered(host).host_info.get("error") for host in earlier["inspecting"]}
-    info = raft_info(run_module, probe=False, tolerate=True, timeout=5, token="", token_file="", token_command=[])
+    info = raft_info(run_module, probe=False, tolerate=True, timeout=5, **NO_TOKEN)
     nodes = dict(zip(plan.wanted, info.get("nodes", ())))
     usable = [host for host, error in errors.items() if not error]
     if not usable:

@@ -15,7 +15,7 @@ from ....module_utils._base.errors import RaftError
 from ....module_utils._base.results import NodeStatus
 from ....module_utils._features.migrate import findings
 from ..._actions.controller import with_api_defaults
-from ..._plan.modules import RunModule, raft_info
+from ..._plan.modules import NO_TOKEN, RunModule, raft_info
 from ..._plan.plan import Plan, old_plan
 from ..._plan.result import ModuleResult, Options
 from . import converter
@@ -81,15 +81,7 @@ class Clusters:
 
     def nodes(self, plan: Plan) -> dict[str, NodeStatus]:
         """Return the status of each host's server. No token is sent."""
-        info = raft_info(
-            functools.partial(self._run, plan),
-            tolerate=True,
-            probe=False,
-            timeout=5,
-            token="",
-            token_file="",
-            token_command=[],
-        )
+        info = raft_info(functools.partial(self._run, plan), tolerate=True, probe=False, timeout=5, **NO_TOKEN)
         if "nodes" not in info:
             raise RaftError(f"the cluster {plan.name} cannot be queried: {info.get('msg')}")
         return dict(zip(plan.wanted, info["nodes"]))

@@ -83,10 +83,7 @@ def _file_locations(plan: Plan) -> set[str | tuple[str, ...]]:
 
 
 def _confirmation_error(old: Plan, new: Plan) -> str:
-    confirmation = new.variables.text("holdfast_confirm")
-    if confirmation == old.name:
-        return ""
-    if new.check_mode and not confirmation:
+    if new.confirms(old.name):
         return ""
     return _refusal(
         f"This stops one of the clusters {old.name} and {new.name}. Run it with --check first. To confirm, give the "

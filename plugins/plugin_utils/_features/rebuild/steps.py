@@ -47,10 +47,9 @@ class _Files(t.NamedTuple):
 
 def check_rebuild(plan: Plan) -> str:
     """Refuse a rebuild without its confirmation, without the saved keys, or of a cluster that it cannot build."""
-    confirmed = plan.variables.text("holdfast_confirm")
     left_out = plan.left_out(plan.wanted)
     missing = [path for path in (plan.paths.keys.shares_file, plan.seal_key) if path and not os.path.isfile(path)]
-    if confirmed != plan.name and (confirmed or not plan.check_mode):
+    if not plan.confirms(plan.name):
         error = f"A rebuild loses all writes since its snapshot. To confirm, set holdfast_confirm={plan.name}"
     elif plan.foreign(installs=True) or plan.in_database:
         error = f"A rebuild needs Raft storage, and servers that this collection installs; see {MANUAL}"

@@ -22,12 +22,8 @@ def check_raft_storage(plan: Plan) -> str:
 
 
 def check_recovery_confirmation(plan: Plan) -> str:
-    """Refuse a recovery unless holdfast_confirm is the cluster's name.
-
-    Check mode needs no confirmation, but refuses a wrong one.
-    """
-    confirmed = plan.variables.text("holdfast_confirm")
-    if confirmed == plan.name or (plan.check_mode and not confirmed):
+    """Refuse a recovery unless holdfast_confirm is the cluster's name."""
+    if plan.confirms(plan.name):
         return ""
     return (
         f"Writes that only the lost servers of the cluster {plan.name} have would be gone for good; nothing was "

@@ -17,7 +17,7 @@ from ....module_utils._cluster.models import hostport
 from ....module_utils._cluster.seal import blocks
 from ....module_utils._features.recover_quorum.log import Peer, Position
 from ..._plan.inventory.hosts import Member, preflight_host
-from ..._plan.modules import RunModule, raft_info
+from ..._plan.modules import NO_TOKEN, RunModule, raft_info
 from ..._plan.plan import Plan
 from ..._plan.result import MemberEntry, ModuleResult, PlanResult, kept
 from ..servers import build, firewall, ports, version_change
@@ -73,7 +73,7 @@ def plan_joins(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanRe
     members = {host: earlier["members"][host] for host in earlier["starting"]}
     urls = earlier["asked"]
     survivor = earlier["survivor"]
-    statuses = raft_info(run_module, url=urls, probe=False, token="", token_file="", token_command=[])["nodes"]
+    statuses = raft_info(run_module, url=urls, probe=False, **NO_TOKEN)["nodes"]
     nodes = dict(zip(members, statuses))
     _check_one_cluster(nodes, earlier["host_of"][survivor["node_id"]])
     sealed = [host for host, node in nodes.items() if node["initialized"] and node["sealed"]]

@@ -9,7 +9,7 @@ from __future__ import annotations
 import time
 
 from ....module_utils._base.errors import RaftError
-from ..._plan.modules import RunModule, raft_info
+from ..._plan.modules import NO_TOKEN, RunModule, raft_info
 from ..._plan.plan import Plan
 from ..._plan.result import ModuleResult, PlanResult
 from ..servers.build import rolling_restart
@@ -55,7 +55,7 @@ def prove_keys(plan: Plan, run_module: RunModule, earlier: PlanResult) -> Module
     if plan.result.get("share_files"):
         summary.append(f"Give each key holder their encrypted share: {', '.join(plan.result['share_files'])}.")
     try:
-        info = raft_info(run_module, probe=False, token="", token_file="", token_command=[])
+        info = raft_info(run_module, probe=False, **NO_TOKEN)
         key_lines, key_error = report_keys(plan, run_module, info)
     except RaftError as exc:  # The operator must still learn where the keys are.
         key_lines = []

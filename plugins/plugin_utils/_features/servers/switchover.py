@@ -50,9 +50,7 @@ def _checked(plan: Plan, run_module: RunModule, roles: t.Mapping[str, str], outc
     refusal = f"With this inventory, {change}. {outcome}"
     current_zone = f"holdfast_active_zone={plan.zones[losing[0]]}"
 
-    confirmed = plan.variables.text("holdfast_confirm")
-    is_confirmed = confirmed == plan.name or (plan.check_mode and not confirmed)
-    if not is_confirmed or not plan.playbook.creates_cluster:
+    if not plan.confirms(plan.name) or not plan.playbook.creates_cluster:
         raise RaftError(
             f"{refusal}. If the inventory is outdated, set {current_zone} there. To switch over, run the playbook "
             f"build with holdfast_confirm={plan.name}"

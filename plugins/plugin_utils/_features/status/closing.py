@@ -16,11 +16,11 @@ from ....module_utils._features.status.availability import outage
 from ....module_utils._features.status.evidence import Evidence
 from ....module_utils._features.status.rules import diagnose
 from ..._plan.changes import of_run, timeout_error
-from ..._plan.modules import RunModule, raft_info
+from ..._plan.modules import ANONYMOUS, RunModule, raft_info
 from ..._plan.plan import Plan, old_plan
 from ..._plan.playbook import Change, Repair
 from ..._plan.result import ModuleResult, Options, PlanResult
-from . import leaders, verdict
+from . import verdict
 from .evidence import gather
 from .show import POLL_INTERVAL_S, STATUS_TIMEOUT_S, read_cluster
 
@@ -130,7 +130,7 @@ def _read_state(
         if sends_token:
             info = read_cluster(plan, run_module, **options)
         else:
-            info = raft_info(run_module, **options, **leaders.ANONYMOUS)
+            info = raft_info(run_module, **options, **ANONYMOUS)
     except RaftError as exc:
         return verdict.State(leader_error=f"its state cannot be read ({exc})")
     return describe_state(gather(plan, info, earlier))

@@ -13,19 +13,11 @@ from ....module_utils._base.results import NodeStatus, Preflight
 from ....module_utils._cluster.models import Node
 from ....module_utils._cluster.raft.split_brain import describe_rivals, rival_leaders, still_lost
 from ..._plan.inventory.hosts import api_address
-from ..._plan.modules import RunModule
+from ..._plan.modules import ANONYMOUS, RunModule
 from ..._plan.plan import Plan
 from .evidence import from_mapping
 
 STATUS_TIMEOUT_S = 3
-# The requests that find a leader carry no secret. They accept any certificate, because the addresses may have changed.
-ANONYMOUS: dict[str, t.Any] = {
-    "ca_cert": "",
-    "validate_certs": False,
-    "token": "",
-    "token_file": "",
-    "token_command": [],
-}
 
 
 def statuses(run_module: RunModule, urls: t.Iterable[str], timeout: int = STATUS_TIMEOUT_S) -> list[NodeStatus]:

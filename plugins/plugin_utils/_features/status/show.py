@@ -26,7 +26,7 @@ from ....module_utils._http.proxy.connect import has_routes
 from ..._actions.controller import with_api_defaults
 from ..._plan import changes, command_line, shell_file
 from ..._plan.inventory.values import flag
-from ..._plan.modules import RunModule, raft_info
+from ..._plan.modules import NO_TOKEN, RunModule, raft_info
 from ..._plan.plan import Plan
 from ..._plan.result import ModuleResult, Options, PlanResult
 from . import key_summary, summary
@@ -34,7 +34,6 @@ from .evidence import gather, missing_files, needed_files, uninspected, unread_e
 
 STATUS_TIMEOUT_S = 1.5  # A dead host must not delay the playbook status for long.
 POLL_INTERVAL_S = 0.5
-NO_TOKEN: Options = {"token": "", "token_file": "", "token_command": []}
 
 
 def show(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
