@@ -111,15 +111,15 @@ def rows() -> list[Route]:
     ]
 
 
-@pytest.mark.parametrize("stranger", [True, False])
+@pytest.mark.parametrize("unauthenticated", [True, False])
 @pytest.mark.nightly
-def test_every_field_of_a_body(make_cluster: Callable[[int], ServerGroup], stranger: bool) -> None:
+def test_every_field_of_a_body(make_cluster: Callable[[int], ServerGroup], unauthenticated: bool) -> None:
     cluster = make_cluster(1)
     cluster.mount()
     server = cluster.leader()
-    headers = {"Host": "x"} if stranger else {"Host": "x", "X-Vault-Token": server.token}
+    headers = {"Host": "x"} if unauthenticated else {"Host": "x", "X-Vault-Token": server.token}
     for row in rows():
-        if stranger and row.token is AuthRequirement.REQUIRED and row.open is None:
+        if unauthenticated and row.token is AuthRequirement.REQUIRED and row.open is None:
             continue
         target = "/".join("a" if part[:1] in ":*" else part for part in row.path.split("/"))
         others = {item.name: "a" for item in row.parameters if item.kind == "string"}
@@ -133,7 +133,7 @@ def test_every_field_of_a_body(make_cluster: Callable[[int], ServerGroup], stran
 
 
 MEGABYTES = "//a-\n" * 600_000
-BY_STRANGERS = 800_000  # characters; their bodies may have 1 MiB
+UNAUTHENTICATED_LENGTH = 800_000  # characters; a body without a token may have 1 MiB
 
 
 def test_megabytes_in_every_field(make_cluster: Callable[[int], ServerGroup]) -> None:
@@ -153,16 +153,16 @@ def test_megabytes_in_every_field(make_cluster: Callable[[int], ServerGroup]) ->
     token = server.post("auth/token/create", {"policies": ["all"]}).json["auth"]["client_token"]
     for row in rows():
         target = "/".join("a" if part[:1] in ":*" else part for part in row.path.split("/"))
-        stranger = row.token is AuthRequirement.NONE
+        unauthenticated = row.token is AuthRequirement.NONE
         for item in row.parameters:
-            length = BY_STRANGERS if stranger else len(MEGABYTES)
+            length = UNAUTHENTICATED_LENGTH if unauthenticated else len(MEGABYTES)
             if not NIGHTLY and not item.longest:
                 length = MAX_COLLECTION_CHARS + 1  # Anything longer can only show a stall.
             body = json.dumps({item.name: MEGABYTES[:length]}).encode()
             for _ in attempts(server):
                 answer = server.post(target, body, token=token)
                 assert answer.status not in (0, 500), (row.path, item.name)
-                assert stranger or answer.json["errors"][0].startswith(f"{item.name} is too long"), answer.body
+                assert unauthenticated or answer.json["errors"][0].startswith(f"{item.name} is too long"), answer.body
     for target, data in (
         ("kv/a", {"v": MEGABYTES}),
         ("kv/a", {MEGABYTES: 1}),

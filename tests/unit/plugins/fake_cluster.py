@@ -144,6 +144,7 @@ class FakeNode:
         self.sealed, self.pending, self.removed = True, False, False
         self.given: list[str] = []
         self.requests: list[tuple[str, str]] = []
+        self.responses: dict[str, Reply] = {}  # These replace the usual responses, by path.
         self.seal_type = "shamir"
         # How often seal-status still reports sealed after the last key, like a joining server without data.
         self.sealed_reads = 0
@@ -210,6 +211,8 @@ class FakeNode:
 
     def answer(self, method: str, path: str, token: str, raw: bytes) -> Reply:
         self.requests.append((method, path))
+        if path in self.responses:
+            return self.responses[path]
         body = json.loads(raw) if raw[:1] == b"{" else {}
         update = method in ("PUT", "POST")
         if path == "sys/seal-status":

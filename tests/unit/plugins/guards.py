@@ -10,6 +10,7 @@ import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.key_store import FileKeyStore
+from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed
 
 # The playbooks' overrides. Each lifts only the refusals that name it.
 OVERRIDES = dict.fromkeys(
@@ -20,6 +21,11 @@ OVERRIDES = dict.fromkeys(
 def expecting(error: str) -> t.ContextManager[object]:
     """Return a context that must raise a RaftError which matches `error`, or nothing if that is empty."""
     return pytest.raises(RaftError, match=error) if error else contextlib.nullcontext()
+
+
+def failing(error: str) -> t.ContextManager[object]:
+    """Return a context in which a module must fail with `error`, or succeed if that is empty."""
+    return pytest.raises(ModuleFailed, match=error) if error else contextlib.nullcontext()
 
 
 def record_owners(key_file: object, *urls: str) -> None:

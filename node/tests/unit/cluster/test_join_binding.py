@@ -13,6 +13,7 @@ from typing import Any
 
 import pytest
 
+from holdfast.cluster import binding
 from holdfast.cluster.ca import ClusterCa, new_request
 from holdfast.eventloop import clock
 from tests.http_stub import CHALLENGE, Candidate, Server, certificate, serving
@@ -105,6 +106,45 @@ async def test_tampering_with_any_message_field_aborts_the_join(cluster: Any, ne
         assert set(cluster.cluster.world.servers) <= ({"raft1", "raft2"} if number == 4 else {"raft1"}), path
         await node.core.shutdown()
         await cluster.cluster.remove_server("raft2")
+
+
+@pytest.mark.parametrize(
+    ("field", "error"), [("proof", "altered in transit"), ("cluster", "unknown format"), ("peers", "unknown format")]
+)
+async def test_an_incomplete_admission_does_not_start_raft(
+    cluster: Any, new_node: NewNode, monkeypatch: pytest.MonkeyPatch, field: str, error: str
+) -> None:
+    proven = binding.proven
+
+    def without_field(secret: bytes, name: str, message: dict[str, Any]) -> dict[str, Any]:
+        return binding.without(proven(secret, name, binding.without(message, field)), field)
+
+    monkeypatch.setattr(binding, "proven", without_field)
+    node = new_node("raft2")
+    status, text = await joined(node, Relay(cluster), cluster.keys[:3])
+    assert status == 500
+    assert error in text
+    assert node.core.sealed()
+    assert not node.cluster.has_state()
+    await node.core.shutdown()
+
+
+@pytest.mark.parametrize("retry", [False, True])
+async def test_a_challenge_that_arrives_after_an_init_is_dropped(cluster: Any, new_node: NewNode, retry: bool) -> None:
+    node = new_node("raft2")
+    relay = Relay(cluster)
+
+    async def initialise_first(path: str, body: dict[str, Any]) -> tuple[int, Any, dict[str, str]]:
+        await node.init(1, 1)
+        return await relay(path, body)
+
+    async with Server(initialise_first) as server:
+        await node.call("POST", JOIN, {"leader_api_addr": server.url, "retry": retry})
+        await eventually(lambda: 2 in relay.seen)
+        await asyncio.sleep(1)
+    assert not node.core.joining()
+    assert not (await node.unseal())["sealed"]
+    await node.core.shutdown()
 
 
 async def test_a_challenge_issued_to_another_server_is_rejected(cluster: Any, new_node: NewNode) -> None:

@@ -15,6 +15,8 @@ from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import 
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.adopt import steps as adopt
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.adopt.rules import check_adoption
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import check_limit
+from ansible_collections.holdfast.raft.tests.unit.plugins import clusters
+from ansible_collections.holdfast.raft.tests.unit.plugins.guards import OVERRIDES, expecting
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import JUDGED, Servers, members, plan, step
 
 ALL = ["n1", "n2", "n3"]
@@ -100,6 +102,7 @@ def test_no_inventory_is_written_for_servers_that_were_not_understood(tmp_path):
     [
         ({"holdfast_service": "vault"}, "holdfast_export_file=FILE"),
         ({"holdfast_service": "vault", "holdfast_export_file": "/new.yml"}, ""),
+        ({"holdfast_service": "vault", "holdfast_export_file": "/a", "holdfast_undo_adoption": True}, "before their"),
         ({}, "neither holdfast_service nor holdfast_release"),
         ({"holdfast_release": "vault 2.0.1"}, "holdfast_confirm=holdfast"),
         ({"holdfast_release": "vault 2.0.1", "check_mode": True}, ""),
@@ -109,9 +112,10 @@ def test_no_inventory_is_written_for_servers_that_were_not_understood(tmp_path):
     ],
 )
 def test_each_run_needs_its_inventory_and_its_confirmation(variables, error):
-    run = plan("adopt", **variables)
-    message = check_limit(run) or check_adoption(run)
-    assert error in message if error else not message
+    for overrides in ({}, OVERRIDES):
+        run = plan("adopt", **variables, **overrides)
+        message = check_limit(run) or check_adoption(run)
+        assert error in message if error else not message
 
 
 def report(*names, stage="old", obstacles=(), outdated=False):
@@ -129,6 +133,12 @@ def report(*names, stage="old", obstacles=(), outdated=False):
         ("seal.transit.key_name", "adopt", ["seal"], False),
         ("storage.raft.path", "adopt", ["storage"], False),
         ("audit.file.a.options.file_path", "adopt", ["audit"], False),
+        ("storage.raft.node_id", "adopt", ["storage"], False),
+        ("unit.User", "adopt", ["unit"], False),
+        ("unit.Group", "undo", ["unit"], False),
+        ("audit.file.a.options.file_path", "undo", [], True),
+        ("listener.[::]:8200.tls_disable", "undo", [], False),
+        ("api_addr", "undo", ["api_addr"], True),
         ("ui", "undo", [], True),
         ("api_addr", "undo", [], False),
         ("listener.[::]:8200.address", "undo", [], False),
@@ -151,7 +161,7 @@ def planned(reports=None, answers=None, restarting=ALL, **variables):
     for name in ALL:
         inspection = {"server": "Vault 2.0.1", "running": True, "restart": name in restarting, "change": "adopt"}
         hosts[name] = {"_holdfast_node_seen": {**inspection, "adoption": (reports or {}).get(name, report())}}
-    run = plan("adopt", hosts=hosts, holdfast_release="vault 2.0.1", holdfast_force=True, **variables)
+    run = plan("adopt", hosts=hosts, holdfast_release="vault 2.0.1", **{**OVERRIDES, **variables})
     defaults = {
         "raft_info": serving(),
         "raft_keys_info": PROVEN,
@@ -204,6 +214,52 @@ def test_one_error_has_all_reasons():
     ]
     for line, beginning in zip(str(error.value).splitlines(), beginnings, strict=True):
         assert line.startswith(beginning)
+
+
+@pytest.mark.parametrize(
+    ("seal_type", "status", "error"),
+    [
+        ("shamir", "proven", ""),
+        ("shamir", "wrong", "are not this cluster's"),
+        ("shamir", "unproven", "are not proven"),
+        ("transit", "wrong", "are not this cluster's"),
+        ("transit", "unproven", ""),
+    ],
+)
+def test_the_keys_must_be_valid_unless_others_unseal(seal_type, status, error):
+    answers = {"raft_keys_info": {"seal_type": seal_type, "shares": {"status": status, "reason": ""}}}
+    with expecting(error):
+        planned(answers=answers)
+    planned(answers=answers, holdfast_leave_sealed=True)
+
+
+@pytest.mark.parametrize(
+    ("answers", "error", "stops_a_repeated_run"),
+    [
+        ({"raft_info": {**serving(), **members()}}, "the members cannot be read", False),
+        ({"raft_info": {**serving(), **members(*ALL, "n4")}}, "lacks the members n4", True),
+        ({"raft_info": {**serving(), "nodes": [{"version": "2.0.2"}]}}, "keeps the version", True),
+        (
+            {"audit_devices": {"present": {"a/": {"type": "file", "options": {"file_path": "a"}}}}},
+            "relative path",
+            True,
+        ),
+        ({"raft_preflight": {**JUDGED, "waiting": ALL}}, "holdfast_restart is false", True),
+    ],
+)
+def test_which_clusters_cannot_be_adopted(answers, error, stops_a_repeated_run):
+    with expecting(error):
+        planned(answers=answers, holdfast_leave_sealed=True)
+    with expecting(error if stops_a_repeated_run else ""):
+        planned({"n1": report(stage="switching")}, answers)
+
+
+@pytest.mark.parametrize(("server", "error"), [({}, ""), (clusters.SEALED, "n3"), (clusters.LOST, "n3")])
+def test_a_cluster_with_a_problem_is_adopted_only_with_force(monkeypatch, server, error):
+    monkeypatch.setattr(adopt, "gather", lambda *_arguments: clusters.evidence("Vault", n3=server))
+    with expecting(error):
+        planned(holdfast_force=False)
+    planned(holdfast_force=True)
 
 
 def test_hosts_that_were_added_later_are_not_given_back():

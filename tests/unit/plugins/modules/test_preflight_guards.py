@@ -1,0 +1,152 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Tables of raft_preflight's refusals with their overrides, and with facts that it cannot learn."""
+
+from __future__ import annotations
+
+import json
+
+import pytest
+
+from ansible_collections.holdfast.raft.tests.unit.plugins.building import IDS, LEADER_LAST
+from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import RAFT
+from ansible_collections.holdfast.raft.tests.unit.plugins.guards import failing
+
+OVERRIDES = dict.fromkeys(("force_seal", "allow_ephemeral", "older_certificates"), True)
+STATIC = {"static": {"disabled": False, "fingerprints": {"a": "b"}, "key_name": ""}}
+DEVICE = {"type": "file", "path": "file", "options": {"file_path": "/var/log/audit.log"}}
+
+
+def use_openbao(build, seal_type="shamir"):
+    build.options["servers"] = ["OpenBao"]
+    for node in build.lab.nodes.values():
+        node.holdfast = False
+        node.seal_type = seal_type
+
+
+@pytest.mark.parametrize("leave_sealed", [False, True])
+@pytest.mark.parametrize(
+    ("host", "server", "options", "error"),
+    [
+        ({"present": False}, {"sealed": True}, {}, "n3 is sealed"),
+        ({"state": False}, {"cluster": None, "sealed": True}, {}, "holdfast_remove=n3"),
+        ({"node_id": "renamed"}, {}, {}, "the inventory calls it renamed"),
+        ({"node_id": "renamed", "state": False}, {}, {}, "the inventory calls it renamed"),
+        ({}, {"holdfast": False}, {}, "this playbook installs servers of holdfast"),
+        ({}, {}, {"servers": ["holdfast 1.0.0"]}, "no older version can follow"),
+        ({}, {}, {"token": "s.revoked", "token_file": ""}, "this needs a token"),
+        ({}, {}, {"token": "s.revoked", "token_file": "", "recovery": True}, "this needs a token"),
+        ({}, {}, {"audit": True}, "holdfast_audit has to wait"),
+    ],
+)
+def test_no_override_lifts_these_refusals(build, host, server, options, error, leave_sealed):
+    build.pending("n2")
+    build.hosts["n3"].update(host)
+    vars(build.lab.nodes["n3"]).update(server)
+    build.options = {**OVERRIDES, **options, "leave_sealed": leave_sealed}
+    with failing(error):
+        build.run()
+
+
+@pytest.mark.parametrize(
+    ("key_count", "new_defaults", "options", "error", "waits"),
+    [
+        (3, True, {}, "", False),
+        (2, True, {}, "", True),
+        (0, True, OVERRIDES, "", True),
+        (3, True, {"leave_sealed": True}, "", True),
+        (2, False, OVERRIDES, "needs the unseal keys", False),
+        (2, True, {**OVERRIDES, "recovery": True}, "needs the unseal keys", False),
+    ],
+)
+def test_no_restart_leaves_a_server_sealed_by_surprise(build, key_count, new_defaults, options, error, waits):
+    build.keep({"keys_base64": build.cluster.shares[:key_count], "root_token": build.cluster.token})
+    build.hosts["n2"].update(restart=True, new_defaults=new_defaults)
+    build.options = options
+    with failing(error):
+        result = build.run()
+        assert (result["waiting"], result["restarting"]) == ((["n2"], []) if waits else ([], ["n2"]))
+
+
+@pytest.mark.parametrize(("status", "fails"), [(204, False), (404, False), (500, True), (502, True), (0, True)])
+def test_the_leaders_seal_is_tested_for_all_servers(build, status, fails):
+    use_openbao(build, "transit")
+    build.lab.nodes["n1"].responses[f"{RAFT}/bootstrap/challenge"] = (status, ["no key"] if status >= 400 else None)
+    build.pending()
+    assert build.run()["failing_seal"] == (list(IDS) if fails else [])
+
+
+@pytest.mark.parametrize(
+    ("status", "audit_error", "seal_error"), [(403, "holdfast_audit needs a token", ""), (500, "it broke", "it broke")]
+)
+def test_an_upgrade_of_unknown_state(build, status, audit_error, seal_error):
+    build.lab.nodes["n1"].responses[f"{RAFT}/upgrade"] = (status, ["it broke"])
+    build.pending()
+    build.options = {**OVERRIDES, "audit": True}
+    with failing(audit_error):
+        build.run()
+    build.options = OVERRIDES
+    for host in build.hosts.values():
+        host["seal"] = {"configured": {}, "wanted": STATIC, "missing": []}
+    with failing(seal_error):
+        assert build.run()["restarting"] == LEADER_LAST
+
+
+def test_the_seal_that_protects_the_data_cannot_be_left_out(build):
+    use_openbao(build, "static")
+    build.cluster.state = build.cluster.seal.state(kind="static")
+    for host in build.hosts.values():
+        host["seal"] = {"configured": STATIC, "wanted": {}, "missing": []}
+    with failing("static.*Nothing was changed"):
+        build.run()
+
+
+@pytest.mark.parametrize(
+    ("enabled_devices", "error", "error_with_force"),
+    [
+        ((200, {"data": {}}), "", ""),
+        ((200, {"data": {"file/": DEVICE}}), "file/.*Nothing was changed", "file/.*Nothing was changed"),
+        ((403, ["permission denied"]), "", ""),  # Released policies lack the permission, so this is a warning.
+        ((500, ["it broke"]), "it broke", "it broke"),
+        (None, "cannot be read without a leader", ""),
+    ],
+)
+def test_a_new_audit_device_must_not_conflict_with_an_enabled_one(build, enabled_devices, error, error_with_force):
+    use_openbao(build)
+    build.options["audit_devices"] = json.dumps([DEVICE])
+    for node_id, node in build.lab.nodes.items():
+        build.hosts[node_id].update(restart=True, audit_blocks={"configured": [], "added": ["file/"]})
+        node.responses["sys/audit"] = enabled_devices
+        node.sealed = enabled_devices is None
+    with failing(error):
+        build.run()
+    build.options.update(OVERRIDES)
+    with failing(error_with_force):
+        build.run()
+
+
+def test_a_recovery_must_trust_unmanaged_servers(build):
+    build.options = {**OVERRIDES, "recovery": True, "installs": False}
+    assert build.run()["unsealing"] == list(IDS)
+    build.options["tls_server_name"] = "other.test"
+    with failing("The recovery needs the API"):
+        build.run()
+
+
+@pytest.mark.parametrize(
+    ("host", "options", "error"),
+    [
+        ({}, {}, "holds unseal keys already"),
+        ({}, {"ha_storage": True}, ""),  # The keys may be those of the database.
+        ({}, {"servers": ["OpenBao 2.3.0"]}, "a new cluster needs 2.4"),
+        ({"present": False}, {"ha_storage": True}, "not known whether they have a cluster"),
+        ({"state": True}, {"servers": ["OpenBao 2.3.0"]}, ""),
+    ],
+)
+def test_stopped_servers_become_a_new_cluster_only_if_all_are_known_to_be_empty(build, host, options, error):
+    build.lab.stop()
+    for entry in build.hosts.values():
+        entry.update(running=False, state=False)
+    build.hosts["n3"].update(host)
+    build.options = {**OVERRIDES, **options}
+    with failing(error):
+        assert build.run()["initialized"] == build.hosts["n3"]["state"]
