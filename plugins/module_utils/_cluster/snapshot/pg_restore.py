@@ -130,15 +130,19 @@ class Restore:
                 self.backup_file = path
 
     def _check_same_cluster(self, present: SnapshotContents) -> None:
-        """Raise Refused if the dump's unseal keys do not decrypt the data in the database."""
+        """Raise Refused if the database holds the data of another cluster than the dump's."""
+        origins = {state.origin for state in (present, self.restored) if state and state.origin}
+        is_foreign = present.seal_type != "shamir" and len(origins) > 1  # No unseal keys can be tested on it.
         try:
             present.prove(self.shares)
         except Refused:
+            is_foreign = True
+        if is_foreign:
             raise Refused(
                 f"{self.path} is from another cluster than the one whose data the database holds; nothing was changed. "
                 "Such a dump needs an empty database: remove this cluster (playbook clean) or name another database or "
                 "table, restore, then build"
-            ) from None
+            )
 
     def seal(self) -> None:
         """Seal every reachable server. Raises TimedOut if one stays unsealed."""
