@@ -71,8 +71,16 @@ def product_of_service(options: Options) -> Product:
     product = installed_product(options)
     for kind in (product, *KINDS.values()):
         paths = InstancePaths.of(named(options, kind), kind)
-        service = text_of(paths.unit_file) + text_of(f"{paths.run}/last.json")
+        service = text_of(paths.unit_file) + _last_command(paths)
         cluster = cluster_of(text_of(paths.configuration))
         if cluster == options["cluster_name"] or (not cluster and f"-config={paths.configuration}" in service):
             return kind
     return product
+
+
+def _last_command(paths: InstancePaths) -> str:
+    """Return the arguments with which the supervisor last started a server, or ""."""
+    try:
+        return " ".join(json.loads(text_of(f"{paths.run}/last.json")))
+    except (ValueError, TypeError):
+        return ""
