@@ -85,7 +85,13 @@ def _rotation(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanRes
                 f"Rotating the seal key needs the {what}, which could not be verified against the cluster: {reason}. "
                 "Nothing was changed"
             )
-    if unnamed := leaving(raft_info(run_module, probe=False), map(vars, plan.members.values()), ()).unnamed:
+    info = raft_info(run_module, probe=False)
+    if not info["members"]:
+        raise RaftError(
+            f"The members cannot be read, so some might not get the new seal key: {info['membership_error']}. "
+            "Nothing was changed. Run the playbook status"
+        )
+    if unnamed := leaving(info, map(vars, plan.members.values()), ()).unnamed:
         raise RaftError(
             f"The members {', '.join(unnamed)} are not in the inventory, so they would not get the new seal key. "
             "Nothing was changed. Add them, or remove them with the playbook shrink"

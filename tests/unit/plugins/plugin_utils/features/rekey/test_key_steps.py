@@ -12,6 +12,7 @@ import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status import show
+from ansible_collections.holdfast.raft.tests.unit.plugins.guards import OVERRIDES
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import (
     HOSTS,
     JUDGED,
@@ -170,7 +171,7 @@ def test_decommission_saves_every_key_of_the_last_snapshot(home):
 def rotation(home, proofs, there=("n1", "n2", "n3")):
     home.add(*KEYS)
     servers = Servers(raft_preflight=JUDGED, raft_keys_info={**PROOFS, **proofs}, raft_info=members(*there))
-    return home.run("rekey", "plan", servers, holdfast_rotate_seal_key=True, **STATIC)
+    return home.run("rekey", "plan", servers, holdfast_rotate_seal_key=True, **STATIC, **OVERRIDES)
 
 
 @pytest.mark.parametrize(("resumed", "saved"), [(False, [KEYS[2], KEYS[1]]), (True, [KEYS[2]])])
@@ -191,6 +192,8 @@ def test_a_rotation_saves_the_seal_keys_that_it_retires(home, resumed, saved):
         ({"seal_key": WRONG}, HOSTS, "needs the seal key"),
         ({"seal_key": UNPROVEN}, HOSTS, "needs the seal key"),
         ({"shares": UNPROVEN}, HOSTS, "needs the recovery keys"),
+        ({"shares": WRONG}, HOSTS, "needs the recovery keys"),
+        ({}, [], "The members cannot be read"),
         ({}, [*HOSTS, "n4"], "The members n4 are not in the inventory"),
     ],
 )
