@@ -54,6 +54,10 @@ class Record:
     late_entries: int = 0
     fault: str = ""
 
+    def __post_init__(self) -> None:
+        if self.stage not in t.get_args(Stage):
+            raise ValueError(f"unknown stage {self.stage}")
+
     @classmethod
     def load(cls, directory: str) -> Record:
         """Read the record, or return an empty one if there is none."""

@@ -13,6 +13,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._features.migrate im
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.migrate.clusters import as_restore
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan, old_plan
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import first_error
+from ansible_collections.holdfast.raft.tests.unit.plugins.guards import OVERRIDES
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import plan
 
 
@@ -43,14 +44,16 @@ def both(place: pathlib.Path, of_old: dict[str, t.Any] | None = None, **given: t
         ({"holdfast_storage": "postgresql"}, {}, "needs Raft storage"),
         ({}, {"holdfast_storage": "postgresql"}, "needs Raft storage"),
         ({"holdfast_home": "/same"}, {"holdfast_home": "/same"}, "in the same place"),
+        ({"holdfast_shares_file": "/same"}, {"holdfast_shares_file": "/same"}, "in the same place"),
         ({"holdfast_shares_command": "keys"}, {}, "must be in a file"),
     ],
 )
 def test_the_inventory_is_checked(
     tmp_path: pathlib.Path, of_old: dict[str, t.Any], given: dict[str, t.Any], error: str
 ) -> None:
-    found = rules.inventory_error(*both(tmp_path, of_old, **given))
-    assert error in found if error else not found
+    for overrides in ({}, OVERRIDES):
+        message = rules.inventory_error(*both(tmp_path, of_old, **given, **overrides))
+        assert error in message if error else not message
 
 
 def test_encrypted_keys_are_not_replaced_by_plain_ones(tmp_path: pathlib.Path) -> None:
@@ -83,6 +86,8 @@ def test_the_keys_must_outlast_the_run(tmp_path: pathlib.Path, monkeypatch: pyte
         ("none", False, {}, ""),
         ("none", True, {}, "nothing to undo"),
         ("done", True, {"old": "run"}, ""),
+        ("none", False, {"old": "earlier"}, "Another migration"),
+        ("stopped", True, {}, "cannot return to it"),
         ("done", True, {}, "cannot return to it"),
         ("done", True, {"old": "run", "new": "later"}, "Another migration"),
         ("returning", True, {"new": "run"}, ""),
@@ -95,8 +100,10 @@ def test_a_run_must_fit_the_record(
 ) -> None:
     for home, run_id in marks.items():
         record.write(f"{tmp_path}/{home}/out-of-service", run_id)
-    found = rules.record_error(record.Record(stage, "run", f"{tmp_path}/old"), back, *both(tmp_path))
-    assert error in found if error else not found
+    progress = record.Record(stage, "run", f"{tmp_path}/old")
+    for overrides in ({}, OVERRIDES):
+        message = rules.record_error(progress, back, *both(tmp_path, **overrides))
+        assert error in message if error else not message
 
 
 @pytest.mark.parametrize(

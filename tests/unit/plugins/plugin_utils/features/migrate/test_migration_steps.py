@@ -21,6 +21,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._features.migrate im
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.migrate.clusters import Clusters
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.migrate.record import Record
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory import paths
+from ansible_collections.holdfast.raft.tests.unit.plugins.guards import OVERRIDES
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import plan, step
 
 STEPS = ("plan", "save", "restore", "unseal", "prove", "settle", "release", "end")
@@ -553,6 +554,36 @@ def test_nothing_is_restored_while_an_old_server_responds(tmp_path, sealed):
     assert (world.stage, world.new.data) == ("stopping", "new")
 
 
+@pytest.mark.parametrize(
+    ("answer", "error"),
+    [({"failed": True}, "cannot be queried"), ({"nodes": [{"reachable": False, "silent": False}]}, "must be stopped")],
+)
+def test_a_server_of_unknown_state_does_not_count_as_stopped(tmp_path, answer, error):
+    world = World(tmp_path)
+    world.run(STEPS[:2])
+    world.answers["old raft_info"] = answer
+    with pytest.raises(RaftError, match=error):
+        world.run(STEPS[2:], **OVERRIDES)
+    assert (world.stage, world.new.data) == ("stopping", "new")
+
+
+def test_a_cluster_of_unknown_contents_does_not_count_as_empty(tmp_path):
+    world = World(tmp_path)
+    world.answers["new migration_target"] = {"failed": True}
+    with pytest.raises(RaftError, match="migration_target failed"):
+        world.run(**OVERRIDES)
+    world.assert_untouched()
+
+
+def test_a_record_with_an_unknown_stage_stops_the_return(tmp_path):
+    world = World(tmp_path)
+    progress = Record(old_home=f"{tmp_path}/old")
+    progress.stage = "unknown"
+    progress.store(f"{tmp_path}/new/migration")
+    with pytest.raises(RaftError, match="is damaged"):
+        world.run(holdfast_back=True)
+
+
 def test_the_old_cluster_stays_stopped_while_a_copy_responds(tmp_path):
     world = World(tmp_path)
     world.run()
@@ -616,6 +647,8 @@ def test_a_repeated_run_examines_the_new_cluster_again(tmp_path):
             {"old raft_keys_info": TRANSIT, "new raft_keys_info": TRANSIT},
             "not proven to be those of the cluster legacy",
         ),
+        ({"old raft_info": {"failed": True}}, "legacy cannot be read"),
+        ({"old raft_snapshot": {"failed": True}}, "The trial of the move failed"),
         ({"old migration_check": {"refusals": ["The token would not last"]}}, "The token would not last"),
         ({"old migration_convert": {"report": NOT_ACCEPTED}}, "holdfast_leave_behind=aws/"),
     ],
@@ -623,8 +656,9 @@ def test_a_repeated_run_examines_the_new_cluster_again(tmp_path):
 def test_a_move_that_could_lose_data_is_refused_before_any_change(tmp_path, answers, message):
     world = World(tmp_path)
     world.answers = answers
-    with pytest.raises(RaftError, match=f"(?s){message}.*Nothing was changed"):
-        world.run()
+    for overrides in ({}, OVERRIDES):
+        with pytest.raises(RaftError, match=f"(?s){message}.*Nothing was changed"):
+            world.run(**overrides)
     world.assert_untouched()
 
 
