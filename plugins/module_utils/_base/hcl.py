@@ -2,7 +2,7 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""A reader for the HCL or JSON of a server's configuration.
+"""A reader for the HCL or JSON of a server's configuration or an ACL policy.
 
 It does no I/O, and its errors quote nothing of the text.
 """
@@ -20,111 +20,218 @@ from .errors import RaftError
 MIN_SECRET_LENGTH = 4  # Masking shorter values would make messages unreadable.
 MAX_DEPTH = 50
 TRUE = ("true", "t", "1")
-_TOKEN = re.compile(
-    r"""(?P<blank>\s+|(?:\#|//)[^\n]*|/\*.*?\*/)
-    |<<-?(?P<anchor>\w+)\n(?P<heredoc>.*?)^[ \t]*(?P=anchor)$
-    |"(?P<string>(?:\$\{[^{}]*\}|[^"\\\n]|\\[^\n])*)"
+_GRAMMAR = r"""(?P<blank>[\s\ufeff]+)
+    |(?P<comment>(?:\#|//)[^\n]*|/\*.*?\*/)
+    |<<-?(?P<anchor>\w+)\r?\n(?P<heredoc>.*?)^[ \t]*(?P=anchor)(?=\r?\n|\s*\Z)
+    |"(?P<string>(?:%s[^"\\\n]|\\[^\n])*)"
     |(?P<number>-?\.?\d[\w.+-]*)
     |(?P<word>\w[\w.-]*)
-    |(?P<sign>[][{}=,])
-    |(?P<other>.)""",
-    re.VERBOSE | re.DOTALL | re.MULTILINE,
-)
-# The servers leave the text between `${` and `}` as it is.
+    |(?P<sign>[][{}=:,])
+    |(?P<other>.)"""
+_FLAGS = re.VERBOSE | re.DOTALL | re.MULTILINE
+_JSON_TOKEN = re.compile(_GRAMMAR % "", _FLAGS)
+# In HCL, the servers leave the text between `${` and `}` as it is.
+_HCL_TOKEN = re.compile(_GRAMMAR % r"\$\{[^{}]*\}|", _FLAGS)
 _ESCAPE = re.compile(r"""\$\{[^{}]*\}|\\(?:[abfnrtv"\\]|[0-7]{3}|x\w{2}|u\w{4}|U\w{8})""")
+
+Body = t.Tuple["Item", ...]
 
 
 class Item(t.NamedTuple):
     """One assignment or block. `name` is in lower case, because the servers ignore its case.
 
-    `values` has the value of an assignment or the elements of a list, as strings. `body` has the items between braces.
-    `key` is the name as it was written, and `data` the value with its type, nested below the labels.
+    - `values`: the value of an assignment or the elements of a list, as strings.
+    - `bodies`: the items between each pair of braces. A list may have several.
+    - `key`: the name as it was written.
+    - `data`: the value with its type, nested below the labels.
+    - `span`: the position of the value in the text.
     """
 
     name: str
     labels: tuple[str, ...]
     values: tuple[str, ...]
-    body: tuple[Item, ...]
+    bodies: tuple[Body, ...]
     key: str
     data: t.Any
+    span: slice
+
+    @property
+    def body(self) -> Body:
+        """Return the items of all bodies."""
+        return tuple(item for body in self.bodies for item in body)
 
 
-class _Token(t.NamedTuple):
-    """One word, value or sign. The `kind` of a sign is the sign itself."""
+class Block(t.NamedTuple):
+    """A block with a type, such as `seal "transit"`. `span` is the position of its braces or their list."""
+
+    label: str
+    body: Body
+    span: slice
+
+    @property
+    def kind(self) -> str:
+        return self.label.lower()
+
+    @property
+    def values(self) -> dict[str, str]:
+        """Return the settings that are not blocks."""
+        return {item.name: value_of(self.body, item.name) for item in self.body if not item.body}
+
+    def is_true(self, name: str) -> bool:
+        """Return whether the setting `name` is true."""
+        return is_true(self.body, name)
+
+
+class Token(t.NamedTuple):
+    """One word, value, comment or sign. The `kind` of a sign is the sign itself."""
 
     kind: str
     text: str
-    offset: int
+    start: int
+    end: int
+
+
+def is_json(text: str) -> bool:
+    """Return whether the servers read a text as JSON."""
+    return normalized(text).lstrip().startswith("{")
+
+
+def line_of(text: str, offset: int) -> int:
+    """Return the number of the line that contains a position."""
+    return text.count("\n", 0, offset) + 1
+
+
+def tokens(text: str) -> t.Iterator[Token]:
+    """Yield the tokens of HCL or JSON. An invalid character has the kind `other`."""
+    grammar = _JSON_TOKEN if is_json(text) else _HCL_TOKEN
+    for match in grammar.finditer(text):
+        kind = str(match.lastgroup)
+        content = match[kind].replace("\r\n", "\n")
+        if match[0].startswith("<<-"):
+            content = textwrap.dedent(content)
+        if kind != "blank":
+            yield Token(content if kind == "sign" else kind, content, *match.span())
 
 
 class _Parser:
-    """A parser for one text in HCL 1."""
+    """A parser for one text in HCL 1 or JSON. If it is `tolerant`, it skips invalid lines."""
 
-    def __init__(self, text: str) -> None:
+    def __init__(self, text: str, as_json: bool, tolerant: bool = False) -> None:
         self._text = text
-        tokens = []
-        for match in _TOKEN.finditer(text):
-            kind = str(match.lastgroup)
-            if kind == "sign":
-                tokens.append(_Token(match[0], match[0], match.start()))
-            elif kind == "heredoc" and match[0].startswith("<<-"):
-                tokens.append(_Token(kind, textwrap.dedent(match[kind]), match.start()))
-            elif kind != "blank":
-                tokens.append(_Token(kind, match[kind], match.start()))
-        self._left = [_Token("end", "", len(text.rstrip())), *reversed(tokens)]
+        self._as_json = as_json
+        self._tolerant = tolerant
+        self._position = 0
+        significant = [token for token in tokens(text) if token.kind != "comment"]
+        self._left = [Token("end", "", len(text.rstrip()), len(text)), *reversed(significant)]
 
-    def _take(self, *kinds: str) -> _Token | None:
-        return self._left.pop() if self._left[-1].kind in kinds else None
+    def document(self) -> Body:
+        """Read the whole text."""
+        if not self._as_json:
+            return self._items("end", 0)
+        self._take("{")
+        items = self._items("}", 0)
+        if not self._take("end") and not self._tolerant:
+            raise self._error("the end")
+        joined: dict[str, Item] = {}
+        for item in items:  # A repeated key is treated as in `_merged`.
+            earlier = joined.get(item.key)
+            joined[item.key] = item
+            if earlier and earlier.bodies and item.bodies:
+                data = as_blocks(earlier.data) + as_blocks(item.data)
+                joined[item.key] = item._replace(bodies=earlier.bodies + item.bodies, data=data)
+        return tuple(joined.values())
+
+    @property
+    def _next(self) -> Token:
+        return self._left[-1]
+
+    def _take(self, *kinds: str) -> Token | None:
+        if self._next.kind not in kinds:
+            return None
+        self._position = self._next.end
+        return self._left.pop()
 
     def _error(self, expected: str) -> RaftError:
-        line = self._text.count("\n", 0, self._left[-1].offset) + 1
-        return RaftError(f"line {line} is not valid HCL: expected {expected}")
+        language = "JSON" if self._as_json else f"HCL: expected {expected}"
+        return RaftError(f"line {line_of(self._text, self._next.start)} is not valid {language}")
 
-    def items(self, end: str, depth: int) -> tuple[Item, ...]:
+    def _items(self, end: str, depth: int) -> Body:
         """Read items up to and including the token `end`."""
         items = []
         while not self._take(end):
-            keys = []
-            while token := self._take("word", "string"):
-                keys.append(_unescaped(token.text))
-            if not keys:
-                raise self._error("the name of a setting" if end == "end" else "the name of a setting, or }")
-            if self._left[-1].kind != "{" and not (len(keys) == 1 and self._take("=")):
-                raise self._error("= after the name of a setting, or { after the labels of a block")
-            key, *labels = keys
-            values, body, data = self._value(depth + 1)
-            for label in reversed(labels):
-                data = {label: data}
-            items.append(Item(key.lower(), tuple(labels), values, body, key, data))
-            self._take(",")
+            start = self._next.start
+            is_unindented = self._text[start - 1] == "\n"
+            if self._tolerant and (self._next.kind == "end" or (depth and is_unindented)):
+                break  # The block lacks its closing brace.
+            try:
+                items.append(self._item(depth))
+            except RaftError:
+                if not self._tolerant:
+                    raise
+                while self._next.kind != "end" and self._is_in_line_of(start):
+                    self._left.pop()
         return tuple(items)
 
-    def _value(self, depth: int) -> tuple[tuple[str, ...], tuple[Item, ...], t.Any]:
-        """Read a value, and return the `values`, the `body` and the `data` of its item."""
+    def _is_in_line_of(self, offset: int) -> bool:
+        return self._text.find("\n", offset, self._next.start) < 0
+
+    def _item(self, depth: int) -> Item:
+        keys = []
+        while token := self._take("word", "string"):
+            keys.append(self._decoded(token))
+            if self._tolerant and not self._is_in_line_of(token.start):
+                break  # A stray word must not turn the next setting into its label.
+        if not keys:
+            raise self._error("the name of a setting, or }" if depth else "the name of a setting")
+        key, *labels = keys
+        is_assignment = not labels and self._take(":" if self._as_json else "=")
+        if not is_assignment and (self._as_json or self._next.kind != "{"):
+            raise self._error("= after the name of a setting, or { after the labels of a block")
+        start = self._next.start
+        values, bodies, data = self._value(depth + 1)
+        span = slice(start, self._position)
+        for label in reversed(labels):
+            data = {label: data}
+        if not self._take(",") and self._as_json and not self._tolerant and self._next.kind != "}":
+            raise self._error("a comma")
+        return Item(key.lower(), tuple(labels), tuple(values), tuple(bodies), key, data, span)
+
+    def _value(self, depth: int) -> tuple[list[str], list[Body], t.Any]:
+        """Read a value, and return the `values`, the `bodies` and the `data` of its item."""
         if depth > MAX_DEPTH:
             raise self._error(f"at most {MAX_DEPTH} nested blocks or lists")
         if self._take("{"):
-            items = self.items("}", depth)
-            return (), items, _merged((item.key, item.data) for item in items)
+            items = self._items("}", depth)
+            return [], [items], _merged((item.key, item.data) for item in items)
         if self._take("["):
             values: list[str] = []
-            body: list[Item] = []
+            bodies: list[Body] = []
             elements = []
             while not self._take("]"):
-                element_values, element_body, element = self._value(depth + 1)
-                elements.append(element)
-                values += element_values
-                body += element_body
-                self._take(",")
-            return tuple(values), tuple(body), elements
+                if not self._take(","):
+                    element_values, element_bodies, element = self._value(depth + 1)
+                    elements.append(element)
+                    values += element_values
+                    bodies += element_bodies
+            return values, bodies, elements
+        if self._as_json and self._next.text == "null" and self._take("word"):
+            return [], [], None
         kinds = ["string", "heredoc", "number"]
-        if self._left[-1].text in ("true", "false"):
+        if self._next.text in ("true", "false"):
             kinds.append("word")
         token = self._take(*kinds)
         if token is None:
             raise self._error("a value; a string needs double quotes")
-        value = _unescaped(token.text) if token.kind == "string" else token.text
-        return (value,), (), _typed(token.kind, value)
+        value = self._decoded(token)
+        return [value], [], _typed(token.kind, value)
+
+    def _decoded(self, token: Token) -> str:
+        if token.kind != "string":
+            return token.text
+        if self._as_json:
+            with contextlib.suppress(ValueError):  # The servers also accept the escapes of HCL.
+                return str(json.loads(f'"{token.text}"', strict=False))
+        return _unescaped(token.text)
 
 
 def _typed(kind: str, text: str) -> t.Any:
@@ -157,6 +264,16 @@ def as_blocks(data: t.Any) -> list[dict[str, t.Any]]:
     return elements if all(isinstance(element, dict) for element in elements) else []
 
 
+def unwrapped(data: t.Any) -> t.Any:
+    """Return data in which a list of one block is that block. JSON has both forms."""
+    if isinstance(data, dict):
+        return {key: unwrapped(value) for key, value in data.items()}
+    if not isinstance(data, list):
+        return data
+    elements = [unwrapped(element) for element in data]
+    return elements[0] if len(as_blocks(elements)) == 1 else elements
+
+
 def _unescaped(text: str) -> str:
     def replace(escape: re.Match[str]) -> str:
         if escape[0].startswith("\\"):
@@ -172,35 +289,40 @@ def normalized(text: str | None) -> str:
     return (text or "").lstrip("\ufeff").replace("\r\n", "\n").rstrip()
 
 
-def parse(text: str | None) -> tuple[Item, ...]:
-    """Return the top-level items of a text. Raises RaftError with the number of the first invalid line."""
-    return _Parser(normalized(text)).items("end", 0)
+def parse(text: str | None) -> Body:
+    """Return the top-level items of a text in HCL. Raise RaftError with the number of the first invalid line."""
+    return _Parser(text or "", as_json=False).document()
 
 
-def read(text: str) -> tuple[Item, ...]:
-    """Return the top-level items of a configuration in HCL or JSON.
+def read(text: str) -> Body:
+    """Return the top-level items of a text in HCL or JSON. Raise RaftError like `parse`."""
+    return _Parser(text, is_json(text)).document()
 
-    Raises RaftError with the number of the first invalid line.
-    """
-    if not normalized(text).lstrip().startswith("{"):
-        return parse(text)
+
+def salvage(text: str) -> tuple[Body, str]:
+    """Return the items like `read`, and "". For an invalid text, return those that are legible, and its error."""
     try:
-        return _items(json.loads(normalized(text), object_pairs_hook=_merged))
-    except json.JSONDecodeError as exc:
-        raise RaftError(f"line {exc.lineno} is not valid JSON") from None
+        return read(text), ""
+    except RaftError as exc:
+        return _Parser(text, is_json(text), tolerant=True).document(), str(exc)
 
 
-def _items(value: t.Any) -> tuple[Item, ...]:
-    """Return a JSON object, or a list of them, as the items of HCL."""
-    items: list[Item] = []
-    if isinstance(value, list):
-        for element in value:
-            items += _items(element)
-    elif isinstance(value, dict):
-        for name, inner in value.items():
-            text = inner if isinstance(inner, str) else json.dumps(inner)
-            items.append(Item(name, (), (text,), _items(inner), name, inner))
-    return tuple(items)
+def blocks(items: t.Iterable[Item], *names: str) -> list[Block]:
+    """Return the blocks with these names. The type is the first label, or the name of a nested block."""
+    typed_blocks = []
+    for item in items:
+        if item.name in names and item.labels:
+            typed_blocks.append(Block(item.labels[0], item.body, item.span))
+        elif item.name in names:
+            typed_blocks += [Block(inner.key, body, inner.span) for inner in item.body for body in inner.bodies]
+    return typed_blocks
+
+
+def walk(items: t.Iterable[Item]) -> t.Iterator[Item]:
+    """Yield the items at every depth."""
+    for item in items:
+        yield item
+        yield from walk(item.body)
 
 
 def value_of(items: t.Iterable[Item], name: str) -> str:
@@ -216,18 +338,18 @@ def is_true(items: t.Iterable[Item], name: str) -> bool:
     return value_of(items, name).lower() in TRUE
 
 
-def _values(items: t.Iterable[Item]) -> t.Iterator[str]:
-    for item in items:
-        yield from (line.strip() for value in item.values for line in value.splitlines())
-        yield from _values(item.body)
+def all_values(items: t.Iterable[Item], *names: str) -> list[str]:
+    """Return the values at every depth. With `names`, return only those of such settings."""
+    return [value for item in walk(items) if not names or item.name in names for value in item.values]
 
 
 def redact(message: str, text: str | None) -> str:
     """Return `message` without the values that `text` assigns. A server quotes a value that it rejects."""
     try:
-        values = {value for value in _values(read(text or "")) if len(value) >= MIN_SECRET_LENGTH} - {"true", "false"}
+        lines = "\n".join(all_values(read(text or ""))).splitlines()
     except RaftError:  # No server was given this text.
         return message
+    values = {value for value in map(str.strip, lines) if len(value) >= MIN_SECRET_LENGTH} - {"true", "false"}
     quoted = {json.dumps(value, ensure_ascii=False)[1:-1] for value in values}
     for value in sorted(values | quoted, key=len, reverse=True):
         pattern = r"[ |]+".join(re.escape(word) for word in value.split())

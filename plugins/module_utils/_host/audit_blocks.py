@@ -33,7 +33,7 @@ def _blocks(labels: tuple[str, ...], body: t.Sequence[hcl.Item]) -> t.Iterator[t
     """Yield the path and the device of each block. The type and the path are labels, nested blocks or settings."""
     if len(labels) < 2 and not hcl.value_of(body, "path"):
         for item in body:
-            yield from _blocks((*labels, item.name, *item.labels), item.body)
+            yield from _blocks((*labels, item.key, *item.labels), item.body)
         return
     padded_labels = (*labels, "", "")
     kind = hcl.value_of(body, "type") or padded_labels[0]

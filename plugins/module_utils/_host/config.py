@@ -6,7 +6,6 @@
 
 from __future__ import annotations
 
-import contextlib
 import dataclasses
 import hashlib
 import json
@@ -33,7 +32,6 @@ NEEDRESTART_CONFIG = f"""{MANAGED}
 # A restart seals a server. The playbook rolling_restart restarts one after the other, and unseals each.
 $nrconf{{override_rc}}{{qr(^WORD)}} = 0;
 """
-HIDDEN = '"…"'
 # This comment names the cluster if the settings give the server another cluster_name.
 OWNER = "# holdfast_cluster_name"
 DEPENDENCIES = ("After", "Before", "Requires", "RequiresMountsFor", "Wants")
@@ -58,6 +56,8 @@ LABELS = {
     "service_registration": ("type",),
     "user_lockout": ("type",),
 }
+ALL_LABELS = {**LABELS, "storage": ("type",), "seal": ("type",), "audit": ("type", "path"), "initialize": ("name",)}
+OLD_NAMES = {"backend": "storage", "ha_backend": "ha_storage"}
 # The defaults that are named after the product.
 NAMED = {
     "prefix": "/opt/holdfast",
@@ -348,32 +348,9 @@ def protected(options: Options, kind: Product) -> str:
     return "".join(f"{line}\n" for line in lines)
 
 
-def hidden(configuration: str) -> str:
-    """Return a configuration that is safe to show, with client keys and all values in seal and audit blocks masked.
-
-    Of the plain HCL, only the names of the top-level settings are shown.
-    """
-    text, marker, plain = configuration.partition(f"\n{PLAIN_HCL}\n")
-    text += marker
-    with contextlib.suppress(RaftError):  # Someone has edited the file.
-        text += "".join(f"{item.name} = {HIDDEN}\n" for item in hcl.parse(plain))
-    text = re.sub(r"(leader_client_key = ).*", rf"\1{HIDDEN}", text)
-    return re.sub(
-        r'^(?:seal|audit) "[^{]*\{\n.*?^\}',
-        lambda block: re.sub(r" = .*", f" = {HIDDEN}", block[0]),
-        text,
-        flags=re.DOTALL | re.MULTILINE,
-    )
-
-
 def without_new_defaults(text: str) -> str:
     """Return a configuration or a unit without the defaults that version 0.2.0 of the collection did not write."""
     return text.replace(f"{_keys({'telemetry': TELEMETRY})[0]}\n", "").replace(NO_SWAP, "")
-
-
-def without_joins(text: str) -> str:
-    """Return a configuration without its retry_join settings, which only matter to a server that has no data yet."""
-    return re.sub(r"\n\n  retry_join(?:_as_non_voter = true| \{.*?\n  \})", "", text, flags=re.DOTALL)
 
 
 def _storage(options: Options, paths: InstancePaths, stanzas: t.Sequence[t.Mapping[str, t.Any]]) -> list[str]:

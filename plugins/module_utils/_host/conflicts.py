@@ -16,11 +16,12 @@ import socket
 import struct
 import typing as t
 
+from .._base import hcl
 from .._base.address import Endpoint, endpoint, overlap
 from .._base.products import HOLDFAST
-from .config import MANAGED, Addresses, InstancePaths
+from .config import Addresses, InstancePaths
+from .config_file import ConfigFile
 from .facts import configuration_files_in, has_state, text_of
-from .product import setting
 
 LISTENS = "0A"  # the LISTEN state in /proc/net/tcp
 # Files that identify the data of OpenBao and Vault (Raft or file storage) and of PostgreSQL.
@@ -95,7 +96,7 @@ def _other_unit(text: str, paths: InstancePaths) -> str:
     if not match or match[1] == paths.configuration:
         return ""
     configuration = text_of(match[1])
-    if configuration and setting(configuration, "path") != paths.data:
+    if configuration and paths.data not in ConfigFile(configuration).values("path"):
         return f"the systemd unit {paths.unit} runs another node, that of {match[1]}"
     return ""
 
@@ -125,10 +126,14 @@ def _other_data(directories: t.Iterable[str]) -> str:
 def _other_configuration(directories: t.Iterable[str]) -> str:
     for directory in directories:
         for path in configuration_files_in(directory):
-            text = text_of(path)
+            configuration = ConfigFile(text_of(path))
             name = os.path.basename(path)
-            is_managed = text.startswith(MANAGED) or name.startswith("holdfast")
-            if re.search(r"\blistener\b", text) and not is_managed:
+            is_managed = configuration.is_managed or name.startswith("holdfast")
+            if configuration.error:
+                words = [token.text.lower() for token in hcl.tokens(configuration.text)]
+            else:
+                words = [item.name for item in configuration.items]
+            if "listener" in words and not is_managed:
                 return f"{directory} has the configuration of another server ({name})"
     return ""
 
@@ -157,10 +162,10 @@ def _looks_like_own(listener: Listener, pid: int, configuration: str) -> bool:
     Only root can see which sockets the server has open.
     """
     owner = re.search(r"^Uid:\s+(\d+)", text_of(f"/proc/{pid}/status"), re.MULTILINE)
-    addresses = resolved(setting(configuration, "address")) + resolved(setting(configuration, "cluster_address"))
     if not pid or not owner:
         return False
-    return listener.uid == int(owner[1]) and listener.place in addresses
+    addresses = ConfigFile(configuration).listen_addresses
+    return listener.uid == int(owner[1]) and any(listener.place in resolved(address) for address in addresses)
 
 
 def _described(pid: int, uid: int) -> str:

@@ -9,7 +9,6 @@ from __future__ import annotations
 import dataclasses
 import glob
 import hashlib
-import json
 import mmap
 import os
 import re
@@ -69,26 +68,6 @@ def configuration_files_in(directory: str) -> list[str]:
     """Return the HCL and JSON files in a directory, sorted by name."""
     escaped = glob.escape(directory)
     return sorted(glob.glob(f"{escaped}/*.hcl") + glob.glob(f"{escaped}/*.json"))
-
-
-def storage(configuration: str) -> str:
-    """Return the storage that a configuration uses: `raft`, a database type followed by its table, or ""."""
-    match = re.search(r'^storage "(\w+)" \{(?:\s*table\s*=\s*("(?:[^"\\]|\\.)*"))?', configuration, re.MULTILINE)
-    if not match:
-        return ""
-    storage_type, table = match.groups()
-    if table:
-        return f"{storage_type} {json.loads(table)}"
-    return storage_type
-
-
-def setting(configuration: str, name: str) -> str:
-    """Return a top-level string of a configuration that this collection has written, or "".
-
-    A template counts as unknown, because only the server can resolve it.
-    """
-    match = re.search(rf'^{name}\s*=\s*"([^"{{]*)"', configuration, re.MULTILINE)
-    return match[1] if match else ""
 
 
 def network_id() -> str:

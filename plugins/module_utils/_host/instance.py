@@ -38,22 +38,24 @@ from .._base.products import HOLDFAST, KINDS, OPENBAO
 from .._base.results import Inspection
 from .._base.text import shortened
 from .._cluster.seal import blocks
-from . import audit, audit_blocks, config, conflicts, facts, hardening, logrotate, replaced_unit
+from . import audit, audit_blocks, config, conflicts, diff, facts, hardening, logrotate, replaced_unit
 from .access import access_error
 from .certificates import Certificate
 from .changes import Changes, Owner, amend, forget, has_backup, keep, kept_text, restore_backup
+from .config_file import UNKNOWN_STORAGE, ConfigFile
 from .install_binary import Program
 from .install_holdfast import Holdfast
 from .installer import Server
 from .ownership import CLUSTER, LEFT, reason_to_keep
-from .product import check_kind, installed_product, setting
+from .product import check_kind, installed_product
 from .removal import SERVER_DATA, drop, is_orphaned, removable, remove
 from .served import served
 from .service import Process, Service, Start, Systemd
-from .settings import Settings
+from .settings import Settings, read_environment
 from .startup import startup_error, with_provided_certificate
 
 COMMANDS = "/usr/local/bin"  # also on sudo's PATH
+DATABASE_VARIABLES = ("PG", "BAO_PG_", "VAULT_PG_")  # the beginnings of their names
 MAX_LISTED_PATHS = 5
 RELOAD_TIMEOUT_S = 30
 NOT_SWITCHED = "the server could not be switched to its new configuration or version"
@@ -100,20 +102,24 @@ class Node:
         else:
             self._account = pwd.getpwuid(os.getuid()).pw_name
 
+    def installed_configuration(self) -> ConfigFile:
+        """Read the configuration that is on the host now."""
+        return ConfigFile(facts.text_of(self.paths.configuration))
+
     def inspect(self) -> Inspection:
         """Return the node's current state for the module's result.
 
-        `has_data` means that it has Raft state, `storage` is from `facts.storage`, and `ca` and `certificate` are PEM.
+        `has_data` means that it has Raft state, and `ca` and `certificate` are PEM.
         """
-        configuration = facts.text_of(self.paths.configuration)
+        configuration = self.installed_configuration()
         return {
             "server": " ".join(self._release[:2]) or self.kind.name,
             "configuration": self.paths.configuration,
             "running": self._service.running() is not None,
             "has_data": facts.has_state(self.paths.data),
-            "storage": facts.storage(configuration),
-            "api_addr": facts.setting(configuration, "api_addr"),
-            "cluster_addr": facts.setting(configuration, "cluster_addr"),
+            "storage": configuration.storage,
+            "api_addr": configuration.address("api_addr"),
+            "cluster_addr": configuration.address("cluster_addr"),
             "network_id": facts.network_id(),
             "ca": facts.certificates(self.paths.ca),
             "certificate": facts.certificates(self.paths.certificate),
@@ -131,6 +137,7 @@ class Node:
         inspection = self.inspect()
         self._check_request(inspection)
         start, texts = self._wanted()
+        self._check_damage(start.digest, inspection["has_data"])
         inspection["previous_version"] = self._previous_version()
         configuration = texts[self.paths.configuration]
         old_texts = self._installed_texts(texts)
@@ -251,14 +258,21 @@ class Node:
             old_text = facts.text_of(path)
             if old_text == new_text:
                 continue
-            diff = []
-            if path in (self.paths.configuration, self.paths.unit_file):
-                hide = str if path == self.paths.unit_file else config.hidden
-                old_lines = hide(old_text).splitlines()
-                new_lines = hide(new_text).splitlines()
-                diff = list(difflib.unified_diff(old_lines, new_lines, path, path, lineterm=""))
-            lines += diff or [f"{path}: the change is not shown, because it may be secret"]
+            shown = []
+            if mask := self._mask(path, new_text):
+                old_lines = mask(old_text).splitlines()
+                new_lines = mask(new_text).splitlines()
+                shown = list(difflib.unified_diff(old_lines, new_lines, path, path, lineterm=""))
+            lines += shown or [f"{path}: the change is not shown, because it may be secret"]
         return lines
+
+    def _mask(self, path: str, wanted: str) -> t.Callable[[str], str] | None:
+        """Return the function that removes the secrets from a file for a diff, or None if it is never shown."""
+        if path == self.paths.configuration:
+            return functools.partial(diff.masked_configuration, wanted=ConfigFile(wanted))
+        if path == self.paths.unit_file and not replaced_unit.is_foreign(path):
+            return functools.partial(diff.masked_unit, wanted=wanted)
+        return None
 
     def _change(self, home: str, wanted: str, pending: bool) -> str:
         """Return an ID for the change that the `pending` restart applies, or else that the last one has applied.
@@ -274,8 +288,8 @@ class Node:
             old_service = kept_text(self.paths.kept, self._service.files[0])
         if f"{home}/" not in old_service or blocks.describe(old_configuration) != blocks.describe(wanted):
             return ""
-        old_lines = set(config.hidden(old_configuration).splitlines())
-        new_lines = set(config.hidden(wanted).splitlines())
+        old_lines = set(diff.masked_configuration(old_configuration, ConfigFile(wanted)).splitlines())
+        new_lines = set(diff.masked_configuration(wanted, ConfigFile(wanted)).splitlines())
         difference = [sorted(old_lines - new_lines), sorted(new_lines - old_lines)]
         return _sha256(repr(difference))[:12]
 
@@ -292,9 +306,11 @@ class Node:
         if missing and self._service.altered:
             missing = []  # A drop-in file of the unit may set the variables.
         old_configuration = old_texts[self.paths.configuration]
+        configured = blocks.describe(old_configuration)
+        if list(configured) == [blocks.UNKNOWN]:  # A change would exempt the seal from its test before a restart.
+            old_configuration = configuration
         old_settings = blocks.settings_in(old_configuration, old_texts[self.paths.environment])
         changes = old_settings != blocks.settings_in(configuration, texts[self.paths.environment])
-        configured = blocks.describe(old_configuration)
         wanted = None if elsewhere else blocks.describe(configuration)
         return blocks.HostSeal(configured=configured, wanted=wanted, missing=missing, changes=changes)
 
@@ -450,10 +466,9 @@ class Node:
         if not self._only_inspects:
             check_kind(self._module.params, self.kind)
         current = inspection["storage"]
-        wanted = options["storage"]
-        if wanted != "raft":
-            wanted += f" {options['postgresql_table']}"
-        if inspection["has_data"] and current and current != wanted:
+        wanted_configuration = ConfigFile(config.configuration(options, self.paths, []))
+        wanted = wanted_configuration.storage
+        if inspection["has_data"] and current not in ("", UNKNOWN_STORAGE, wanted):
             raise Refused(
                 f"holdfast_storage: this server's cluster has its data in {_describe_storage(current)}, and the "
                 f"inventory says {_describe_storage(wanted)}. Data does not move from one storage to another: build a "
@@ -461,24 +476,48 @@ class Node:
             )
         if self._only_inspects:
             return
-        error = self._storage_path_error() or self._conflict() or startup_error(options, self.paths, self._service.pid)
+        error = (
+            self._storage_path_error(wanted_configuration.data_dir)
+            or self._conflict()
+            or startup_error(options, self.paths, self._service.pid)
+        )
         if error:
             raise Refused(f"{error}. Nothing was changed")
+
+    def _check_damage(self, digest: str, has_data: bool) -> None:
+        """Warn of an invalid configuration. Raise Refused if nothing shows that the server would keep its storage."""
+        installed = self.installed_configuration()
+        lacks_storage = installed.items and not installed.storage
+        if not installed.error and not lacks_storage:
+            return
+        damage = f"{self.paths.configuration} is damaged ({installed.error or 'it has no storage'})"
+        is_legible = installed.data_dir and installed.storage not in ("", UNKNOWN_STORAGE)
+        last_start = self._service.running() or facts.text_of(self._service.files[0])
+        is_unchanged = _digest_without_joins(digest) in last_start
+        had_database = any(name.startswith(DATABASE_VARIABLES) for name in read_environment([self.paths.environment]))
+        stays_in_raft = has_data and self.options["storage"] == "raft" and not had_database
+        if (has_data or last_start) and not (is_legible or is_unchanged or stays_in_raft or self._only_inspects):
+            raise Refused(
+                f"{damage}, so it is unknown whether the server would keep its storage. Correct the file, or first "
+                "run with the settings and the version of the server's last start. If you are sure that the storage "
+                "is the same, empty the file. Nothing was changed"
+            )
+        self._module.warn(f"{damage}. Only its legible settings were compared with the new ones")
 
     def _conflict(self) -> str:
         """Return the reason why other software keeps the node from running, or ""."""
         return conflicts.find_conflict(self.options, self.paths, self._service.pid, self._claimed_unit())
 
-    def _storage_path_error(self) -> str:
+    def _storage_path_error(self, wanted: str) -> str:
         """Return an error if the option storage_path would give an installed server another data directory, or ""."""
-        installed = setting(facts.text_of(self.paths.configuration), "path")
+        installed = self.installed_configuration().data_dir
         was_exact = os.path.basename(installed) != self.options["instance"]
         if not installed or not (was_exact or self.options["storage_path"]):
             return ""
-        if os.path.realpath(installed) == os.path.realpath(self.paths.data) or not facts.has_state(installed):
+        if os.path.realpath(installed) == os.path.realpath(wanted) or not facts.has_state(installed):
             return ""
         return (
-            f"this server has its data in {installed}, and would start with {self.paths.data}. Set "
+            f"this server has its data in {installed}, and would start with {wanted}. Set "
             f"holdfast_node_storage_path to {installed}. To move the data, remove the server and add it again"
         )
 
@@ -769,7 +808,7 @@ class Node:
 
     def _differs(self, configuration: str) -> bool:
         """Return whether `configuration` differs from the file on disk in a way that affects a running server."""
-        return config.without_joins(facts.text_of(self.paths.configuration)) != config.without_joins(configuration)
+        return diff.needs_reload(self.installed_configuration(), ConfigFile(configuration))
 
     def _reload(self, start: Start, texts: t.Mapping[str, str]) -> None:
         """Write and validate the new files, then reload the server. The old files are restored if validation fails."""
@@ -805,8 +844,7 @@ class Node:
             if path == paths.unit_file:
                 if not self.changes.dry:
                     replaced_unit.save(paths, self._service.unit)
-                for_diff = None if replaced_unit.is_foreign(path) else str  # Another tool's unit may hold secrets.
-                self.changes.file(path, text, Owner("root", "root", 0o644), for_diff=for_diff)
+                self.changes.file(path, text, Owner("root", "root", 0o644), for_diff=self._mask(path, text))
             elif path in (paths.certificate, paths.key):
                 self.changes.file(path, text, self._owner(0o640))
             elif path == paths.environment:
@@ -815,9 +853,9 @@ class Node:
                 else:
                     self.changes.no_file(path)
             else:
-                has_secrets = config.hidden(text) != text
+                has_secrets = ConfigFile(text).has_secrets
                 owner = self._server_owner(0o600) if has_secrets else self._owner(0o640)
-                self.changes.file(path, text, owner, for_diff=config.hidden)
+                self.changes.file(path, text, owner, for_diff=self._mask(path, text))
         if self.changes.done and not self.changes.dry:
             hardening.restore_labels(self._module, [self.prefix, paths.config, paths.data, *texts])
 

@@ -16,8 +16,9 @@ from ansible.module_utils.basic import AnsibleModule
 
 from .._cluster.audit import masked
 from . import audit_blocks, config, replaced_unit
+from .config_file import ConfigFile
 from .facts import text_of
-from .product import product_of_service, setting
+from .product import product_of_service
 from .service import STATE_PROPERTIES, Process, Service, Systemd
 from .settings import UNIT_PROPERTIES, Settings, read_environment
 
@@ -75,7 +76,7 @@ class Installation:
     @property
     def cluster_name(self) -> str:
         """Return the name of the cluster for which the server was installed, or else its setting cluster_name."""
-        owner = setting(text_of(self.paths.configuration), config.OWNER) if self.paths else ""
+        owner = ConfigFile(text_of(self.paths.configuration)).cluster if self.paths else ""
         return owner or self.settings.value("cluster_name")
 
     @property

@@ -9,10 +9,11 @@ from __future__ import annotations
 import http.client
 import json
 import time
+import typing as t
 
 from .._base.address import endpoint
 from .._http.tls import unverified_context
-from .product import cluster_of, setting
+from .config_file import ConfigFile
 
 ANY = "any"
 CLUSTER = "cluster"
@@ -30,36 +31,47 @@ def reason_to_keep(configuration: str, only: str, cluster: str, running: bool) -
     """
     if only == ANY or not configuration:
         return ""
-    cluster_name = cluster_of(configuration)
+    installed = ConfigFile(configuration)
+    cluster_name = installed.cluster
+    must_have_left = only == LEFT and running
+    if installed.error and (not cluster_name or (must_have_left and not _seal_status(installed))):
+        return (
+            f"the server on this host cannot be identified by its configuration ({installed.error}): it and its data "
+            "stay. Correct that file, and run again"
+        )
     if cluster_name != cluster:
         return f"the server on this host belongs to the cluster {cluster_name}, not to {cluster}: it and its data stay"
     deadline = time.monotonic() + REMOVAL_TIMEOUT_S
-    while only == LEFT and running and is_member(configuration):
+    while must_have_left and _is_member(_seal_status(installed)):
         if time.monotonic() >= deadline:
             return "the server on this host says that it is a member of its cluster: it and its data stay"
         time.sleep(0.5)
     return ""
 
 
-def is_member(configuration: str) -> bool:
-    """Return whether the local server reports that it is initialised and was not removed.
+def _is_member(status: t.Mapping[str, t.Any]) -> bool:
+    return bool(status.get("initialized")) and status.get("removed_from_cluster") is False
 
-    Return False if it does not respond.
+
+def _seal_status(configuration: ConfigFile) -> dict[str, t.Any]:
+    """Return the local server's seal status, or nothing if it does not respond.
 
     Its certificate is not verified, because the request contains no secret.
     """
-    host, port = endpoint(setting(configuration, "address"))
+    listener = next((block for block in configuration.listeners if "address" in block.values), None)
+    if listener is None:
+        return {}
+    host, port = endpoint(listener.values["address"])
     host = LOOPBACK_FOR_WILDCARD.get(host, host)
-    if setting(configuration, "tls_cert_file"):
+    if not listener.is_true("tls_disable"):
         context = unverified_context()
         client: http.client.HTTPConnection = http.client.HTTPSConnection(host, port, timeout=5, context=context)
     else:
         client = http.client.HTTPConnection(host, port, timeout=5)
     try:
         client.request("GET", "/v1/sys/seal-status")
-        status = json.loads(client.getresponse().read(65536))
-        return bool(status["initialized"]) and status.get("removed_from_cluster") is False
-    except (OSError, http.client.HTTPException, ValueError, LookupError, TypeError):
-        return False
+        return dict(json.loads(client.getresponse().read(65536)))
+    except (OSError, http.client.HTTPException, ValueError, TypeError):
+        return {}
     finally:
         client.close()

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import dataclasses
 import hashlib
-import json
 import os
 import typing as t
 
@@ -114,17 +113,12 @@ def _declarations(labels: t.Sequence[str], body: t.Sequence[hcl.Item]) -> t.Iter
     """Yield the plugins in a block. Kind and name are labels, settings, or the names of nested blocks."""
     if any(item.body for item in body):
         for item in body:
-            yield from _declarations([*labels, item.name, *item.labels], item.body)
+            yield from _declarations([*labels, item.key, *item.labels], item.body)
         return
-    settings = {item.name: _value(item) for item in body if item.values}
+    settings: dict[str, t.Any] = {}
+    for item in body:
+        if item.values:
+            settings[item.name] = list(item.values) if item.name in LIST_SETTINGS else item.values[0]
     all_labels = [*labels, *(settings.pop(key) for key in ("type", "name") if key in settings)]
     if len(all_labels) > 1:
         yield Declaration(all_labels[0], all_labels[1], settings)
-
-
-def _value(item: hcl.Item) -> t.Any:
-    if item.name not in LIST_SETTINGS:
-        return item.values[0]
-    if item.values[0].startswith(('["', "[]")):  # A list in a JSON file is read as one value.
-        return json.loads(item.values[0])
-    return list(item.values)

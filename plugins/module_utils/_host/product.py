@@ -7,12 +7,14 @@
 from __future__ import annotations
 
 import json
-import re
+import os
 import typing as t
 
 from .._base.errors import Refused
 from .._base.products import HOLDFAST, KINDS, Product
-from .config import MANAGED, OWNER, InstancePaths, Options, named
+from .config import InstancePaths, Options, named
+from .config_file import ConfigFile
+from .conflicts import is_managed_unit
 from .facts import text_of
 
 
@@ -21,8 +23,8 @@ def installed_product(options: Options) -> Product:
 
     It is read from the configuration files, because the inventory may no longer specify it.
     """
-    for kind, cluster, _paths in _managed_servers(options):
-        if cluster == options["cluster_name"]:
+    for kind, configuration, _paths in _managed_servers(options):
+        if configuration.cluster == options["cluster_name"]:
             return kind
     return HOLDFAST
 
@@ -33,7 +35,13 @@ def check_kind(options: Options, wanted: Product) -> None:
     One product cannot read another's data.
     """
     wanted_paths = InstancePaths.of(named(options, wanted), wanted)
-    for kind, cluster, paths in _managed_servers(options):
+    for kind, configuration, paths in _managed_servers(options):
+        cluster = configuration.cluster
+        if configuration.error and not cluster and not os.path.exists(wanted_paths.configuration):
+            raise Refused(
+                f"this host has a server of {kind.name} whose cluster is unknown ({paths.configuration}: "
+                f"{configuration.error}). Repair or remove it before you add one of {wanted.name}. Nothing was changed"
+            )
         if kind != wanted and (cluster == options["cluster_name"] or paths.config == wanted_paths.config):
             if kind == HOLDFAST:
                 advice = "leave out holdfast_release"
@@ -46,24 +54,15 @@ def check_kind(options: Options, wanted: Product) -> None:
             )
 
 
-def _managed_servers(options: Options) -> t.Iterator[tuple[Product, str, InstancePaths]]:
-    """Yield the product, cluster name and paths of each server that holdfast_node installed as this instance."""
+def _managed_servers(options: Options) -> t.Iterator[tuple[Product, ConfigFile, InstancePaths]]:
+    """Yield the product, configuration and paths of each server that holdfast_node installed as this instance."""
     for kind in KINDS.values():
         paths = InstancePaths.of(named(options, kind), kind)
-        text = text_of(paths.configuration)
-        if text.startswith(MANAGED):
-            yield kind, cluster_of(text), paths
-
-
-def setting(configuration: str, name: str) -> str:
-    """Return a string setting from a configuration that holdfast_node wrote, or "" if it is missing."""
-    match = re.search(rf'^\s*{name} = ("(?:[^"\\]|\\.)*")', configuration, re.MULTILINE)
-    return t.cast(str, json.loads(match.group(1))) if match else ""
-
-
-def cluster_of(configuration: str) -> str:
-    """Return the name of the cluster for which holdfast_node wrote a configuration, or ""."""
-    return setting(configuration, OWNER) or setting(configuration, "cluster_name")
+        configuration = ConfigFile(text_of(paths.configuration))
+        unit = text_of(paths.unit_file)
+        service = unit if is_managed_unit(unit) else _last_command(paths)
+        if configuration.is_managed or (configuration.text and f"-config={paths.configuration}" in service):
+            yield kind, configuration, paths
 
 
 def product_of_service(options: Options) -> Product:
@@ -72,7 +71,7 @@ def product_of_service(options: Options) -> Product:
     for kind in (product, *KINDS.values()):
         paths = InstancePaths.of(named(options, kind), kind)
         service = text_of(paths.unit_file) + _last_command(paths)
-        cluster = cluster_of(text_of(paths.configuration))
+        cluster = ConfigFile(text_of(paths.configuration)).cluster
         if cluster == options["cluster_name"] or (not cluster and f"-config={paths.configuration}" in service):
             return kind
     return product

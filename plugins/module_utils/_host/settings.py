@@ -30,17 +30,6 @@ _ASSIGNMENT = re.compile(
 )
 
 
-class Block(t.NamedTuple):
-    """A block with a type, such as `seal "transit"`, and its plain values."""
-
-    kind: str
-    values: dict[str, str]
-
-    def is_true(self, name: str) -> bool:
-        """Return whether the setting `name` is true."""
-        return self.values.get(name, "").lower() in hcl.TRUE
-
-
 @dataclasses.dataclass(frozen=True)
 class Settings:
     """The effective settings of one server.
@@ -96,17 +85,9 @@ class Settings:
         """Return a top-level setting, or ""."""
         return self._override(name) or hcl.value_of(self.items, name)
 
-    def blocks(self, *names: str) -> list[Block]:
-        """Return the top-level blocks with these names. The type is a label, or the name of a nested block."""
-        blocks = []
-        for item in self.items:
-            if item.name not in names:
-                continue
-            if item.labels:
-                blocks.append(_block(item.labels[0], item.body))
-            else:
-                blocks += [_block(inner.name, inner.body) for inner in item.body]
-        return blocks
+    def blocks(self, *names: str) -> list[hcl.Block]:
+        """Return the top-level blocks with these names."""
+        return hcl.blocks(self.items, *names)
 
     def raft(self, name: str) -> str:
         """Return a setting of the Raft storage, or "" if it has none or the server does not use Raft."""
@@ -144,11 +125,6 @@ class Settings:
     def initializes_itself(self) -> bool:
         """Return whether the server founds a cluster when it starts empty, as OpenBao's `initialize` block asks."""
         return any(item.name == "initialize" for item in self.items)
-
-
-def _block(kind: str, body: t.Sequence[hcl.Item]) -> Block:
-    values = {item.name: hcl.value_of(body, item.name) for item in body if not item.body}
-    return Block(kind.lower(), values)
 
 
 def read_environment(files: t.Iterable[str]) -> dict[str, str]:

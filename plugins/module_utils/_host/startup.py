@@ -13,6 +13,7 @@ from .._base import hcl
 from .._base.address import endpoint, overlap
 from .._base.products import HOLDFAST
 from . import config
+from .config_file import ConfigFile
 from .conflicts import holder_of, is_local
 from .facts import text_of
 
@@ -85,7 +86,7 @@ def _address_errors(
         if "{{" in address:  # The server resolves this template itself.
             continue
         wanted = endpoint(address)
-        already_listens = pid and f'"{address}"' in current
+        already_listens = pid and address in ConfigFile(current).values("address", "cluster_address")
         if any(overlap(wanted, other) for other in taken):
             yield "an added listener has a port that the server uses already: choose another port"
         elif not already_listens and (holder := holder_of(address, pid, current)):

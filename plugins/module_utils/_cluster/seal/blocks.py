@@ -10,9 +10,11 @@ This module does no I/O.
 from __future__ import annotations
 
 import hashlib
+import json
 import re
 import typing as t
 
+from ..._base import hcl
 from .key_sources import seal_key_in
 
 PREVIOUS_KEY_FILE = "previous.seal.key"  # Beside seal.key. While it exists, the servers get its key as previous_key.
@@ -27,6 +29,7 @@ VARIABLE_NAMES = re.compile(
     r"SEAL|TOKEN|KEY|CERT|CAPATH|TLS|VERIFY|PROXY|NAMESPACE|HSM|KMS|KMIP|^(VAULT|BAO)_ADDR|^(AWS|AZURE|GOOGLE|ALICLOUD)_",
     re.IGNORECASE,
 )
+UNKNOWN = "unknown"  # A disabled block of this type stands for whatever an invalid configuration has lost.
 FORCE = "If you are sure that the new seal opens the data, set holdfast_force=true"
 
 
@@ -66,20 +69,23 @@ class Protection(t.NamedTuple):
 
 def is_disabled(value: object) -> bool:
     """Return whether the value of a seal's `disabled` setting is true, in any spelling that the servers accept."""
-    return str(value).lower() in ("true", "t", "1")
+    return str(value).lower() in hcl.TRUE
 
 
 def describe(configuration: str) -> Blocks:
-    """Return the seal blocks of a configuration that this collection has written."""
+    """Return the seal blocks of a configuration. Those of an invalid one include UNKNOWN."""
+    items, error = hcl.salvage(configuration)
     blocks: Blocks = {}
-    for seal_type, body in re.findall(r'^seal "([^"]*)" \{\n(.*?)^\}', configuration, re.DOTALL | re.MULTILINE):
-        values = dict(re.findall(r'^  (\w+) = "?(.*?)"?$', body, re.MULTILINE))
+    if error:
+        blocks[UNKNOWN] = Block(disabled=True, fingerprints={}, key_name="")
+    for seal in hcl.blocks(items, "seal"):
+        values = seal.values
         fingerprints = {}
         for name in ("current_key", "previous_key"):
             if values.get(name):
                 key_id = values.get(f"{name}_id", "")
                 fingerprints[key_id] = _fingerprint(values[name])
-        blocks[seal_type] = Block(
+        blocks[seal.kind] = Block(
             disabled=is_disabled(values.get("disabled")),
             fingerprints=fingerprints,
             key_name=values.get("key_name", ""),
@@ -92,11 +98,16 @@ def _fingerprint(text: str) -> str:
     return hashlib.sha256(b"fingerprint" + key).hexdigest()[:8] if key else ""
 
 
-def settings_in(configuration: str, environment: str) -> list[str]:
+def _seals(configuration: str) -> dict[str, hcl.Block]:
+    items, _error = hcl.salvage(configuration)
+    return {seal.kind: seal for seal in hcl.blocks(items, "seal")}
+
+
+def settings_in(configuration: str, environment: str) -> list[object]:
     """Return the parts of a configuration and of an environment file that affect the seal. They include secrets."""
-    seal_blocks = re.findall(r'^[ \t]*"?seal\b.*?\}[ \t]*$', configuration, re.DOTALL | re.MULTILINE)
+    seals = {kind: seal.values for kind, seal in _seals(configuration).items()}
     variables = [line for line in environment.splitlines() if VARIABLE_NAMES.search(line.partition("=")[0])]
-    return [*seal_blocks, *variables]
+    return [seals, *variables]
 
 
 def for_rollback(old: str, new: str) -> str:
@@ -121,8 +132,10 @@ def for_rollback(old: str, new: str) -> str:
     common_ids = new_keys.keys() & old_keys.keys()
     if not added_keys or not common_ids:
         return old
-    block = re.compile(r'^seal "static" \{\n.*?^\}', re.DOTALL | re.MULTILINE)
-    return old.replace(block.findall(old)[0], block.findall(new)[0])
+    old_span = _seals(old)["static"].span
+    new_seal = _seals(new)["static"]
+    replacement = json.dumps(new_seal.values) if hcl.is_json(old) else new[new_seal.span]
+    return old[: old_span.start] + replacement + old[old_span.stop :]
 
 
 def is_set_elsewhere(settings: t.Iterable[str], variables: t.Iterable[str]) -> bool:
@@ -167,11 +180,15 @@ def change_error(wanted: Blocks, configured: t.Sequence[Blocks], protection: Pro
     `configured` has the current seal blocks of the hosts that hold data. `protection` is the seal that the cluster
     itself reports. With `force`, a problem counts only if that report confirms it.
     """
-    configured_types = {enabled(blocks) for blocks in configured}
+    configured_types = {enabled(blocks) for blocks in configured if list(blocks) != [UNKNOWN]}
     seal_type = protection.seal_type
     if not seal_type and len(configured_types) == 1 and not force:
         seal_type = configured_types.pop()
     host_blocks = [blocks[seal_type] for blocks in configured if seal_type in blocks]
+    is_described = any(block["fingerprints"] or block["key_name"] for block in host_blocks)
+    if seal_type and not is_described and not force and any(UNKNOWN in blocks for blocks in configured):
+        reported_keys = {protection.key_id: ""} if protection.key_id else {}
+        host_blocks = [Block(disabled=False, fingerprints=reported_keys, key_name="")]
     if not host_blocks or seal_type == "shamir":
         return ""
     if seal_type not in wanted:

@@ -7,20 +7,13 @@
 from __future__ import annotations
 
 import json
-import re
 import typing as t
 
 from ..._base import hcl
 from ..._base.results import Difference
+from ..._host.diff import PRIVATE, SECRET_NAME, has_secret
 from . import unit
 from .setup import Block, Data, Setup, address_of, cluster_address_of, is_true
-
-# These may hold a secret under any name.
-PRIVATE = ("audit", "environment", "initialize", "plugin", "seal", "service_registration")
-SECRET_NAME = re.compile(r"token|secret|password|passphrase|credential|key$|key_id$|pin$|submission_url", re.IGNORECASE)
-SECRET_TEXT = re.compile(
-    r"://[^/]*@|(token|secret|passw|credential|(api|access|private)_?key)\w*\s*=|PRIVATE KEY", re.IGNORECASE
-)
 
 
 def differences(old: Setup, new: Setup) -> list[Difference]:
@@ -34,15 +27,6 @@ def differences(old: Setup, new: Setup) -> list[Difference]:
         if old_value != new_value:
             changes.append(Difference(name=name, old=_describe(name, old_value), new=_describe(name, new_value)))
     return changes
-
-
-def has_secret(data: t.Any) -> bool:
-    """Return whether a value has a setting that is named like a secret, or a URL or an expression with one."""
-    if isinstance(data, dict):
-        return any(SECRET_NAME.search(name) or has_secret(value) for name, value in data.items())
-    if isinstance(data, list):
-        return any(map(has_secret, data))
-    return isinstance(data, str) and bool(SECRET_TEXT.search(data))
 
 
 def effective(setup: Setup) -> dict[str, t.Any]:

@@ -16,8 +16,6 @@ from ..._host import config
 
 Data = t.Dict[str, t.Any]
 
-LABELS = {**config.LABELS, "storage": ("type",), "seal": ("type",), "audit": ("type", "path"), "initialize": ("name",)}
-OLD_NAMES = {"backend": "storage", "ha_backend": "ha_storage"}
 DEFAULT_ADDRESS = "127.0.0.1:8200"
 # The variables that override a setting, without their prefix, in the order of their precedence.
 VARIABLES = {
@@ -64,11 +62,11 @@ class Setup:
         setup = cls(product, {}, [], dict(environment))
         repeated = []
         for item in items:
-            name = OLD_NAMES.get(item.name, item.name)
-            blocks = config.labelled(item.data, LABELS[name]) if name in LABELS else None
-            value = _unwrapped(item.data)
+            name = config.OLD_NAMES.get(item.name, item.name)
+            blocks = config.labelled(item.data, config.ALL_LABELS[name]) if name in config.ALL_LABELS else None
+            value = hcl.unwrapped(item.data)
             if blocks is not None:
-                setup.blocks += [Block(name, labels, _unwrapped(body)) for labels, body in blocks]
+                setup.blocks += [Block(name, labels, hcl.unwrapped(body)) for labels, body in blocks]
             elif setup.settings.setdefault(name, value) != value:
                 repeated.append(name)
         if len(setup.named("storage")) > 1:
@@ -140,13 +138,3 @@ def port_of(address: str) -> int:
 def next_port(address: str) -> str:
     """Return `HOST:PORT` with the next higher port."""
     return f"{address.rpartition(':')[0]}:{port_of(address) + 1}"
-
-
-def _unwrapped(data: t.Any) -> t.Any:
-    """Return data in which a list of one block is that block. JSON has both forms."""
-    if isinstance(data, dict):
-        return {key: _unwrapped(value) for key, value in data.items()}
-    if not isinstance(data, list):
-        return data
-    elements = [_unwrapped(element) for element in data]
-    return elements[0] if len(hcl.as_blocks(elements)) == 1 else elements

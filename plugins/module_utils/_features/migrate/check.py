@@ -6,11 +6,10 @@
 
 from __future__ import annotations
 
-import re
 import secrets
 import typing as t
 
-from ..._base import kv
+from ..._base import hcl, kv
 from ..._base.errors import Forbidden
 from ..._base.text import shortened
 from ..._cluster import capabilities, plugin_catalog
@@ -33,22 +32,20 @@ NEEDS = {
     "sys/storage/raft/snapshot": ("read",),
 }
 LIST_LIMITS = ("pagination_limit", "list_scan_response_keys_filter_path")
-_STRING = r'"(?:[^"\\\n]|\\.)*"'
-_COMMENT = re.compile(rf"({_STRING})|#[^\n]*|//[^\n]*|/\*.*?\*/", re.DOTALL)
 
 
 def unknown_to_openbao(policy: str) -> list[tuple[int, str]]:
     """Return the line and the word of everything in a policy that OpenBao cannot parse."""
-    text = _COMMENT.sub(lambda match: match[1] or re.sub(r"[^\n]", " ", match[0]), policy)
-    keys = "|".join(tables.OPENBAO_UNKNOWN_KEYS)
-    capability_names = "|".join(tables.OPENBAO_UNKNOWN_CAPABILITIES)
+    items, _error = hcl.salvage(policy)
     occurrences = []
-    for match in re.finditer(rf'\b({keys})"?\s*[=:]', text):
-        occurrences.append((match.start(), match[1]))
-    for capability_list in re.finditer(r'\bcapabilities"?\s*[=:]\s*\[[^\]]*', text):
-        for match in re.finditer(f'"({capability_names})"', capability_list[0]):
-            occurrences.append((capability_list.start() + match.start(), match[1]))
-    return [(text.count("\n", 0, offset) + 1, word) for offset, word in sorted(occurrences)]
+    for item in hcl.walk(items):
+        if item.name in tables.OPENBAO_UNKNOWN_KEYS:
+            occurrences.append((item.span.start, item.name))
+        elif item.name == "capabilities":
+            for token in hcl.tokens(policy[item.span]):
+                if token.text in tables.OPENBAO_UNKNOWN_CAPABILITIES:
+                    occurrences.append((item.span.start + token.start, token.text))
+    return [(hcl.line_of(policy, offset), word) for offset, word in occurrences]
 
 
 def _listed(names: t.Sequence[str]) -> str:

@@ -8,10 +8,9 @@ from __future__ import annotations
 
 import contextlib
 import functools
-import json
 import typing as t
 
-from ..._base import kv, policy_tokens
+from ..._base import kv
 from ..._base.duration import unix_time
 from ..._base.errors import RaftError
 from ..._cluster.backup.record import PATH as SNAPSHOT_RECORD
@@ -19,7 +18,7 @@ from ..._cluster.behaviour import objects
 from ..._cluster.capabilities import PATHS_PER_REQUEST
 from ..._http.bulk import metadata
 from ..._http.bulk.meter import Meter
-from . import key_samples, logins, schema, tables
+from . import key_samples, logins, policy_blocks, schema, tables
 from .record import WHOLE, Hasher, Hashes, Inventory, Item
 from .source import Json, Source, Unreadable
 
@@ -50,8 +49,8 @@ def sample_paths(policy: str) -> list[str]:
     Rules with identity templates are left out. So are the spellings below sys/ and auth/ that only holdfast normalises.
     """
     try:
-        rules = _rule_paths(policy)
-    except (RaftError, ValueError):
+        rules = [rule.label for rule in policy_blocks.rules(policy)]
+    except RaftError:
         return []  # Its text is still compared.
     paths = set()
     for rule in rules:
@@ -62,21 +61,6 @@ def sample_paths(policy: str) -> list[str]:
         if path and not needs_normalising:
             paths.add(path)
     return sorted(paths)
-
-
-def _rule_paths(policy: str) -> list[str]:
-    """Return the path of each rule of a policy in HCL or JSON. Raise RaftError or ValueError if it is unreadable."""
-    words = policy_tokens.tokens(policy)
-    paths = []
-    for word, next_word in zip(words, words[1:]):
-        if word == '"path"' and next_word[0] == '"':
-            paths.append(json.loads(next_word))
-    if not policy.lstrip().startswith("{"):
-        return paths
-    groups = json.loads(policy).get("path") or {}
-    if not isinstance(groups, list):
-        groups = [groups]
-    return [path for group in groups for path in group]
 
 
 def _expiry(timestamp: object) -> dict[str, int]:

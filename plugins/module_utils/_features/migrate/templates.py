@@ -10,9 +10,9 @@ import functools
 import re
 import typing as t
 
-from ..._base import policy_tokens
+from ..._base import hcl
 from ..._base.errors import RaftError
-from . import tables
+from . import policy_blocks, tables
 from .source import Json, Source
 
 TEMPLATE = re.compile(r"\{\{\s*(.*?)\s*\}\}")
@@ -26,30 +26,15 @@ _ALIASES = "entity.aliases."
 def used_in(policy: str) -> dict[str, bool]:
     """Return the templates in the paths of a policy, each with whether a deny rule uses it."""
     try:
-        words = policy_tokens.tokens(policy)
+        rules = policy_blocks.rules(policy)
     except RaftError:
         return dict.fromkeys(TEMPLATE.findall(policy), "deny" in policy)
     templates: dict[str, bool] = {}
-    for index, word in enumerate(words):
-        for template in TEMPLATE.findall(word):
-            denies = _block_denies(words[index + 1 :])
-            templates[template] = templates.get(template, False) or denies
+    for rule in rules:
+        values = hcl.all_values(rule.body)
+        for template in TEMPLATE.findall("\n".join([rule.label, *values])):
+            templates[template] = templates.get(template, False) or "deny" in values
     return templates
-
-
-def _block_denies(words: t.Iterable[str]) -> bool:
-    """Return whether a rule has the capability deny. `words` is the rest of the policy after the rule's path."""
-    depth = 0
-    for word in words:
-        if word == '"deny"':
-            return True
-        if word == "{":
-            depth += 1
-        elif word == "}":
-            depth -= 1
-            if depth <= 0:
-                break
-    return False
 
 
 def _login_folders(method_type: str) -> list[str]:

@@ -10,7 +10,6 @@ import typing as t
 
 from ..._host.instance import Node
 from ..._host.plugins import PluginSetup
-from ..._host.settings import Settings
 from . import types
 from .mounts import Mount
 
@@ -19,11 +18,10 @@ def check_types(node: Node, mounts: t.Sequence[t.Mapping[str, str]]) -> None:
     """Raise Refused if the wanted version lacks a type of the mounts or the seal. May raise ArchiveNeeded."""
     if not mounts and not types.needed_seals(node.wanted_settings(node.kind.program)):
         return
-    old_settings = Settings.of_files("", [node.paths.configuration], {})
     with node.wanted_program() as program:
         types.check(
             node.wanted_settings(program),
-            PluginSetup.of(old_settings.items),
+            PluginSetup.of(node.installed_configuration().items),
             [Mount(**mount) for mount in mounts],
             node.paths.data,
             node.inspect()["server"],

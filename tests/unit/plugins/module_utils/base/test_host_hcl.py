@@ -12,6 +12,8 @@ from ansible_collections.holdfast.raft.plugins.module_utils._base import hcl
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._base.products import HOLDFAST, OPENBAO, VAULT, Product
 from ansible_collections.holdfast.raft.plugins.module_utils._host import config
+from ansible_collections.holdfast.raft.plugins.module_utils._host.config_file import ConfigFile
+from ansible_collections.holdfast.raft.plugins.module_utils._host.diff import masked_configuration
 from ansible_collections.holdfast.raft.tests.unit.plugins.module_utils.host.test_host_config import (
     options,
     read,
@@ -63,9 +65,10 @@ def test_a_syntax_error_names_only_its_line(text: str, line: int) -> None:
 
 
 def test_values_stay_out_of_diffs_and_messages() -> None:
-    shown = config.hidden(rendered(hcl=TEXT))
+    wanted = ConfigFile(rendered(hcl=TEXT))
+    shown = masked_configuration(wanted.text, wanted)
     assert shown.endswith(f'{config.PLAIN_HCL}\nui = "…"\nservice_registration = "…"\n')
-    assert "s3cr3t" not in shown + config.hidden(rendered(hcl=TEXT) + "} edited by hand")
+    assert "s3cr3t" not in shown + masked_configuration(wanted.text + "} edited by hand", wanted)
     message = 'invalid duration "s3cr3t \\"one\\"", s3cr3t-two in token: seal "s3cr3t-three" {'
     assert hcl.redact(message, TEXT) == 'invalid duration "…", … in token: …'
 

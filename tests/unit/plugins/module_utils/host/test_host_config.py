@@ -18,7 +18,8 @@ from framework import ROOT
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base.products import OPENBAO, VAULT, Product
 from ansible_collections.holdfast.raft.plugins.module_utils._host import config as files
-from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import storage
+from ansible_collections.holdfast.raft.plugins.module_utils._host.config_file import ConfigFile
+from ansible_collections.holdfast.raft.plugins.module_utils._host.diff import masked_configuration
 from ansible_collections.holdfast.raft.plugins.modules.holdfast_node import SPEC
 
 KEY = "-----BEGIN PRIVATE KEY-----\nTUlJ\n-----END PRIVATE KEY-----\n"
@@ -119,8 +120,8 @@ def test_the_database_url_stays_out_of_the_configuration(tmp_path: pathlib.Path)
     )
     assert described == 'postgresql (table: a "b".c), ha_storage raft (path: /var/lib/holdfast/default)'
     assert parallel == 4
-    assert storage(path.read_text()) == 'postgresql a "b".c'
-    assert storage(written(tmp_path).read_text()) == "raft"
+    assert ConfigFile(path.read_text()).storage == 'postgresql a "b".c'
+    assert ConfigFile(written(tmp_path).read_text()).storage == "raft"
 
 
 def test_settings_with_lists_and_mappings(tmp_path: pathlib.Path) -> None:
@@ -228,7 +229,7 @@ audit "file" "log" {
 }
 """
     )
-    shown = files.hidden(text)
+    shown = masked_configuration(text, ConfigFile(text))
     assert "planted" not in shown
     assert "TUlJ" not in shown
     assert '  token = "…"\n' in shown

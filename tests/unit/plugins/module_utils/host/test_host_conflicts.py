@@ -58,7 +58,8 @@ def test_a_port_holder_is_reported_without_permission_to_inspect_it(monkeypatch:
     with socket.create_server(("127.0.0.1", 0)) as server:
         address = f"127.0.0.1:{server.getsockname()[1]}"
         own, other = (
-            f'  address = "127.0.0.1:1"\n  cluster_address = "{place}"\n' for place in (address, "127.0.0.1:2")
+            f'listener "tcp" {{ address = "127.0.0.1:1" cluster_address = "{place}" }}'
+            for place in (address, "127.0.0.1:2")
         )
         assert neighbours.holder_of(address, os.getpid(), own) == ""
         for pid, configuration in ((os.getpid(), other), (0, own)):

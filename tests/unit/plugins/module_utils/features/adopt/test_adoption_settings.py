@@ -13,9 +13,9 @@ import pytest
 from ansible_collections.holdfast.raft.plugins.module_utils._base import hcl
 from ansible_collections.holdfast.raft.plugins.module_utils._base.products import OPENBAO
 from ansible_collections.holdfast.raft.plugins.module_utils._features.adopt import needs
-from ansible_collections.holdfast.raft.plugins.module_utils._features.adopt.comparison import has_secret
 from ansible_collections.holdfast.raft.plugins.module_utils._features.adopt.old_server import OldServer
 from ansible_collections.holdfast.raft.plugins.module_utils._features.adopt.setup import Setup
+from ansible_collections.holdfast.raft.plugins.module_utils._host.diff import has_secret
 from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import text_of
 
 SECRET = "s3cr3t-value"
