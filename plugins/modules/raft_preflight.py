@@ -391,7 +391,6 @@ from ..module_utils._base.errors import (
     NotPossible,
     RaftError,
     Refused,
-    TimedOut,
 )
 from ..module_utils._base.products import HOLDFAST, KINDS, OPENBAO
 from ..module_utils._base.results import Preflight
@@ -817,19 +816,11 @@ def _observe_cluster(cluster: Cluster, hosts: list[preflight_checks.Host], patie
     """
     urls = {host.node_id: host.url for host in hosts}
     timeout = ELECTION_WAIT_S if patient else 0.0
-    observations = []
-
-    def read() -> ClusterObservation:
-        observations.append(observe(cluster, urls))
-        return observations[-1]
 
     def shows_health(observed: ClusterObservation) -> bool:
         return observed.view is not None and all(server.healthy is not None for server in observed.view.voters)
 
-    try:
-        return Waiter(timeout).until(read, shows_health, "the state of the cluster")
-    except TimedOut:
-        return observations[-1]
+    return Waiter(timeout).poll(lambda: observe(cluster, urls), shows_health)
 
 
 def _host_certificates(entry: dict[str, t.Any], params: dict[str, t.Any]) -> ca_checks.HostCertificates:

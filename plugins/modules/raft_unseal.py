@@ -94,7 +94,6 @@ progress:
 import contextlib
 import dataclasses
 import threading
-import time
 
 from ansible.module_utils.basic import AnsibleModule
 
@@ -117,7 +116,7 @@ class Server:
 
     url: str
     first: Node | None = None
-    first_response_time: float = 0.0
+    auto_unseal: Waiter | None = None  # starts with its first response
     now: Node | None = None
     keys_submitted: bool = False
     error: RaftError | None = None
@@ -166,7 +165,7 @@ class Unsealing:
         for node in nodes:
             if not node.reachable:
                 raise Unreachable(node.error)
-        patience = Waiter(min(AUTO_UNSEAL_TIMEOUT_S, self.waiter.left()))
+        patience = self.waiter.at_most(AUTO_UNSEAL_TIMEOUT_S)
         late = []
         for node in nodes:
             unseals_itself = node.sealed and opens_by_restart(node) and not self._takes_recovery_keys(node)
@@ -178,11 +177,10 @@ class Unsealing:
 
     def _opens(self, url: str, patience: Waiter) -> bool:
         """Wait for the server to auto-unseal, and return whether it did."""
-        with contextlib.suppress(TimedOut):
-            patience.until(
-                lambda: try_node(Client(url, within(self.settings, patience))), lambda node: not node.sealed, "its seal"
-            )
-            return True
+        for _round in patience.rounds():
+            node = try_node(Client(url, within(self.settings, patience)))
+            if not node.sealed:
+                return True
         return False
 
     def open(self) -> list[Server]:
@@ -231,15 +229,10 @@ class Unsealing:
         """
         server = Server(url)
         try:
-            self.waiter.until(
-                lambda: self._advance(server),
-                lambda node: (
-                    self._left_out(node) or not self._why_sealed(node) or self._failed.is_set() or _stuck(server)
-                ),
-                f"{url} to be unsealed",
-            )
-        except TimedOut:
-            pass  # `open` reports all timeouts together
+            for _round in self.waiter.rounds():  # `open` reports all timeouts together.
+                node = self._advance(server)
+                if self._left_out(node) or not self._why_sealed(node) or self._failed.is_set() or _stuck(server):
+                    break
         except RaftError as exc:
             server.error = exc
             self._failed.set()
@@ -260,7 +253,7 @@ class Unsealing:
         self._check(node)
         if server.first is None:
             server.first = node
-            server.first_response_time = time.monotonic()
+            server.auto_unseal = Waiter(AUTO_UNSEAL_TIMEOUT_S)
         if node.sealed and takes_shares(node):
             try:
                 if self.partial:
@@ -334,7 +327,7 @@ def _stuck(server: Server) -> bool:
         return True
     if server.now is None or not opens_by_restart(server.now):
         return False
-    return time.monotonic() - server.first_response_time > AUTO_UNSEAL_TIMEOUT_S
+    return server.auto_unseal is None or not server.auto_unseal.left()
 
 
 def _was_unsealed(server: Server) -> bool:

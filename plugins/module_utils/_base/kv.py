@@ -6,12 +6,12 @@
 
 from __future__ import annotations
 
-import time
 import typing as t
 from urllib.parse import quote
 
 from .duration import unix_time
 from .errors import ApiError
+from .waiter import Waiter
 
 T = t.TypeVar("T")
 
@@ -47,14 +47,14 @@ def is_upgrading(error: ApiError) -> bool:
 
 def retry(send: t.Callable[[], T], timeout: float = UPGRADE_WAIT_S) -> T:
     """Repeat a request while its mount is upgrading. After `timeout` seconds, raise the last ApiError."""
-    deadline = time.monotonic() + timeout
-    while True:
+    for _round in Waiter(timeout).rounds(PAUSE_S):
         try:
             return send()
         except ApiError as exc:
-            if not is_upgrading(exc) or time.monotonic() >= deadline:
+            if not is_upgrading(exc):
                 raise
-        time.sleep(PAUSE_S)
+            error = exc
+    raise error
 
 
 def deletion_time(metadata: t.Mapping[str, t.Any]) -> float:

@@ -29,6 +29,32 @@ class Waiter:
         """Return the seconds until the deadline, or 0 if it has passed."""
         return max(0.0, self._deadline - time.monotonic())
 
+    def at_most(self, seconds: float) -> Waiter:
+        """Return a waiter for a shorter wait, which also ends at this one's deadline."""
+        return Waiter(min(seconds, self.left()))
+
+    def rounds(self, interval: float = 0.0) -> t.Iterator[None]:
+        """Yield at once, and again after each pause until the deadline. Without `interval`, the pauses grow."""
+        began = time.monotonic()
+        yield
+        while self.left():
+            pause = FIRST_PAUSE + (time.monotonic() - began) * PAUSE_SHARE
+            pause = interval or min(pause, LONGEST_PAUSE)
+            time.sleep(min(pause, self.left()))
+            yield
+
+    def poll(self, read: t.Callable[[], T], done: t.Callable[[T], bool]) -> T:
+        """Return the first value of `read` for which `done` is true, or its last value at the deadline."""
+        for _round in self.rounds():
+            value = read()
+            if done(value):
+                break
+        return value
+
+    def retry(self, read: t.Callable[[], T], what: str, tolerate: tuple[type[Exception], ...]) -> T:
+        """Return the value of the first call of `read` that succeeds. Raise like `until`."""
+        return self.until(read, lambda _value: True, what, tolerate)
+
     def until(
         self,
         read: t.Callable[[], T],
@@ -43,8 +69,8 @@ class Waiter:
         TimedOut. Its message contains `what`, and either the last value (formatted by `describe`) or the last tolerated
         exception.
         """
-        began = time.monotonic()
-        while True:
+        last = ""
+        for _round in self.rounds():
             try:
                 value = read()
                 if done(value):
@@ -54,8 +80,5 @@ class Waiter:
                 raise
             except tolerate as exc:
                 last = str(exc)
-            if self.left() <= 0:
-                reason = f" (last state: {last})" if last else ""
-                raise TimedOut(f"timed out after {self.timeout:g} s waiting for {what}{reason}")
-            pause = FIRST_PAUSE + (time.monotonic() - began) * PAUSE_SHARE
-            time.sleep(min(pause, LONGEST_PAUSE, self.left()))
+        reason = f" (last state: {last})" if last else ""
+        raise TimedOut(f"timed out after {self.timeout:g} s waiting for {what}{reason}")

@@ -16,6 +16,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from .._base.errors import ApiError, NotFound, ProxyError, RaftError, Sealed, Unreachable, Untrusted
 from .._base.products import HOLDFAST, kind_of
+from .._base.waiter import Waiter
 from .._http.client import Client, Settings
 from . import capabilities
 from .models import ClusterView, Node, parse_node, parse_view
@@ -58,6 +59,11 @@ def read_node(client: Client) -> Node:
         except (ApiError, Unreachable):
             leader = {}  # it was sealed or lost its cluster between the two requests, which is a valid state
     return dataclasses.replace(parse_node(client.url, seal, health, leader), clock_offset=clock_offset)
+
+
+def wait_for_node(client: Client, waiter: Waiter) -> Node:
+    """Return the status of a server that may still be starting. Raise TimedOut if it never responds."""
+    return waiter.retry(lambda: read_node(client), f"{client.url} to respond", (Unreachable,))
 
 
 def check_not_removed(node: Node, **details: t.Any) -> None:
@@ -218,9 +224,9 @@ class Cluster:
         if cached is not None and not confirm:
             return cached.client
         self.forget()
-        deadline = time.monotonic() + self._patience
+        waiter = Waiter(self._patience)
         self._patience = 0.0
-        while True:
+        for _round in waiter.rounds(POLL_INTERVAL_S):
             urls = sorted(self.urls, key=lambda url: cached is None or url != cached.client.url)
             reasons: list[str] = []
             standby = None
@@ -233,9 +239,9 @@ class Cluster:
                     standby = standby or answer
             if standby is not None:
                 return self._led_by(standby)
-            if time.monotonic() >= deadline or not any(isinstance(reason, _Leaderless) for reason in reasons):
-                raise Unreachable("no leader found: " + "; ".join(reasons) + _no_leader_advice(reasons))
-            time.sleep(POLL_INTERVAL_S)
+            if not any(isinstance(reason, _Leaderless) for reason in reasons):
+                break
+        raise Unreachable("no leader found: " + "; ".join(reasons) + _no_leader_advice(reasons))
 
     def _led_by(self, leader: _Leader) -> Client:
         self._leader = leader

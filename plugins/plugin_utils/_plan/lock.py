@@ -20,13 +20,13 @@ import hashlib
 import os
 import socket
 import tempfile
-import time
 
 from ansible import context
 from ansible.errors import AnsibleLookupError
 from ansible.utils.display import Display
 
 from ...module_utils._base.ephemeral import in_execution_environment
+from ...module_utils._base.waiter import Waiter
 
 POLL_INTERVAL_S = 0.5
 LOCK_TIMEOUT_S = 3600.0  # Longer than the longest build or restore.
@@ -162,16 +162,14 @@ def hold(cluster: str) -> None:
     """
     if context.CLIARGS.get("check"):
         return
-    deadline = time.monotonic() + LOCK_TIMEOUT_S
     announced = ""
-    while other_run := _try_locks(cluster):
+    for _round in Waiter(LOCK_TIMEOUT_S).rounds(POLL_INTERVAL_S):
+        other_run = _try_locks(cluster)
+        if not other_run:
+            return
         if other_run != announced:
             Display().display(f"{other_run} is changing the cluster of {cluster}: waiting for it to finish.")
             announced = other_run
-        if time.monotonic() > deadline:
-            raise AnsibleLookupError(
-                f"another playbook is still changing the cluster of {cluster}; nothing was changed"
-            )
         if _held.main_pid not in (os.getpid(), os.getppid()):
             raise AnsibleLookupError("ansible-playbook has ended while this task waited; nothing was changed")
-        time.sleep(POLL_INTERVAL_S)
+    raise AnsibleLookupError(f"another playbook is still changing the cluster of {cluster}; nothing was changed")

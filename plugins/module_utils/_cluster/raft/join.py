@@ -6,7 +6,6 @@
 
 from __future__ import annotations
 
-import contextlib
 import dataclasses
 import typing as t
 
@@ -17,7 +16,7 @@ from ..._http.client import Client, check_address
 from ..models import LEARNER, VOTER, ClusterView, Node, Server, role_of
 from ..seal.key_sources import from_file
 from ..seal.unseal import needed, unseal
-from ..session import NO_ACTIVE, RAFT, Cluster, check_not_removed, read_node, try_node
+from ..session import NO_ACTIVE, RAFT, Cluster, check_not_removed, read_node, try_node, wait_for_node
 from .auto_join import settings_of
 from .join_status import JoinStatus, read_join_status
 from .membership import HEALTH_TIMEOUT_S, informed_view, reconcile
@@ -117,9 +116,7 @@ class Join:
 
         Raises Refused if the server must not or cannot join.
         """
-        self.node = self.waiter.until(
-            lambda: read_node(self.joiner), lambda node: True, f"{self.joiner.url} to respond", (Unreachable,)
-        )
+        self.node = wait_for_node(self.joiner, self.waiter)
         self.view = self._read_view()
         self._check_may_join()
         if not self.node.initialized and "auto_join" in self.request and "leader_api_addr" in self.request:
@@ -248,11 +245,8 @@ class Join:
         time.
         """
         if self.node.initialized and self.node.outside and self._member():
-            patience = Waiter(min(HEALTH_TIMEOUT_S, self.waiter.left()))
-            with contextlib.suppress(TimedOut):
-                self.node = patience.until(
-                    lambda: read_node(self.joiner), lambda node: not node.outside, "word from the leader"
-                )
+            patience = self.waiter.at_most(HEALTH_TIMEOUT_S)
+            self.node = patience.poll(lambda: read_node(self.joiner), lambda node: not node.outside)
         self._refuse()
 
     def finish(self, wait: bool) -> dict[str, t.Any]:

@@ -165,7 +165,7 @@ def _wait_for_autopilot(cluster: Cluster, view: ClusterView, waiter: Waiter) -> 
         healthy = [server for server in view.servers if server.healthy]
         return len(answering) > len(healthy)
 
-    patience = Waiter(min(AUTOPILOT_LAG_S, waiter.left()))
+    patience = waiter.at_most(AUTOPILOT_LAG_S)
     while autopilot_lags(view) and patience.left():
         time.sleep(POLL_INTERVAL_S)
         view = cluster.view()
@@ -194,21 +194,13 @@ def patient_view(read: t.Callable[[], ClusterView], seconds: float, settled: boo
     With `settled`, also wait until autopilot has caught up with the last change.
     On timeout, return the last membership that was read.
     """
-    views: list[ClusterView] = []
-
-    def poll() -> ClusterView:
-        views.append(read())
-        return views[-1]
 
     def is_conclusive(view: ClusterView) -> bool:
         if settled and not view.is_settled:
             return False
         return bool(view.unread) or all(server.healthy is not None for server in view.voters)
 
-    try:
-        return Waiter(min(HEALTH_TIMEOUT_S, seconds)).until(poll, is_conclusive, "autopilot's state")
-    except TimedOut:
-        return views[-1]
+    return Waiter(min(HEALTH_TIMEOUT_S, seconds)).poll(read, is_conclusive)
 
 
 def _choose(
@@ -228,7 +220,7 @@ def _choose(
         view = cluster.view()
         return view, next_step(view, wanted, force)
 
-    return waiter.until(read, lambda _choice: True, "a safe next step", tolerate=(*NOT_YET, Refused))
+    return waiter.retry(read, "a safe next step", tolerate=(*NOT_YET, Refused))
 
 
 def _execute(cluster: Cluster, step: Step, removal: t.Mapping[str, str]) -> list[str]:

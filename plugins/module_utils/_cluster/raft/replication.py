@@ -11,14 +11,13 @@ a log entry and asks each server for its applied index.
 
 from __future__ import annotations
 
-import contextlib
 import dataclasses
 import http
 import typing as t
 
 from ansible.module_utils.common.warnings import warn
 
-from ..._base.errors import ApiError, Forbidden, TimedOut, Unreachable
+from ..._base.errors import ApiError, Forbidden, Unreachable
 from ..._base.waiter import Waiter
 from ..._http.client import Client
 from ..models import ClusterView
@@ -64,8 +63,7 @@ def proven(
         return not pending
 
     if not arrived():  # The wait starts after the first round, which a lost host delays until its request times out.
-        with contextlib.suppress(TimedOut):
-            Waiter(min(timeout or REPLICATION_TIMEOUT_S, REPLICATION_TIMEOUT_S)).until(arrived, bool, "the entry")
+        Waiter(min(timeout or REPLICATION_TIMEOUT_S, REPLICATION_TIMEOUT_S)).poll(arrived, bool)
     servers = []
     for server in view.servers:
         if server.node_id in pending:

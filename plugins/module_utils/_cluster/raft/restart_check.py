@@ -133,7 +133,7 @@ def wait_until_dispensable(
         return observed
 
     try:
-        return waiter.until(read, lambda observed: True, f"{node_id} to be dispensable", tolerate=(Refused,))
+        return waiter.retry(read, f"{node_id} to be dispensable", tolerate=(Refused,))
     except TimedOut as exc:
         raise Refused(f"{exc}; nothing more was restarted. {NEXT}") from None
 

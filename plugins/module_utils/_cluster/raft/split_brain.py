@@ -10,6 +10,7 @@ import dataclasses
 import time
 import typing as t
 
+from ..._base.waiter import Waiter
 from ..._http.client import Settings
 from ..models import Node
 from ..session import POLL_INTERVAL_S, read_nodes
@@ -40,8 +41,8 @@ def _are_rivals(one: Node, other: Node) -> bool:
 def after_election(nodes: list[Node], settings: Settings) -> list[Node]:
     """Return the servers' status. While several claim to lead, ask those again for a few seconds."""
     uncached = dataclasses.replace(settings, recent=None)
-    deadline = time.monotonic() + STEP_DOWN_S
-    while rival_leaders(nodes) and time.monotonic() < deadline:
+    waiter = Waiter(STEP_DOWN_S)
+    while rival_leaders(nodes) and waiter.left():
         time.sleep(POLL_INTERVAL_S)
         urls = [node.url for node in rival_leaders(nodes)]
         current = dict(zip(urls, read_nodes(urls, uncached)))

@@ -76,11 +76,7 @@ class Keys:
 
 def find(cluster: Cluster, keys: Keys, waiter: Waiter) -> Standbys:
     """Return the unsealed standbys that a restore leaves with the old state."""
-
-    def attempt() -> Standbys:
-        return _find(cluster, keys, waiter)
-
-    return waiter.until(attempt, lambda _standbys: True, "the list of the standbys", (Unreachable, ApiError))
+    return waiter.retry(lambda: _find(cluster, keys, waiter), "the list of the standbys", (Unreachable, ApiError))
 
 
 def _find(cluster: Cluster, keys: Keys, waiter: Waiter) -> Standbys:
@@ -187,7 +183,7 @@ def _reseal(cluster: Cluster, url: str, keys: Keys, waiter: Waiter) -> str:
         refusal = str(exc)
 
     patience = Waiter(max(waiter.left(), UNSEAL_TIMEOUT_S))
-    node = patience.until(lambda: read_node(client), bool, f"{url} to respond", (Unreachable, ApiError))
+    node = patience.retry(lambda: read_node(client), f"{url} to respond", (Unreachable, ApiError))
     if not node.sealed:
         return f"it cannot be sealed: {refusal}"
     progress.record(f"sealed {url}")

@@ -7,16 +7,15 @@
 from __future__ import annotations
 
 import base64
-import contextlib
 import dataclasses
 import typing as t
 
 from ..._base import progress
-from ..._base.errors import ApiError, OutcomeUnknown, RaftError, Refused, TimedOut, Unreachable
+from ..._base.errors import ApiError, OutcomeUnknown, RaftError, Refused, Unreachable
 from ..._base.waiter import Waiter
 from ..._http.client import Client
 from ..models import Node
-from ..session import RAFT, check_not_removed, read_node, read_nodes, try_node
+from ..session import RAFT, check_not_removed, read_node, read_nodes, try_node, wait_for_node
 from ..workers import within
 from .key_sources import shares_in, token_in
 from .key_store import KeyStore
@@ -103,9 +102,7 @@ class Bootstrap:
 
         Raises Refused if continuing could lose or overwrite keys.
         """
-        self.waiter.until(
-            lambda: read_node(self.client), lambda node: True, f"{self.client.url} to respond", (Unreachable,)
-        )
+        wait_for_node(self.client, self.waiter)
         peers = [url.rstrip("/") for url in self.peers if url.rstrip("/") != self.client.url]
         self._read([self.client.url, *peers])
         self.kept = self.key_store.read()
@@ -130,17 +127,10 @@ class Bootstrap:
         """
 
         waiter = self.waiter if self.patient else Waiter(0.0)
-
-        def read() -> t.Sequence[Node]:
+        for _round in waiter.rounds():
             self.nodes = read_nodes(urls, within(self.client.settings, waiter))
-            return self.nodes
-
-        with contextlib.suppress(TimedOut):
-            waiter.until(
-                read,
-                lambda nodes: bool(self.initialized_url) or all(node.reachable or node.untrusted for node in nodes),
-                "all servers to answer",
-            )
+            if self.initialized_url or all(node.reachable or node.untrusted for node in self.nodes):
+                return
 
     @property
     def initialized_url(self) -> str:

@@ -23,6 +23,7 @@ import typing as t
 
 from ..._base import durable, ephemeral, secret_files
 from ..._base.errors import KeyStoreError
+from ..._base.waiter import Waiter
 from .key_sources import call, describe_missing, from_command, parsed, shares_in
 
 RESERVED_BYTES = 1 << 16  # bytes to reserve, far more than any response needs; padding with spaces keeps the JSON valid
@@ -342,24 +343,21 @@ class CommandKeyStore:
 
         If the executable cannot be opened, the run continues without a lock.
         """
-        deadline = time.monotonic() + COMMAND_LOCK_TIMEOUT_S
         try:
             self._lock = os.open(shutil.which(self._argv[0]) or self._argv[0], os.O_RDONLY | os.O_CLOEXEC)
         except OSError:
             return
-        while True:
+        for _round in Waiter(COMMAND_LOCK_TIMEOUT_S).rounds(0.1):
             try:
                 fcntl.flock(self._lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
                 return
             except BlockingIOError:
-                if time.monotonic() > deadline:
-                    raise KeyStoreError(
-                        f"{BUSY}, or another cluster, with the key store command {self._argv[0]}; run again when it "
-                        "has ended"
-                    ) from None
+                continue
             except OSError:
                 return
-            time.sleep(0.1)
+        raise KeyStoreError(
+            f"{BUSY}, or another cluster, with the key store command {self._argv[0]}; run again when it has ended"
+        )
 
 
 class NoKeyStore:

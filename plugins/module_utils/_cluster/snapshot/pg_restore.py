@@ -11,7 +11,7 @@ import dataclasses
 import typing as t
 
 from ..._base import progress
-from ..._base.errors import ApiError, RaftError, Refused, TimedOut, Unreachable
+from ..._base.errors import ApiError, RaftError, Refused, Unreachable
 from ..._base.products import OPENBAO, VAULT
 from ..._base.waiter import Waiter
 from ..._http.client import Client, Settings
@@ -172,12 +172,11 @@ class Restore:
     def finish(self) -> None:
         """Unseal the reachable servers that belong to a cluster, and wait until a leader serves requests."""
         urls = [node.url for node in self.nodes if node.reachable]
-        with contextlib.suppress(TimedOut):  # a server that started on an empty database keeps polling for data
-            Waiter(min(DATA_VISIBLE_TIMEOUT_S, self.waiter.left())).until(
-                lambda: read_nodes(urls, within(self.settings, self.waiter)),
-                lambda nodes: all(node.threshold for node in nodes),
-                "the data to be seen",
-            )
+        # A server that started on an empty database keeps polling for data.
+        self.waiter.at_most(DATA_VISIBLE_TIMEOUT_S).poll(
+            lambda: read_nodes(urls, within(self.settings, self.waiter)),
+            lambda nodes: all(node.threshold for node in nodes),
+        )
         nodes = read_nodes(urls, self.settings)
         urls = self.served = [node.url for node in nodes if node.threshold]
         for_each(urls, lambda url: unseal(Client(url, self.settings), self.shares, self.waiter))

@@ -439,11 +439,11 @@ class Restore:
 
         Raise RaftError if the restore does not reach some of them, which waiting cannot change.
         """
-        deadline = time.monotonic() + self._allowing_for_size(stalls.FOLLOWER_WAIT_S)
+        patience = Waiter(self._allowing_for_size(stalls.FOLLOWER_WAIT_S))
 
         def left_behind(url: str) -> Node | None:
             def is_decided(node: Node) -> bool:
-                return node.reachable and (node.sealed or self._has_other_id(node) or time.monotonic() > deadline)
+                return node.reachable and (node.sealed or self._has_other_id(node) or not patience.left())
 
             if self.sealing and not self.holdfast:
                 goal = f"{url} to receive the snapshot"
@@ -563,10 +563,7 @@ class Restore:
         Rejected keys are submitted again, because the server may still be loading the restored state. With `patient`,
         that continues until the module's timeout, and otherwise only briefly.
         """
-        seconds = self.waiter.left()
-        if not patient:
-            seconds = min(KEY_RELOAD_TIMEOUT_S, seconds)
-        retry_period = Waiter(seconds)
+        retry_period = self.waiter if patient else self.waiter.at_most(KEY_RELOAD_TIMEOUT_S)
 
         def attempt() -> bool:
             client = self._client(url)

@@ -19,6 +19,7 @@ import typing as t
 from ..._base import kv
 from ..._base.errors import ApiError, NotPossible, Unreachable
 from ..._base.products import HOLDFAST, VAULT
+from ..._base.waiter import Waiter
 from ..._cluster import plugin_catalog
 from ..._cluster.backup import record
 from ..._cluster.models import Node
@@ -155,11 +156,11 @@ class _Comparison:
 
     def _lasting_fault(self, read: Read) -> Fault | None:
         faults = self._compare(read)
-        deadline = time.monotonic() + MAX_LAG_S
+        waiter = Waiter(MAX_LAG_S)
         while faults:
             time.sleep(POLL_INTERVAL_S)
             faults = {key: fault for key, fault in self._compare(read).items() if key in faults}
-            if time.monotonic() >= deadline:
+            if not waiter.left():
                 break
         return next(iter(faults.values()), None)
 

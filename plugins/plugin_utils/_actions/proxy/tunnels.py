@@ -22,6 +22,7 @@ import time
 import typing as t
 
 from ....module_utils._base.errors import Unreachable
+from ....module_utils._base.waiter import Waiter
 from ....module_utils._http.proxy.ssh import Tunnel, terminate
 from ..._ansible.task_socket import socket_directory
 
@@ -57,11 +58,11 @@ class Tunnels:
         """
         tunnel = self._tunnel(host, short_path)
         error_file = self._file(host, "error")
-        deadline = time.monotonic() + (timeout if error_file.exists() else LOGIN_TIMEOUT_S)
+        waiter = Waiter(timeout if error_file.exists() else LOGIN_TIMEOUT_S)
         while not self._is_open(tunnel):
             if error := _recent_error(error_file):
                 raise Unreachable(error)
-            if time.monotonic() > deadline:
+            if not waiter.left():
                 raise Unreachable(f"{tunnel} cannot be opened (timed out)")
             with self._file(host, "lock").open("wb") as lock, contextlib.suppress(BlockingIOError):
                 fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)

@@ -16,13 +16,13 @@ import os
 import re
 import secrets
 import shutil
-import time
 import typing as t
 
 from ....module_utils._base.duration import unix_time
 from ....module_utils._base.errors import RaftError
 from ....module_utils._base.products import HOLDFAST
 from ....module_utils._base.results import NodeStatus
+from ....module_utils._base.waiter import Waiter
 from ....module_utils._cluster.seal.unseal import SHAMIR
 from ....module_utils._cluster.snapshot import conversion
 from ....module_utils._features.migrate import logins
@@ -447,11 +447,11 @@ class Migration:
 
     def _wait(self, plan: Plan, what: str, reached: t.Callable[[t.Iterable[NodeStatus]], bool]) -> None:
         """Wait until the status of a cluster's servers satisfies `reached`, or raise RaftError."""
-        deadline = time.monotonic() + plan.variables.number("holdfast_wait_timeout", 120)
-        while not reached(self._clusters.nodes(plan).values()):
-            if time.monotonic() > deadline:
-                raise RaftError(f"timed out waiting for the servers of the cluster {plan.name} {what}; see their logs")
-            time.sleep(POLL_INTERVAL_S)
+        waiter = Waiter(plan.variables.number("holdfast_wait_timeout", 120))
+        for _round in waiter.rounds(POLL_INTERVAL_S):
+            if reached(self._clusters.nodes(plan).values()):
+                return
+        raise RaftError(f"timed out waiting for the servers of the cluster {plan.name} {what}; see their logs")
 
 
 def describe_proof(proof: ModuleResult) -> list[str]:

@@ -6,11 +6,11 @@
 
 from __future__ import annotations
 
-import time
 import typing as t
 
 from ....module_utils._base.errors import RaftError
 from ....module_utils._base.results import Preflight
+from ....module_utils._base.waiter import Waiter
 from ....module_utils._cluster.models import VOTER
 from ....module_utils._cluster.raft.membership import AUTOPILOT_LAG_S
 from ....module_utils._features.status.evidence import Evidence
@@ -67,14 +67,13 @@ def _checked(plan: Plan, run_module: RunModule, roles: t.Mapping[str, str], outc
 
 def _lasting_obstacles(plan: Plan, run_module: RunModule) -> list[str]:
     """Return the obstacles that remain once autopilot has had time to catch up with an election."""
-    deadline = time.monotonic() + AUTOPILOT_LAG_S
-    while True:
+    for _round in Waiter(AUTOPILOT_LAG_S).rounds(POLL_INTERVAL_S):
         evidence = gather(plan, raft_info(run_module, read_metrics=False), plan.described())
         reasons = obstacles(evidence)
         may_pass = all(server.unsealed and server.member for server in evidence.servers)
-        if not reasons or not may_pass or time.monotonic() > deadline:
-            return reasons
-        time.sleep(POLL_INTERVAL_S)
+        if not reasons or not may_pass:
+            break
+    return reasons
 
 
 def obstacles(evidence: Evidence) -> list[str]:

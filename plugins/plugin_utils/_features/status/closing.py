@@ -10,6 +10,7 @@ import time
 import typing as t
 
 from ....module_utils._base.errors import RaftError
+from ....module_utils._base.waiter import Waiter
 from ....module_utils._cluster.models import Node
 from ....module_utils._cluster.raft.split_brain import rival_leaders
 from ....module_utils._features.status.availability import outage
@@ -56,9 +57,9 @@ def check_result(plan: Plan, run_module: RunModule, earlier: PlanResult) -> Modu
     if run.is_exempt:
         return {}
 
-    deadline = time.monotonic()
+    waiter = Waiter(0)
     if plan.registered(plan.play_hosts[0]).summary.get("timed_out_at", 0) < earlier["made"]:
-        deadline += plan.variables.number("holdfast_wait_timeout", 120)
+        waiter = Waiter(plan.variables.number("holdfast_wait_timeout", 120))
     sends_token = plan.playbook.closes_with_token
     if plan.old_group and plan.variables.flag("holdfast_back"):
         plan = old_plan(plan)
@@ -72,7 +73,7 @@ def check_result(plan: Plan, run_module: RunModule, earlier: PlanResult) -> Modu
         "status_timeout": STATUS_TIMEOUT_S,
     }
     while errors := verdict.find_errors(run, _read_state(plan, run_module, earlier, sends_token, options)):
-        if options["status_timeout"] is None and time.monotonic() >= deadline:
+        if options["status_timeout"] is None and not waiter.left():
             raise timeout_error(plan.name, errors, changes)
         options["status_timeout"] = None
         time.sleep(POLL_INTERVAL_S)

@@ -19,6 +19,7 @@ from ansible.errors import AnsibleError
 
 from ....module_utils._base.products import HOLDFAST, KINDS, Product
 from ....module_utils._base.results import ClusterInfo
+from ....module_utils._base.waiter import Waiter
 from ....module_utils._features.status.availability import outage
 from ....module_utils._features.status.finding import Shell
 from ....module_utils._features.status.rules import diagnose
@@ -102,17 +103,15 @@ def _serving(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ClusterI
 
     If it never does, the closing check reports that. Raise RaftError if other work comes first, which needs a leader.
     """
-    deadline = time.monotonic() + plan.variables.number("holdfast_wait_timeout", 120)
-    while True:
+    waiter = Waiter(plan.variables.number("holdfast_wait_timeout", 120))
+    for _round in waiter.rounds(POLL_INTERVAL_S):
         info = read_cluster(plan, run_module, read_metrics=False)
         cause = "" if plan.check_mode else outage(gather(plan, info, earlier))
         if not cause:
             return info
-        if time.monotonic() > deadline:
-            if flag(plan.result.get("check_follows"), False):
-                return info
-            raise changes.timeout_error(plan.name, [cause], changes.of_run(plan, earlier))
-        time.sleep(POLL_INTERVAL_S)
+    if flag(plan.result.get("check_follows"), False):
+        return info
+    raise changes.timeout_error(plan.name, [cause], changes.of_run(plan, earlier))
 
 
 def _commands(plan: Plan, earlier: PlanResult) -> Shell:

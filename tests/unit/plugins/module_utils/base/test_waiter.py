@@ -63,3 +63,21 @@ def test_one_deadline_for_all_waits() -> None:
     with pytest.raises(TimedOut):
         waiter.until(lambda: 0, bool, "it again")
     assert waiter.until(lambda: 1, bool, "what is there already") == 1
+
+
+@pytest.mark.parametrize(("timeout", "times"), [(0, [0]), (4, [0, 2, 4]), (5, [0, 2, 4, 5])])
+def test_the_first_round_is_immediate_and_the_last_is_at_the_deadline(clock, timeout, times) -> None:
+    assert [clock.elapsed for _round in Waiter(timeout).rounds(2)] == times
+
+
+@pytest.mark.parametrize(("wanted", "result"), [(2, 2), (9, 5)])
+def test_poll_returns_the_wanted_or_the_last_value(clock, wanted, result) -> None:
+    clock.shortest_pause = 1
+    assert Waiter(5).poll(lambda: clock.elapsed, lambda now: now == wanted) == result
+
+
+@pytest.mark.parametrize(("seconds", "left"), [(1, 1), (4, 2)])
+def test_a_shorter_wait_keeps_the_deadline(clock, seconds, left) -> None:
+    waiter = Waiter(5)
+    clock.sleep(3)
+    assert waiter.at_most(seconds).left() == left

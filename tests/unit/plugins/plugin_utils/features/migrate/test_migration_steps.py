@@ -8,7 +8,6 @@ import functools
 import itertools
 import os
 import pathlib
-import types
 
 import pytest
 
@@ -40,11 +39,10 @@ FINDING = "db/static-roles/app:rotation_schedule"
 
 
 @pytest.fixture(autouse=True)
-def controller(monkeypatch):
-    """Install no converter, do not wait for the disk, and let a minute pass whenever a step looks at the clock."""
+def controller(monkeypatch, clock):
+    """Install no converter, do not wait for the disk, and let a minute pass whenever a step pauses."""
     monkeypatch.setattr(os, "fsync", lambda _file: None)
-    clock = types.SimpleNamespace(monotonic=itertools.count(step=60).__next__, sleep=lambda _seconds: None)
-    monkeypatch.setattr(migrate_stages, "time", clock)
+    clock.shortest_pause = 60
     monkeypatch.setattr(converter, "install", lambda _variables: "holdfast")
     # Each of the many runs would resolve the same paths again.
     monkeypatch.setattr(paths, "playbook_dir_variants", functools.cache(paths.playbook_dir_variants))
