@@ -22,6 +22,7 @@ from framework.waiting import until
 from ansible_collections.holdfast.raft.plugins.module_utils._base import secret_files
 from ansible_collections.holdfast.raft.plugins.module_utils._base.products import kind_of
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal import unseal
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.blob import decrypt_blob
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.key_sources import shares_in
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.rekey import KeyLocation
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.session import read_node
@@ -118,7 +119,7 @@ def test_the_static_seal_key_is_proven(program: str, tmp_path: pathlib.Path) -> 
 def test_the_root_key_is_replaced_on_request(program: str, tmp_path: pathlib.Path) -> None:
     def root_key() -> bytes | None:
         state = present_state(Client(server.url, Settings(token=server.token, user_urls=(server.url,))))
-        return metadata._decrypted(bytes.fromhex(server.seal_key.read_text()), state._values[metadata.ROOT_KEY])
+        return decrypt_blob(bytes.fromhex(server.seal_key.read_text()), state._values[metadata.ROOT_KEY])
 
     with started(program, "static", tmp_path) as server:
         before = root_key()

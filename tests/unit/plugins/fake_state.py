@@ -19,7 +19,7 @@ import typing as t
 
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot.metadata import multiply
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.shamir import multiply
 
 RANDOM = random.Random(0)
 NAMES = {

@@ -14,12 +14,14 @@ import base64
 import gzip
 import hashlib
 import json
-import traceback
 import typing as t
 
-from ..._base.errors import ArchiveError, MissingLibrary, Refused
+from ..._base import protobuf
+from ..._base.errors import ArchiveError, Refused
 from ..._base.products import HOLDFAST, OPENBAO, VAULT, Product
+from ..seal.blob import KEY_ID, KEY_INFO, decrypt_aes_gcm, decrypt_blob
 from ..seal.key_sources import share_bytes
+from ..seal.shamir import combine
 
 SEAL_CONFIG = b"core/seal-config"
 ROOT_KEY = b"core/hsm/barrier-unseal-keys"
@@ -31,11 +33,11 @@ KEYRING = b"core/keyring"
 LEADER_LOCK = b"core/lock"
 AUDIT_TABLES = (b"core/audit", b"core/local-audit")
 KEPT = (SEAL_CONFIG, ROOT_KEY, ORIGIN, RECOVERY_KEY, KEYRING, *AUDIT_TABLES)
-# Field numbers of a protobuf BlobInfo, and of the KeyInfo in it.
-CIPHERTEXT = 1
-IV = 2
-KEY_INFO = 5
-KEY_ID = 3
+# Field numbers of a record.
+KEY = 1
+VALUE = 2
+SEAL_WRAP = 3
+RECORD_TYPES = {KEY: bytes, VALUE: bytes, SEAL_WRAP: int}
 KEK_SIZE = 32
 MAX_RECORD = 64 << 20
 # Only Vault, and the first versions of OpenBao, keep a mount table in one record.
@@ -64,7 +66,7 @@ class SnapshotContents:
         data = self._rest + piece
         position = 0
         while True:
-            head = _varint(data, position)
+            head = protobuf.varint(data, position)
             if head is None:
                 break
             size, start = head
@@ -152,7 +154,7 @@ class SnapshotContents:
                 f"sent. {KEYS_ADVICE}"
             )
         parts = parts[: self.threshold]
-        if _decrypted(self._combined(parts), self._values[ROOT_KEY]) is None:
+        if decrypt_blob(self._combined(parts), self._values[ROOT_KEY]) is None:
             raise Refused(
                 f"the unseal keys given do not open {self.path}: it was saved from another cluster, or before a rekey; "
                 f"nothing was sent. {KEYS_ADVICE}"
@@ -168,11 +170,12 @@ class SnapshotContents:
     @property
     def seal_key_id(self) -> str:
         """Return the ID of the seal key that protects the root key."""
-        return _field(_field(self._values.get(ROOT_KEY, b""), KEY_INFO), KEY_ID).decode("utf-8", "replace")
+        key_info = protobuf.field(self._values.get(ROOT_KEY, b""), KEY_INFO)
+        return protobuf.field(key_info, KEY_ID).decode("utf-8", "replace")
 
     def opens_with_seal_key(self, seal_key: bytes) -> bool:
         """Return True if this static seal key decrypts the root key."""
-        return _decrypted(seal_key, self._values.get(ROOT_KEY, b"")) is not None
+        return decrypt_blob(seal_key, self._values.get(ROOT_KEY, b"")) is not None
 
     def accepts(self, shares: t.Sequence[str], seal_keys: t.Sequence[bytes]) -> bool | None:
         """Return whether `shares` are the snapshot's unseal keys or recovery keys, or None if that cannot be tested.
@@ -251,7 +254,7 @@ class SnapshotContents:
         """
         record = self._values[name]
         associated_data = name if record[4] == 2 else None
-        return _aes_gcm(key, record[5:], associated_data) or b""
+        return decrypt_aes_gcm(key, record[5:], associated_data) or b""
 
     def _recovery_key(self, seal_keys: t.Sequence[bytes]) -> bytes | None:
         return self._decrypt_with_any(RECOVERY_KEY, seal_keys)
@@ -259,7 +262,7 @@ class SnapshotContents:
     def _decrypt_with_any(self, name: bytes, keys: t.Sequence[bytes]) -> bytes | None:
         """Decrypt a record that the seal protects with the first key that fits, or return None."""
         for key in keys:
-            if plaintext := _decrypted(key, self._values.get(name, b"")):
+            if plaintext := decrypt_blob(key, self._values.get(name, b"")):
                 return plaintext
         return None
 
@@ -277,22 +280,15 @@ class SnapshotContents:
         has_short_key = data[start : start + 1] == b"\x0a" and data[start + 1] < 0x80
         if has_short_key and not data.startswith(self.folders, start + 2):
             return  # a short key in another folder, as nearly all are
-        key = value = b""
-        position = start
-        while position < stop:
-            tag, position = self._number(data, position, stop)
-            size, position = self._number(data, position, stop)
-            if tag == 0x18:  # seal_wrap, a varint
-                continue
-            if tag not in (0x0A, 0x12) or position + size > stop:
-                raise self._damaged()
-            if tag == 0x0A:
-                key = data[position : position + size]
-            elif self._keeps(key):
-                value = data[position : position + size]
-            position += size
+        try:
+            record = dict(protobuf.fields(data[start:stop]))
+        except ValueError:
+            raise self._damaged() from None
+        if any(RECORD_TYPES.get(number) is not type(value) for number, value in record.items()):
+            raise self._damaged()
+        key = record.get(KEY, b"")
         if key.startswith(self.folders):
-            self.entry(key, value)
+            self.entry(key, record.get(VALUE, b""))
 
     def _keeps(self, key: bytes) -> bool:
         return key in KEPT
@@ -305,12 +301,6 @@ class SnapshotContents:
         self._names.add(key)
         if value and self._keeps(key):
             self._values[key] = value
-
-    def _number(self, data: bytes, position: int, stop: int) -> tuple[int, int]:
-        decoded = _varint(data, position)
-        if decoded is None or decoded[1] > stop:
-            raise self._damaged()
-        return decoded
 
     def _damaged(self) -> ArchiveError:
         return ArchiveError(f"{self.path} is not a snapshot of a secret store: state.bin cannot be read")
@@ -348,7 +338,7 @@ def records(state: t.IO[bytes]) -> t.Iterator[tuple[bytes, bytes]]:
     length = b""
     while byte := state.read(1):
         length += byte
-        if head := _varint(length, 0):
+        if head := protobuf.varint(length, 0):
             yield length, state.read(head[0])
             length = b""
 
@@ -356,94 +346,3 @@ def records(state: t.IO[bytes]) -> t.Iterator[tuple[bytes, bytes]]:
 def _distinct_parts(shares: t.Sequence[str]) -> list[bytes]:
     """Decode key shares and drop repetitions. An invalid share becomes b""."""
     return list(dict.fromkeys(share_bytes(share) or b"" for share in shares))
-
-
-def combine(parts: t.Sequence[bytes]) -> bytes:
-    """Reconstruct a secret from Shamir shares, by interpolation at 0 over GF(2^8) with 0x11B.
-
-    The last byte of each share is its x coordinate. Shares that do not belong together give a wrong secret, not an
-    error.
-    """
-    secret = bytearray(len(parts[0]) - 1)
-    for part in parts:
-        weight = 1
-        for other in parts:
-            if other is not part:
-                weight = multiply(weight, multiply(other[-1], _inverse(other[-1] ^ part[-1])))
-        for index in range(len(secret)):
-            secret[index] ^= multiply(part[index], weight)
-    return bytes(secret)
-
-
-def multiply(a: int, b: int) -> int:
-    """Multiply two elements of GF(2^8)."""
-    product = 0
-    while b:
-        if b & 1:
-            product ^= a
-        a = a << 1 ^ (0x11B if a & 0x80 else 0)
-        b >>= 1
-    return product
-
-
-def _inverse(a: int) -> int:
-    """Return the inverse of `a` in GF(2^8), computed as a^254.
-
-    Returns 0 for 0, which occurs if two shares have the same x.
-    """
-    result = 1
-    for _round in range(7):
-        a = multiply(a, a)
-        result = multiply(result, a)
-    return result
-
-
-def _decrypted(key: bytes, blob: bytes) -> bytes | None:
-    """Decrypt a BlobInfo with AES-GCM.
-
-    Return None for a wrong key. The Shamir seal puts the IV before the ciphertext.
-    """
-    return _aes_gcm(key, _field(blob, IV) + _field(blob, CIPHERTEXT), None)
-
-
-def _aes_gcm(key: bytes, sealed: bytes, associated: bytes | None) -> bytes | None:
-    """Decrypt an IV and the ciphertext that follows it. Return None for a wrong key."""
-    try:
-        from cryptography.exceptions import InvalidTag  # pylint: disable=import-outside-toplevel
-        from cryptography.hazmat.primitives.ciphers.aead import AESGCM  # pylint: disable=import-outside-toplevel
-    except ImportError:
-        raise MissingLibrary("cryptography", traceback.format_exc()) from None
-    try:
-        return bytes(AESGCM(key).decrypt(sealed[:12], sealed[12:], associated))
-    except (InvalidTag, ValueError):
-        return None
-
-
-def _field(blob: bytes, wanted: int) -> bytes:
-    """Return the bytes of a protobuf field, or b"" if it is missing."""
-    position = 0
-    while position < len(blob):
-        tag = _varint(blob, position)
-        number = _varint(blob, tag[1]) if tag else None
-        if tag is None or number is None:
-            break
-        field_number, wire_type = divmod(tag[0], 8)
-        size, position = number
-        if wire_type == 2:
-            if field_number == wanted:
-                return blob[position : position + size]
-            position += size
-        elif wire_type != 0:
-            break
-    return b""
-
-
-def _varint(data: bytes, position: int) -> tuple[int, int] | None:
-    """Decode a varint. Return its value and the next position, or None if it is truncated."""
-    value = shift = 0
-    for index in range(position, min(position + 10, len(data))):
-        value |= (data[index] & 0x7F) << shift
-        if data[index] < 0x80:
-            return value, index + 1
-        shift += 7
-    return None

@@ -13,7 +13,8 @@ import os
 import struct
 import typing as t
 
-from .encoding import MALFORMED, fields, unpack
+from ..._base.protobuf import fields
+from .encoding import MALFORMED, unpack
 from .log import Peer, Position, RaftLog, Unreadable
 
 LOG = "raft/raft.db"

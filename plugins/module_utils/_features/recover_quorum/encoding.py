@@ -2,7 +2,7 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""Decoders for MessagePack and Protocol Buffers, because the hosts have no library for either."""
+"""A decoder for MessagePack, because the hosts have no library for it."""
 
 from __future__ import annotations
 
@@ -44,24 +44,11 @@ class _Reader:
         self._data = data
         self._offset = 0
 
-    @property
-    def finished(self) -> bool:
-        return self._offset == len(self._data)
-
     def take(self, size: int) -> bytes:
         if self._offset + size > len(self._data):
             raise ValueError("a value is cut short")
         self._offset += size
         return self._data[self._offset - size : self._offset]
-
-    def varint(self) -> int:
-        number = 0
-        for shift in range(0, 70, 7):
-            byte = self.take(1)[0]
-            number |= (byte & 0x7F) << shift
-            if byte < 0x80:
-                return number
-        raise ValueError("a number is too long")
 
     def packed(self) -> t.Any:
         first = self.take(1)[0]
@@ -87,14 +74,3 @@ def unpack(data: bytes) -> t.Any:
     Strings, floats and extensions stay bytes, because Go writes binary data as strings.
     """
     return _Reader(data).packed()
-
-
-def fields(data: bytes) -> t.Iterator[tuple[int, t.Any]]:
-    """Yield the number and value of each field of a Protocol Buffers message of integers and byte strings."""
-    reader = _Reader(data)
-    while not reader.finished:
-        number, wire_type = divmod(reader.varint(), 8)
-        if wire_type not in (0, 2):
-            raise ValueError("a field has an unknown type")
-        value = reader.varint()
-        yield number, reader.take(value) if wire_type == 2 else value

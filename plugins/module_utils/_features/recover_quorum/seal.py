@@ -12,16 +12,14 @@ import struct
 import time
 
 from ..._base.errors import NotPossible, RaftError
+from ..._base.protobuf import fields
+from ..._cluster.seal.blob import CIPHERTEXT, KEY_INFO, WRAPPED_KEY
 from ..._host.key_service import key_service
 from ..._host.settings import Settings
 from . import bolt
-from .encoding import MALFORMED, fields
+from .encoding import MALFORMED
 
 RETRY_DELAY_S = 0.5
-# The field numbers of a protobuf BlobInfo, and of the KeyInfo in it.
-CIPHERTEXT = 1
-KEY_INFO = 5
-WRAPPED_KEY = 5
 MULTI_SEAL = b"multiwrapvalue:"  # the beginning of a value that Vault Enterprise has encrypted with several seals
 
 

@@ -14,8 +14,8 @@ from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import TimedOut
 from ansible_collections.holdfast.raft.plugins.module_utils._base.products import HOLDFAST, OPENBAO, VAULT
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.audit import devices_in
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.shamir import combine
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot import audit, transfer
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot.metadata import combine
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_state import archive, record
 from ansible_collections.holdfast.raft.tests.unit.plugins.modules.test_raft_snapshot_compatibility import (
