@@ -193,18 +193,17 @@ def run(module: AnsibleModule) -> dict[str, object]:
 
 
 def main() -> None:
-    module = AnsibleModule(
-        argument_spec={
-            **module_base.connection(),
-            **module_base.authentication(namespaced=True),
-            "name": {"type": "str"},
-            "policy": {"type": "raw"},
-            "policies": {"type": "dict"},
-            "state": {"type": "str", "choices": ["present", "absent"], "default": "present"},
-        },
+    options: module_base.Spec = {
+        **module_base.authentication(namespaced=True),
+        "name": {"type": "str"},
+        "policy": {"type": "raw"},
+        "policies": {"type": "dict"},
+        "state": {"type": "str", "choices": ["present", "absent"], "default": "present"},
+    }
+    module = module_base.api_module(
+        options,
         required_one_of=[("name", "policies")],
         mutually_exclusive=[("name", "policies"), ("policy", "policies")],
-        supports_check_mode=True,
     )
     module_base.run(module, run, assumed={"written": []})
 

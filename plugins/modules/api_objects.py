@@ -208,29 +208,26 @@ def run(module: AnsibleModule) -> dict[str, t.Any]:
 
 
 def main() -> None:
-    module = QuietModule(
-        argument_spec={
-            **module_base.connection(),
-            **module_base.authentication(namespaced=True),
-            "objects": {
-                "type": "list",
-                "elements": "dict",
-                "required": True,
-                "options": {
-                    "path": {"type": "str", "required": True},
-                    "data": {"type": "dict"},
-                    "write_only": {"type": "dict"},  # Masking by value would show where else a password occurs.
-                    "state": {"type": "str", "choices": ["present", "absent"], "default": "present"},
-                },
+    options: module_base.Spec = {
+        **module_base.authentication(namespaced=True),
+        "objects": {
+            "type": "list",
+            "elements": "dict",
+            "required": True,
+            "options": {
+                "path": {"type": "str", "required": True},
+                "data": {"type": "dict"},
+                "write_only": {"type": "dict"},  # Masking by value would show where else a password occurs.
+                "state": {"type": "str", "choices": ["present", "absent"], "default": "present"},
             },
-            "prune": {"type": "list", "elements": "str", "default": []},
-            "resend": {"type": "list", "elements": "str", "default": []},
-            "resend_write_only": {"type": "bool", "default": False},
-            "allow_unmount": {"type": "bool", "default": False},
-            "wait_timeout": {"type": "int", "default": 60},
         },
-        supports_check_mode=True,
-    )
+        "prune": {"type": "list", "elements": "str", "default": []},
+        "resend": {"type": "list", "elements": "str", "default": []},
+        "resend_write_only": {"type": "bool", "default": False},
+        "allow_unmount": {"type": "bool", "default": False},
+        "wait_timeout": {"type": "int", "default": 60},
+    }
+    module = module_base.api_module(options, QuietModule)
     module_base.run(module, run, assumed={"written": [], "deleted": []})
 
 

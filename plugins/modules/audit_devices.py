@@ -112,14 +112,10 @@ def run(module: AnsibleModule) -> dict[str, object]:
 
 
 def main() -> None:
-    module = AnsibleModule(
-        argument_spec={
-            **module_base.connection(),
-            **module_base.authentication(),
-            "devices": {"type": "list", "elements": "dict", "required": True, "options": SPEC},
-        },
-        supports_check_mode=True,
-    )
+    options: module_base.Spec = {
+        "devices": {"type": "list", "elements": "dict", "required": True, "options": SPEC},
+    }
+    module = module_base.api_module(options)
     module_base.run(module, run, assumed={"enabled": []})
 
 

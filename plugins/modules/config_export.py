@@ -132,9 +132,7 @@ def run(module: AnsibleModule) -> dict[str, t.Any]:
 
 def main() -> None:
     options = {"path": {"type": "path", "required": True}}
-    module = AnsibleModule(
-        argument_spec={**module_base.connection(), **module_base.authentication(), **options}, supports_check_mode=True
-    )
+    module = module_base.api_module(options)
     module_base.run(module, run)
 
 

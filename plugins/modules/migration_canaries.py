@@ -79,15 +79,11 @@ def run(module: AnsibleModule) -> dict[str, t.Any]:
 
 
 def main() -> None:
-    module = AnsibleModule(
-        argument_spec={
-            **module_base.connection(),
-            **module_base.authentication(),
-            "state": {"type": "str", "choices": ["present", "absent"], "default": "present"},
-            "run_id": {"type": "str", "required": True},
-        },
-        supports_check_mode=True,
-    )
+    options: module_base.Spec = {
+        "state": {"type": "str", "choices": ["present", "absent"], "default": "present"},
+        "run_id": {"type": "str", "required": True},
+    }
+    module = module_base.api_module(options)
     module_base.run(module, run)
 
 

@@ -200,26 +200,22 @@ def run(module: AnsibleModule) -> dict[str, t.Any]:
 
 
 def main() -> None:
-    module = AnsibleModule(
-        argument_spec={
-            **module_base.connection(),
-            **module_base.authentication(),
-            "to": {"type": "str", "required": True, "choices": list(PRODUCTS)},
-            "to_version": {"type": "str"},
-            "leave_behind": {"type": "list", "elements": "str", "default": []},
-            "settings": {"type": "bool", "default": True},
-            "known_secrets": {
-                "type": "dict",
-                "no_log": False,
-                "options": {
-                    "count": {"type": "int", "required": True},
-                    "large": {"type": "list", "elements": "str", "required": True},
-                },
+    options: module_base.Spec = {
+        "to": {"type": "str", "required": True, "choices": list(PRODUCTS)},
+        "to_version": {"type": "str"},
+        "leave_behind": {"type": "list", "elements": "str", "default": []},
+        "settings": {"type": "bool", "default": True},
+        "known_secrets": {
+            "type": "dict",
+            "no_log": False,
+            "options": {
+                "count": {"type": "int", "required": True},
+                "large": {"type": "list", "elements": "str", "required": True},
             },
-            "types": {"type": "dict"},
         },
-        supports_check_mode=True,
-    )
+        "types": {"type": "dict"},
+    }
+    module = module_base.api_module(options)
     module_base.run(module, run, assumed={"changed": False})
 
 

@@ -128,20 +128,16 @@ def run(module: AnsibleModule) -> dict[str, object]:
 
 
 def main() -> None:
-    module = AnsibleModule(
-        argument_spec={
-            **module_base.connection(),
-            **module_base.authentication(),
-            **module_base.shares(),
-            **conversion.SPEC,
-            "path": {"type": "path", "required": True},
-            "dest": {"type": "path"},
-            "to": {"type": "str", "choices": list(TARGETS), "required": True},
-            "to_version": {"type": "str"},
-            "run_id": {"type": "str"},
-        },
-        supports_check_mode=True,
-    )
+    options: module_base.Spec = {
+        **module_base.shares(),
+        **conversion.SPEC,
+        "path": {"type": "path", "required": True},
+        "dest": {"type": "path"},
+        "to": {"type": "str", "choices": list(TARGETS), "required": True},
+        "to_version": {"type": "str"},
+        "run_id": {"type": "str"},
+    }
+    module = module_base.api_module(options)
     module_base.run(module, run)
 
 

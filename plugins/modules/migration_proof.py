@@ -259,18 +259,14 @@ def run(module: AnsibleModule) -> dict[str, t.Any]:
 
 
 def main() -> None:
-    module = AnsibleModule(
-        argument_spec={
-            **module_base.connection(),
-            **module_base.authentication(),
-            "state": {"type": "str", "required": True, "choices": ["recorded", "compared"]},
-            "path": {"type": "path", "required": True},
-            "run_id": {"type": "str", "required": True},
-            "report": {"type": "dict"},
-            "hash_key": {"type": "str", "no_log": True},
-        },
-        supports_check_mode=True,
-    )
+    options: module_base.Spec = {
+        "state": {"type": "str", "required": True, "choices": ["recorded", "compared"]},
+        "path": {"type": "path", "required": True},
+        "run_id": {"type": "str", "required": True},
+        "report": {"type": "dict"},
+        "hash_key": {"type": "str", "no_log": True},
+    }
+    module = module_base.api_module(options)
     module_base.run(module, run)
 
 

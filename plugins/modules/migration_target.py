@@ -130,17 +130,13 @@ def run(module: AnsibleModule) -> dict[str, object]:
 
 
 def main() -> None:
-    module = AnsibleModule(
-        argument_spec={
-            **module_base.connection(),
-            **module_base.authentication(),
-            "remove": {"type": "list", "elements": "str", "default": []},
-            "settings": {"type": "list", "elements": "dict", "default": []},
-            "revoke_jobs_of": {"type": "list", "elements": "str", "default": []},
-            "declare": {"type": "list", "elements": "str", "default": []},
-        },
-        supports_check_mode=True,
-    )
+    options: module_base.Spec = {
+        "remove": {"type": "list", "elements": "str", "default": []},
+        "settings": {"type": "list", "elements": "dict", "default": []},
+        "revoke_jobs_of": {"type": "list", "elements": "str", "default": []},
+        "declare": {"type": "list", "elements": "str", "default": []},
+    }
+    module = module_base.api_module(options)
     module_base.run(module, run)
 
 

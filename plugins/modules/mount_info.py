@@ -97,14 +97,10 @@ def run(module: AnsibleModule) -> dict[str, object]:
 
 
 def main() -> None:
-    module = AnsibleModule(
-        argument_spec={
-            **module_base.connection(),
-            **module_base.authentication(),
-            "optional": {"type": "bool", "default": False},
-        },
-        supports_check_mode=True,
-    )
+    options: module_base.Spec = {
+        "optional": {"type": "bool", "default": False},
+    }
+    module = module_base.api_module(options)
     module_base.run(module, run, assumed={"changed": False, "mounts": [], "notes": []})
 
 

@@ -160,17 +160,13 @@ def run(module: AnsibleModule) -> dict[str, object]:
 
 def main() -> None:
     durations = {name: {"type": "str"} for name in DURATIONS}
-    module = AnsibleModule(
-        argument_spec={
-            **module_base.connection(),
-            **module_base.authentication(),
-            **durations,
-            "cleanup_dead_servers": {"type": "bool"},
-            "min_quorum": {"type": "int"},
-            "max_trailing_logs": {"type": "int"},
-        },
-        supports_check_mode=True,
-    )
+    options: module_base.Spec = {
+        **durations,
+        "cleanup_dead_servers": {"type": "bool"},
+        "min_quorum": {"type": "int"},
+        "max_trailing_logs": {"type": "int"},
+    }
+    module = module_base.api_module(options)
     module_base.run(module, run, assumed={"configuration": {}})
 
 

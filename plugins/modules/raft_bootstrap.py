@@ -329,31 +329,28 @@ def _write_share_files(module: AnsibleModule, shares: list[str]) -> list[str]:
 
 
 def main() -> None:
-    module = AnsibleModule(
-        argument_spec={
-            **module_base.connection(many=False),
-            **module_base.authentication(),
-            **module_base.waiting(),
-            "peers": {"type": "list", "elements": "str", "default": []},
-            "secret_shares": {"type": "int", "default": 5, "no_log": False},
-            "secret_threshold": {"type": "int", "default": 3, "no_log": False},
-            "pgp_keys": {"type": "list", "elements": "str", "no_log": False},
-            "pgp_key_files": {"type": "list", "elements": "path", "no_log": False},
-            "share_dir": {"type": "path"},
-            "root_token_pgp_key": {"type": "str", "no_log": False},
-            "recovery_shares": {"type": "int", "default": 5},
-            "recovery_threshold": {"type": "int", "default": 3},
-            "recovery_pgp_keys": {"type": "list", "elements": "str", "no_log": False},
-            "shares_file": {"type": "path"},
-            "allow_ephemeral": {"type": "bool", "default": False},
-            "shares_command": {"type": "list", "elements": "str"},
-            "return_shares": {"type": "bool", "default": False},
-            "unseal": {"type": "bool", "default": False},
-            "ha_storage": {"type": "bool", "default": False},
-        },
-        mutually_exclusive=[("pgp_keys", "pgp_key_files")],
-        required_by={"share_dir": ["pgp_key_files"]},
-        supports_check_mode=True,
+    options: module_base.Spec = {
+        **module_base.connection(many=False),
+        **module_base.waiting(),
+        "peers": {"type": "list", "elements": "str", "default": []},
+        "secret_shares": {"type": "int", "default": 5, "no_log": False},
+        "secret_threshold": {"type": "int", "default": 3, "no_log": False},
+        "pgp_keys": {"type": "list", "elements": "str", "no_log": False},
+        "pgp_key_files": {"type": "list", "elements": "path", "no_log": False},
+        "share_dir": {"type": "path"},
+        "root_token_pgp_key": {"type": "str", "no_log": False},
+        "recovery_shares": {"type": "int", "default": 5},
+        "recovery_threshold": {"type": "int", "default": 3},
+        "recovery_pgp_keys": {"type": "list", "elements": "str", "no_log": False},
+        "shares_file": {"type": "path"},
+        "allow_ephemeral": {"type": "bool", "default": False},
+        "shares_command": {"type": "list", "elements": "str"},
+        "return_shares": {"type": "bool", "default": False},
+        "unseal": {"type": "bool", "default": False},
+        "ha_storage": {"type": "bool", "default": False},
+    }
+    module = module_base.api_module(
+        options, mutually_exclusive=[("pgp_keys", "pgp_key_files")], required_by={"share_dir": ["pgp_key_files"]}
     )
     destinations = [name for name in ("shares_file", "shares_command", "return_shares") if module.params[name]]
     if len(destinations) != 1:

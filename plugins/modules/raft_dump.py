@@ -304,23 +304,20 @@ def run(module: AnsibleModule) -> dict[str, object]:
 
 
 def main() -> None:
-    module = AnsibleModule(
-        argument_spec={
-            **module_base.connection(),
-            "url": {**module_base.connection()["url"], "required": False},
-            **module_base.authentication(),
-            **module_base.shares(),
-            "path": {"type": "path"},
-            "state": {"type": "str", "choices": ["saved", "restored", "absent"], "default": "saved"},
-            "connection_url": {"type": "str", "no_log": True},
-            "table": {"type": "str", "default": "openbao_kv_store"},
-            "force": {"type": "bool", "default": False},
-            "backup_dir": {"type": "path"},
-            "allow_ephemeral": {"type": "bool", "default": False},
-            "wait_timeout": {"type": "int", "default": 300},
-        },
-        required_if=[("state", "saved", ["path"]), ("state", "restored", ["path", "url"])],
-        supports_check_mode=True,
+    options: module_base.Spec = {
+        "url": {**module_base.connection()["url"], "required": False},
+        **module_base.shares(),
+        "path": {"type": "path"},
+        "state": {"type": "str", "choices": ["saved", "restored", "absent"], "default": "saved"},
+        "connection_url": {"type": "str", "no_log": True},
+        "table": {"type": "str", "default": "openbao_kv_store"},
+        "force": {"type": "bool", "default": False},
+        "backup_dir": {"type": "path"},
+        "allow_ephemeral": {"type": "bool", "default": False},
+        "wait_timeout": {"type": "int", "default": 300},
+    }
+    module = module_base.api_module(
+        options, required_if=[("state", "saved", ["path"]), ("state", "restored", ["path", "url"])]
     )
     module_base.run(module, run)
 

@@ -149,19 +149,15 @@ def gate(module: AnsibleModule) -> dict[str, object]:
 
 
 def main() -> None:
-    module = AnsibleModule(
-        argument_spec={
-            **module_base.connection(),
-            **module_base.authentication(),
-            **module_base.waiting(),
-            "node_id": {"type": "str", "required": True},
-            "members": {"type": "dict", "required": True},
-            "state": {"type": "str", "choices": ["dispensable", "serving"], "required": True},
-            "cluster_addr": {"type": "str"},
-            "leave_sealed": {"type": "bool", "default": False},
-        },
-        supports_check_mode=True,
-    )
+    options: module_base.Spec = {
+        **module_base.waiting(),
+        "node_id": {"type": "str", "required": True},
+        "members": {"type": "dict", "required": True},
+        "state": {"type": "str", "choices": ["dispensable", "serving"], "required": True},
+        "cluster_addr": {"type": "str"},
+        "leave_sealed": {"type": "bool", "default": False},
+    }
+    module = module_base.api_module(options)
     module_base.run(module, gate)
 
 

@@ -308,19 +308,15 @@ def _token_hint(module: AnsibleModule, token: str | None) -> str:
 
 
 def main() -> None:
-    module = AnsibleModule(
-        argument_spec={
-            **module_base.connection(),
-            **module_base.authentication(),
-            **stored_keys.options(),
-            "probe": {"type": "bool", "default": True},
-            "nodes_only": {"type": "bool", "default": False},
-            "read_metrics": {"type": "bool", "default": True},
-            "read_snapshot": {"type": "bool", "default": False},
-            "status_timeout": {"type": "float"},
-        },
-        supports_check_mode=True,
-    )
+    options: module_base.Spec = {
+        **stored_keys.options(),
+        "probe": {"type": "bool", "default": True},
+        "nodes_only": {"type": "bool", "default": False},
+        "read_metrics": {"type": "bool", "default": True},
+        "read_snapshot": {"type": "bool", "default": False},
+        "status_timeout": {"type": "float"},
+    }
+    module = module_base.api_module(options)
     module_base.run(module, nodes_only if module.params["nodes_only"] else info)
 
 

@@ -385,33 +385,29 @@ def _perform(module: AnsibleModule, job: join.Join, before: dict[str, object]) -
 def main() -> None:
     file_options = {f"{name}_file": {"type": "path", "no_log": False} for name in join.PEM}
     text_or_file = [(name, f"{name}_file") for name in join.PEM]
-    module = JoinModule(
-        argument_spec={
-            **module_base.connection(many=False),
-            **module_base.authentication(),
-            **module_base.shares(),
-            **module_base.waiting(),
-            **file_options,
-            "node_id": {"type": "str", "required": True},
-            "cluster_url": {"type": "list", "elements": "str"},
-            "leader_api_addr": {"type": "str"},
-            "auto_join": {"type": "str"},
-            "auto_join_scheme": {"type": "str", "choices": ["http", "https"]},
-            "auto_join_port": {"type": "int"},
-            "leader_ca_cert": {"type": "str"},
-            "leader_client_cert": {"type": "str"},
-            "leader_client_key": {"type": "str", "no_log": True},
-            "leader_tls_servername": {"type": "str"},
-            "retry": {"type": "bool", "default": False},
-            "log_command": {"type": "str"},
-            "non_voter": {"type": "bool", "default": False},
-            "keep_role": {"type": "bool", "default": False},
-            "wait_for": {"type": "str", "choices": ["member", "role"], "default": "role"},
-            "replace": {"type": "bool", "default": False},
-        },
-        mutually_exclusive=text_or_file,
-        supports_check_mode=True,
-    )
+    options: module_base.Spec = {
+        **module_base.connection(many=False),
+        **module_base.shares(),
+        **module_base.waiting(),
+        **file_options,
+        "node_id": {"type": "str", "required": True},
+        "cluster_url": {"type": "list", "elements": "str"},
+        "leader_api_addr": {"type": "str"},
+        "auto_join": {"type": "str"},
+        "auto_join_scheme": {"type": "str", "choices": ["http", "https"]},
+        "auto_join_port": {"type": "int"},
+        "leader_ca_cert": {"type": "str"},
+        "leader_client_cert": {"type": "str"},
+        "leader_client_key": {"type": "str", "no_log": True},
+        "leader_tls_servername": {"type": "str"},
+        "retry": {"type": "bool", "default": False},
+        "log_command": {"type": "str"},
+        "non_voter": {"type": "bool", "default": False},
+        "keep_role": {"type": "bool", "default": False},
+        "wait_for": {"type": "str", "choices": ["member", "role"], "default": "role"},
+        "replace": {"type": "bool", "default": False},
+    }
+    module = module_base.api_module(options, JoinModule, mutually_exclusive=text_or_file)
     module_base.run(module, run)
 
 

@@ -113,14 +113,7 @@ def run(module: AnsibleModule) -> dict[str, object]:
 
 
 def main() -> None:
-    module = AnsibleModule(
-        argument_spec={
-            **module_base.connection(),
-            **module_base.authentication(),
-            **stored_keys.options(),
-        },
-        supports_check_mode=True,
-    )
+    module = module_base.api_module(stored_keys.options())
     module_base.run(module, run, assumed={"changed": False})
 
 

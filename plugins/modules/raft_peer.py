@@ -204,20 +204,16 @@ def run(module: AnsibleModule) -> dict[str, object]:
 
 
 def main() -> None:
-    module = AnsibleModule(
-        argument_spec={
-            **module_base.connection(),
-            **module_base.authentication(),
-            **module_base.waiting(),
-            "node_ids": {"type": "list", "elements": "str", "required": True, "aliases": ["node_id"]},
-            "state": {"type": "str", "choices": ["present", "absent"], "default": "present"},
-            "role": {"type": "str", "choices": ["voter", "non_voter"], "default": "voter"},
-            "non_voters": {"type": "list", "elements": "str", "default": []},
-            "dr_operation_token": {"type": "str", "no_log": True},
-            "force": {"type": "bool", "default": False},
-        },
-        supports_check_mode=True,
-    )
+    options: module_base.Spec = {
+        **module_base.waiting(),
+        "node_ids": {"type": "list", "elements": "str", "required": True, "aliases": ["node_id"]},
+        "state": {"type": "str", "choices": ["present", "absent"], "default": "present"},
+        "role": {"type": "str", "choices": ["voter", "non_voter"], "default": "voter"},
+        "non_voters": {"type": "list", "elements": "str", "default": []},
+        "dr_operation_token": {"type": "str", "no_log": True},
+        "force": {"type": "bool", "default": False},
+    }
+    module = module_base.api_module(options)
     module_base.run(module, run, assumed={"steps": [], "members": {}, "leader": ""})
 
 

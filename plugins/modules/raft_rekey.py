@@ -189,25 +189,20 @@ def run(module: AnsibleModule) -> dict[str, object]:
 
 
 def main() -> None:
-    module = AnsibleModule(
-        argument_spec={
-            **module_base.connection(),
-            **module_base.authentication(),
-            "shares_file": {"type": "path", "no_log": False},
-            "shares_command": {"type": "list", "elements": "str", "no_log": False},
-            "backup_dir": {"type": "path", "required": True},
-            "key_dirs": {"type": "list", "elements": "path", "default": [], "no_log": False},
-            "secret_shares": {"type": "int", "no_log": False},
-            "secret_threshold": {"type": "int", "no_log": False},
-            "pgp_key_files": {"type": "list", "elements": "path", "no_log": False},
-            "share_dir": {"type": "path"},
-            "allow_ephemeral": {"type": "bool", "default": False},
-            "rotate_root_key": {"type": "bool", "default": False, "no_log": False},
-            "force": {"type": "bool", "default": False},
-        },
-        required_by={"share_dir": ["pgp_key_files"]},
-        supports_check_mode=True,
-    )
+    options: module_base.Spec = {
+        "shares_file": {"type": "path", "no_log": False},
+        "shares_command": {"type": "list", "elements": "str", "no_log": False},
+        "backup_dir": {"type": "path", "required": True},
+        "key_dirs": {"type": "list", "elements": "path", "default": [], "no_log": False},
+        "secret_shares": {"type": "int", "no_log": False},
+        "secret_threshold": {"type": "int", "no_log": False},
+        "pgp_key_files": {"type": "list", "elements": "path", "no_log": False},
+        "share_dir": {"type": "path"},
+        "allow_ephemeral": {"type": "bool", "default": False},
+        "rotate_root_key": {"type": "bool", "default": False, "no_log": False},
+        "force": {"type": "bool", "default": False},
+    }
+    module = module_base.api_module(options, required_by={"share_dir": ["pgp_key_files"]})
     if bool(module.params["shares_file"]) == bool(module.params["shares_command"]):
         module.fail_json(
             msg="set either shares_file or shares_command: the new shares take the place of the old ones there"

@@ -267,9 +267,7 @@ def _seal(client: Client) -> RaftError | None:
 
 
 def main() -> None:
-    module = AnsibleModule(
-        argument_spec={**module_base.connection(), **module_base.authentication()}, supports_check_mode=True
-    )
+    module = module_base.api_module(options={})
     module_base.run(module, seal, assumed={"sealed": []})
 
 

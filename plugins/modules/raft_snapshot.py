@@ -704,29 +704,26 @@ def run(module: AnsibleModule) -> dict[str, object]:
 def main() -> None:
     connection = module_base.connection()
     connection["url"]["required"] = False  # checking a file needs no server
-    module = AnsibleModule(
-        argument_spec={
-            **connection,
-            **module_base.authentication(),
-            **module_base.shares(),
-            **module_base.waiting(300),
-            "path": {"type": "path", "required": True},
-            "state": {"type": "str", "choices": ["saved", "restored", "checked"], "default": "saved"},
-            "force": {"type": "bool", "default": False},
-            "leave_sealed": {"type": "bool", "default": False},
-            "take_over": {"type": "bool", "default": False},
-            "backup": {"type": "bool", "default": True},
-            "backup_dir": {"type": "path"},
-            "convert": {"type": "bool", "default": False},
-            **conversion.SPEC,
-            "audit_devices": {"type": "json", "no_log": True},
-            "cluster_shares_file": {"type": "path"},
-            "reseal_standbys": {"type": "bool", "default": True},
-            "key_dirs": {"type": "list", "elements": "path", "default": [], "no_log": False},
-            "allow_ephemeral": {"type": "bool", "default": False},
-        },
-        supports_check_mode=True,
-    )
+    options: module_base.Spec = {
+        **connection,
+        **module_base.shares(),
+        **module_base.waiting(300),
+        "path": {"type": "path", "required": True},
+        "state": {"type": "str", "choices": ["saved", "restored", "checked"], "default": "saved"},
+        "force": {"type": "bool", "default": False},
+        "leave_sealed": {"type": "bool", "default": False},
+        "take_over": {"type": "bool", "default": False},
+        "backup": {"type": "bool", "default": True},
+        "backup_dir": {"type": "path"},
+        "convert": {"type": "bool", "default": False},
+        **conversion.SPEC,
+        "audit_devices": {"type": "json", "no_log": True},
+        "cluster_shares_file": {"type": "path"},
+        "reseal_standbys": {"type": "bool", "default": True},
+        "key_dirs": {"type": "list", "elements": "path", "default": [], "no_log": False},
+        "allow_ephemeral": {"type": "bool", "default": False},
+    }
+    module = module_base.api_module(options)
     if module.params["state"] == "saved":
         assumed = forecasting.predict(module, files=[module.params["path"]])
     else:

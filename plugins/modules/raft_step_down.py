@@ -72,15 +72,11 @@ def run(module: AnsibleModule) -> dict[str, object]:
 
 
 def main() -> None:
-    module = AnsibleModule(
-        argument_spec={
-            **module_base.connection(),
-            **module_base.authentication(),
-            **module_base.waiting(),
-            "node_ids": {"type": "list", "elements": "str", "required": True},
-        },
-        supports_check_mode=True,
-    )
+    options: module_base.Spec = {
+        **module_base.waiting(),
+        "node_ids": {"type": "list", "elements": "str", "required": True},
+    }
+    module = module_base.api_module(options)
     module_base.run(module, run, assumed={"leader": ""})
 
 

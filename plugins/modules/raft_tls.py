@@ -132,15 +132,11 @@ def _finished(cluster: Cluster, module: AnsibleModule) -> t.Mapping[str, t.Any]:
 
 
 def main() -> None:
-    module = AnsibleModule(
-        argument_spec={
-            **module_base.connection(),
-            **module_base.authentication(),
-            **module_base.waiting(),
-            "older_than": {"type": "int", "default": 0},
-        },
-        supports_check_mode=True,
-    )
+    options: module_base.Spec = {
+        **module_base.waiting(),
+        "older_than": {"type": "int", "default": 0},
+    }
+    module = module_base.api_module(options)
     module_base.run(module, rotate, assumed={"authorities": []})
 
 

@@ -369,18 +369,14 @@ def run(module: AnsibleModule) -> dict[str, object]:
 
 
 def main() -> None:
-    module = AnsibleModule(
-        argument_spec={
-            **module_base.connection(),
-            **module_base.authentication(),
-            **module_base.shares(),
-            **module_base.waiting(),
-            "ignore": {"type": "list", "elements": "str", "choices": ["uninitialized", "unreachable"], "default": []},
-            "recovery_keys": {"type": "bool", "default": False, "no_log": False},
-            "partial": {"type": "bool", "default": False},
-        },
-        supports_check_mode=True,
-    )
+    options: module_base.Spec = {
+        **module_base.shares(),
+        **module_base.waiting(),
+        "ignore": {"type": "list", "elements": "str", "choices": ["uninitialized", "unreachable"], "default": []},
+        "recovery_keys": {"type": "bool", "default": False, "no_log": False},
+        "partial": {"type": "bool", "default": False},
+    }
+    module = module_base.api_module(options)
     module_base.run(module, run)
 
 

@@ -145,9 +145,7 @@ def finish(module: AnsibleModule) -> dict[str, object]:
 
 def main() -> None:
     options = {"accept_policies": {"type": "list", "elements": "str", "default": []}}
-    module = AnsibleModule(
-        argument_spec={**module_base.connection(), **module_base.authentication(), **options}, supports_check_mode=True
-    )
+    module = module_base.api_module(options)
     module_base.run(module, finish, assumed={"changed": False, "format": 0, "servers": {}})
 
 

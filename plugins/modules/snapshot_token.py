@@ -148,17 +148,12 @@ def run(module: AnsibleModule) -> dict[str, t.Any]:
 
 
 def main() -> None:
-    module = AnsibleModule(
-        argument_spec={
-            **module_base.connection(),
-            **module_base.authentication(),
-            "host": {"type": "str"},
-            "policy": {"type": "str"},
-            "state": {"type": "str", "choices": ["created", "checked"], "default": "created"},
-        },
-        required_if=[("state", "created", ("host", "policy"))],
-        supports_check_mode=True,
-    )
+    options: module_base.Spec = {
+        "host": {"type": "str"},
+        "policy": {"type": "str"},
+        "state": {"type": "str", "choices": ["created", "checked"], "default": "created"},
+    }
+    module = module_base.api_module(options, required_if=[("state", "created", ("host", "policy"))])
     module_base.run(module, run)
 
 

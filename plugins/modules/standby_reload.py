@@ -120,17 +120,13 @@ def run(module: AnsibleModule) -> dict[str, object]:
 
 
 def main() -> None:
-    module = AnsibleModule(
-        argument_spec={
-            **module_base.connection(),
-            **module_base.authentication(),
-            **module_base.shares(),
-            "seal_key_file": {"type": "path", "no_log": False},
-            "restarted": {"type": "str"},
-            "wait_timeout": {"type": "int", "default": 120},
-        },
-        supports_check_mode=True,
-    )
+    options: module_base.Spec = {
+        **module_base.shares(),
+        "seal_key_file": {"type": "path", "no_log": False},
+        "restarted": {"type": "str"},
+        "wait_timeout": {"type": "int", "default": 120},
+    }
+    module = module_base.api_module(options)
     module_base.run(module, run)
 
 

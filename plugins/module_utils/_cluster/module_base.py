@@ -146,6 +146,16 @@ def shares() -> Spec:
     }
 
 
+def api_module(options: Spec, module_class: type[AnsibleModule] = AnsibleModule, **rules: t.Any) -> AnsibleModule:
+    """Return a module with check mode, and with the connection and token options unless `options` replaces them.
+
+    `rules` are further arguments of AnsibleModule, such as `required_if`.
+    """
+    return module_class(
+        argument_spec={**connection(), **authentication(), **options}, supports_check_mode=True, **rules
+    )
+
+
 def settings_of(module: AnsibleModule, needs_token: bool = True, extra_urls: t.Iterable[str] = ()) -> Settings:
     """Build the connection settings from the module's options, and mask the token in the module's output.
 
