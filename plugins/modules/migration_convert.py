@@ -101,8 +101,8 @@ from ansible.module_utils.basic import AnsibleModule
 from ..module_utils._base import progress
 from ..module_utils._base.products import KINDS
 from ..module_utils._cluster import module_base
-from ..module_utils._cluster.snapshot import archive, conversion
-from ..module_utils._cluster.snapshot.metadata import SnapshotContents
+from ..module_utils._cluster.snapshot import conversion
+from ..module_utils._cluster.snapshot.metadata import read_snapshot
 from ..module_utils._features.migrate.canaries import canary_token
 
 TARGETS = {kind.word: kind for kind in KINDS.values()}
@@ -111,9 +111,7 @@ TARGETS = {kind.word: kind for kind in KINDS.values()}
 def run(module: AnsibleModule) -> dict[str, object]:
     params = module.params
     token = module_base.settings_of(module).token
-    contents = SnapshotContents(params["path"])
-    archive.check(params["path"], contents.feed)
-    contents.finish()
+    contents = read_snapshot(params["path"], params["path"]).contents
     canary = None
     if token and params["run_id"]:
         canary = canary_token(token, params["run_id"])

@@ -165,11 +165,11 @@ from ..module_utils._base.errors import ArchiveError, KeyStoreError, RaftError, 
 from ..module_utils._cluster import module_base
 from ..module_utils._cluster import token as api_token
 from ..module_utils._cluster.session import Cluster
-from ..module_utils._cluster.snapshot import overwriting, transfer
+from ..module_utils._cluster.snapshot import overwriting
 from ..module_utils._cluster.snapshot.metadata import SnapshotContents
 from ..module_utils._cluster.snapshot.pg_restore import Restore
 from ..module_utils._cluster.snapshot.postgres import Database, Dump
-from ..module_utils._cluster.snapshot.saving import publish, temporary_file_for
+from ..module_utils._cluster.snapshot.saving import check_writable, publish, temporary_file_for
 
 
 def as_dict(dump: Dump | None) -> dict[str, object]:
@@ -190,7 +190,7 @@ def saved(module: AnsibleModule, database: Database) -> dict[str, object]:
     if database.tables() is None:
         raise RaftError(f"the database has no table {database.table}: there is nothing to save")
     if module.check_mode:
-        transfer.writable(os.path.dirname(os.path.abspath(path)))
+        check_writable(os.path.dirname(os.path.abspath(path)))
         if old is None and not module.params["force"]:
             overwriting.predict_move(path)
         return {"changed": True, "diff": {"before": as_dict(old), "after": {"sha256": "that of the database"}}}
@@ -227,7 +227,7 @@ def restored(module: AnsibleModule, database: Database) -> dict[str, object]:
         )
     directory = params["backup_dir"] or os.path.dirname(os.path.abspath(params["path"]))
     ephemeral.check(directory, params["allow_ephemeral"])
-    transfer.writable(directory)
+    check_writable(directory)
     job.keep_present(directory, keep=False)
     if job.claimed and len(job.silent) == len(job.nodes):
         raise Unreachable(

@@ -356,79 +356,75 @@ foreign:
   sample: false
 """
 
-import contextlib
 import dataclasses
 import json
 import os
-import tempfile
 import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
 from ..module_utils._base import ephemeral, progress
-from ..module_utils._base.errors import ArchiveError, RaftError, Refused, TimedOut
+from ..module_utils._base.errors import ArchiveError, Refused
 from ..module_utils._base.products import OPENBAO, Product
 from ..module_utils._cluster import audit, forecasting, module_base
 from ..module_utils._cluster import token as api_token
 from ..module_utils._cluster.raft import standbys
 from ..module_utils._cluster.seal.key_sources import seal_key_from_file, share_bytes
-from ..module_utils._cluster.session import Cluster, authorised, try_node
-from ..module_utils._cluster.snapshot import archive as snapshot_archive
-from ..module_utils._cluster.snapshot import compatibility, conversion, overwriting, stalls, transfer
-from ..module_utils._cluster.snapshot.metadata import SnapshotContents
+from ..module_utils._cluster.session import Cluster, authorised, product_of
+from ..module_utils._cluster.snapshot import compatibility, conversion, overwriting, saving
+from ..module_utils._cluster.snapshot.archive import Archive, as_saved
+from ..module_utils._cluster.snapshot.completion import Completion
+from ..module_utils._cluster.snapshot.keys import StoredKeys
+from ..module_utils._cluster.snapshot.losses import Losses
+from ..module_utils._cluster.snapshot.metadata import Snapshot, read_snapshot
+from ..module_utils._cluster.snapshot.restore import Restore
 from ..module_utils._http.client import Client
 
-
-def as_dict(archive: snapshot_archive.Archive | None) -> dict[str, object]:
-    if archive is None:
-        return {}
-    return {**dataclasses.asdict(archive), "servers": list(archive.servers)}
+# What a restore undoes, and the standbys that keep the old state.
+Effects = t.Tuple[Losses, standbys.Standbys]
 
 
-def saved(module: AnsibleModule, cluster: Cluster) -> dict[str, object]:
+def run(module: AnsibleModule) -> dict[str, object]:
+    state = module.params["state"]
     path = module.params["path"]
+    if state == "saved":
+        return save(module, path)
+    if path in forecasting.Forecast.of(module).files and not os.path.lexists(path):
+        return _predict_without_file(module, path)
+    if state == "checked":
+        return check(module, path)
+    return restore(module, path)
+
+
+def save(module: AnsibleModule, path: str) -> dict[str, object]:
+    """Save the leader's state in a file."""
+    overwriting.check_target(path)
+    overwriting.check_credentials(path, module.params)
+    cluster = module_base.cluster_of(module)
+    compatibility.check_storage(cluster)
     ephemeral.check(path, module.params["allow_ephemeral"])
-    before = as_dict(transfer.described(path))
+
+    before = _describe(saving.described(path))
     if module.check_mode:
-        authorised(cluster.leader(), "read", "snapshot", certain=True)
-        diff = {"before": before, "after": {"state_sha256": "that of the leader"}}
-        prediction = {"changed": True, "diff": diff, **forecasting.predict(module, files=[path])}
-        directory = os.path.dirname(os.path.abspath(path))
-        if module.params["forecast"] is not None and not os.path.lexists(directory):
-            # The forecast does not cover the modules of other collections.
-            module.warn(f"{directory} does not exist. A real run fails unless an earlier task creates it")
-        else:
-            transfer.writable(directory)
-        if not before and not module.params["force"]:
-            overwriting.predict_move(path)
-        return prediction
-    changed, archive = transfer.save(cluster, path, module.params["force"])
+        return _predict_save(module, cluster, path, before)
+
+    changed, archive = saving.save(cluster, path, module.params["force"])
     if changed:
         progress.record(f"saved {path}")
     api_token.renew(cluster.leader(confirm=False))
-    return {"changed": changed, "diff": {"before": before, "after": as_dict(archive)}, **as_dict(archive)}
+
+    after = _describe(archive)
+    return {"changed": changed, "diff": {"before": before, "after": after}, **after}
 
 
-def read(path: str, file: str) -> tuple[snapshot_archive.Archive, SnapshotContents]:
-    """Verify a snapshot and return its metadata and contents. Raises ArchiveError if no server could restore it.
-
-    `path` is the name used in messages. `file` holds the same snapshot in the format that servers write.
-    """
-    contents = SnapshotContents(path)
-    try:
-        archive = snapshot_archive.check(file, contents.feed)
-    except ArchiveError as exc:
-        raise ArchiveError(str(exc).replace(file, path), **exc.details) from exc
-    contents.finish()
-    return archive, contents
-
-
-def checked(module: AnsibleModule, file: str) -> dict[str, object]:
-    path = module.params["path"]
+def check(module: AnsibleModule, path: str) -> dict[str, object]:
+    """Verify a snapshot and its keys, without a server."""
     if module.check_mode and not os.path.lexists(path):
         module_base.shares_of(module)
         return {"changed": False}
-    archive, contents = read(path, file)
+    with as_saved(path) as file:
+        _file, archive, contents = read_snapshot(path, file)
+
     if contents.seal_type == "shamir":
         contents.prove(module_base.shares_of(module))
     key_file = module.params["seal_key_file"]
@@ -438,7 +434,7 @@ def checked(module: AnsibleModule, file: str) -> dict[str, object]:
         )
     return {
         "changed": False,
-        **as_dict(archive),
+        **_describe(archive),
         "product": contents.product.name if contents.product else "",
         "seal_type": contents.seal_type,
         "secret_shares": contents.shares,
@@ -446,85 +442,65 @@ def checked(module: AnsibleModule, file: str) -> dict[str, object]:
     }
 
 
-def restored(module: AnsibleModule, cluster: Cluster, file: str) -> dict[str, object]:
-    """Restore the snapshot in `file`, or a converted copy if the cluster cannot read it."""
-    path = module.params["path"]
-    archive, contents = read(path, file)
-    leader = cluster.leader()
-    target = transfer.product_of(leader)
-    if target is None or not compatibility.needs_conversion(contents.product, target):
-        result = send(module, cluster, file, archive, contents, target)
-        return {**result, "conversion": [], "other_product": contents.product != target}
-    if not (module.params["convert"] or module.params["leave_behind"]):
-        refuse_conversion(module, leader, file, contents, target)
-
-    snapshot_dir = os.path.dirname(os.path.abspath(path))
-    parent_dir = snapshot_dir if os.access(snapshot_dir, os.W_OK) else None
-    with tempfile.TemporaryDirectory(prefix=".snapshot-", dir=parent_dir) as directory:
-        copy = os.path.join(directory, "converted.snap")
-        converter = conversion.Converter.of(module, contents, target, [cluster.settings.token])
-        report = converter.run(file, copy, try_node(leader).version)
-        refusal = conversion.refusal(report)
-        if refusal:
-            reasons = "; ".join([*conversion.describe(report), refusal])
-            raise Refused(f"{path} was not converted, and nothing was sent. {reasons}")
-        converted, contents = read(path, copy)
-        converted = dataclasses.replace(converted, made=archive.made)
-        result = send(module, cluster, copy, converted, contents, target)
-    return {**result, "conversion": conversion.describe(report), "other_product": True}
+def restore(module: AnsibleModule, path: str) -> dict[str, object]:
+    """Restore a snapshot, or a converted copy if the cluster cannot read it."""
+    if not os.path.isfile(path):
+        raise ArchiveError(
+            f"{path} does not exist (on the host where the module runs), or is not a file; nothing was restored"
+        )
+    cluster = module_base.cluster_of(module)
+    compatibility.check_storage(cluster)
+    with as_saved(path) as file:
+        original = read_snapshot(path, file)
+        leader = cluster.leader()
+        target = product_of(leader)
+        with conversion.if_needed(module, leader, original, target) as (snapshot, description):
+            result = _restore(module, cluster, snapshot, target)
+    return {**result, "conversion": description, "other_product": original.contents.product != target}
 
 
-def refuse_conversion(
-    module: AnsibleModule, leader: Client, file: str, contents: SnapshotContents, target: Product
-) -> None:
-    """Raise Refused for another product's snapshot.
-
-    The message says what a conversion would leave behind, and how to consent to it.
-    """
-    details = {}
-    try:
-        converter = conversion.Converter.of(module, contents, target, [leader.settings.token])
-        report = converter.run(file, target_version=try_node(leader).version)
-        lines = [*conversion.describe(report), conversion.refusal(report)]
-        preview = "; ".join(line for line in lines if line)
-    except RaftError as exc:
-        preview = f"unknown, because {exc}"
-        details = exc.details
-    try:
-        compatibility.check_product(contents, leader.url, target)
-    except Refused as exc:
-        consent = "Or convert it, with convert (in the playbook restore: holdfast_convert=true)"
-        raise Refused(f"{exc}. {consent}. The outcome of that: {preview}", **details) from None
+def _restore(module: AnsibleModule, cluster: Cluster, snapshot: Snapshot, target: Product | None) -> dict[str, object]:
+    """Restore a snapshot that the cluster can read."""
+    job = _prepare(module, cluster, snapshot)
+    leader = job.observe()
+    _check_safe(module, job, leader, snapshot.archive, target)
+    _check_permitted(module, leader)
+    if module.check_mode:
+        losses, stale = _predict_restore(module, job, leader, target)
+    else:
+        losses, stale = _perform_restore(module, job, leader, target)
+    return _report(module, job, snapshot.archive, losses, stale)
 
 
-def send(
-    module: AnsibleModule,
-    cluster: Cluster,
-    file: str,
-    archive: snapshot_archive.Archive,
-    contents: SnapshotContents,
-    target: Product | None,
-) -> dict[str, object]:
-    """Check and restore a snapshot that the cluster can read."""
+def _prepare(module: AnsibleModule, cluster: Cluster, snapshot: Snapshot) -> Restore:
+    """Build the restore from the module's options."""
     params = module.params
-    metadata = as_dict(archive)
-    job = transfer.Restore(
+    key_dirs = [*params["key_dirs"], _snapshot_dir(module)]
+    keys = StoredKeys(snapshot.contents, params["seal_key_file"] or "", key_dirs, params["cluster_shares_file"] or "")
+    return Restore(
         cluster=cluster,
         path=params["path"],
-        file=file,
-        contents=contents,
+        file=snapshot.file,
+        contents=snapshot.contents,
         force=params["force"],
         shares=module_base.shares_of(module),
+        keys=keys,
         waiter=module_base.waiter_of(module),
         leave_sealed=params["leave_sealed"],
         take_over=params["take_over"],
-        seal_key_file=params["seal_key_file"] or "",
-        key_dirs=params["key_dirs"],
     )
 
-    leader = job.observe()
+
+def _check_safe(module: AnsibleModule, job: Restore, leader: Client, archive: Archive, target: Product | None) -> None:
+    """Raise Refused unless the cluster, its audit devices and the token would work after the restore."""
+    params = module.params
     job.examine(leader)
-    check_audit_devices(module, job, target)
+    wanted_devices = None
+    if params["audit_devices"]:
+        wanted_devices = audit.devices_in(json.loads(params["audit_devices"]))
+    if target:
+        for warning in job.examine_audit(target, wanted_devices):
+            module.warn(warning)
     if job.unproven:
         module.warn(job.unproven)
     if not params["force"]:
@@ -536,127 +512,38 @@ def send(
             warning += ". It will come back with the old state in memory. Once it has caught up, restart it again"
         module.warn(warning)
 
-    authorise_and_back_up(module, job, leader)
-    losses = job.find_losses(leader, params["cluster_shares_file"] or "")
-    stale = predict_stale_standbys(module, job) if target == OPENBAO else {}
-    if module.check_mode:
-        for warning in losses.warnings:
-            module.warn(warning)
-    else:
-        perform(module, job, leader, losses.warnings)
-        if target == OPENBAO and params["wait"]:
-            stale = reseal_standbys(module, job)
-    if stale and params["reseal_standbys"]:
-        remedy = "restart and unseal them one at a time, for example with the playbook rolling_restart"
-        if job.takes_over_unsealed:
-            remedy = "restart the standbys and then the leader, without waiting for them to be healthy"
-        module.warn(
-            f"{standbys.EFFECT}. This task cannot do that for {standbys.describe(stale)}. After the restore, {remedy}"
-        )
-    diff = {"before": {"state": "that of the cluster"}, "after": metadata}
-    return {
-        "changed": True,
-        "diff": diff,
-        "undone_revocations": losses.revocations,
-        "stale_standbys": list(stale),
-        "foreign": job.foreign,
-        "retired_keys": job.revives_keys,
-        "backup_file": job.backup_file,
-        **metadata,
-    }
 
-
-def keys_for_standbys(module: AnsibleModule, job: transfer.Restore) -> standbys.Keys:
-    shares = job.shares or transfer.stored_shares(module.params["cluster_shares_file"] or "")
-    module_base.mask(module, filter(share_bytes, shares))
-    return standbys.Keys(job.contents, shares, job.static_keys())
-
-
-def predict_stale_standbys(module: AnsibleModule, job: transfer.Restore) -> standbys.Standbys:
-    """Return the standbys that this task would leave with the old state."""
-    if job.other_cluster and job.contents.seal_type == "shamir":
-        return {}  # The restore itself seals them.
-    obstacles = standbys.find(job.cluster, keys_for_standbys(module, job), job.waiter)
-    if job.takes_over_unsealed:
-        return dict.fromkeys(obstacles, standbys.TAKEOVER)
-    if not module.params["wait"] or not module.params["reseal_standbys"]:
-        return dict.fromkeys(obstacles, "wait or reseal_standbys is false")
-    return {name: obstacle for name, obstacle in obstacles.items() if obstacle}
-
-
-def reseal_standbys(module: AnsibleModule, job: transfer.Restore) -> standbys.Standbys:
-    """Make the standbys load the restored state, and return those that keep the old one."""
-    if job.sealing:
-        return {}
-    keys = keys_for_standbys(module, job)
-    with explaining_failures(job):
-        stale = standbys.find(job.cluster, keys, job.waiter)
-        if job.takes_over_unsealed:
-            return dict.fromkeys(stale, standbys.TAKEOVER)
-        if not module.params["reseal_standbys"]:
-            return stale
-        return standbys.reseal_all(job.cluster, stale, keys, job.waiter)
-
-
-def check_audit_devices(module: AnsibleModule, job: transfer.Restore, target: Product | None) -> None:
-    """Check that the cluster would work with the snapshot's audit devices."""
+def _check_permitted(module: AnsibleModule, leader: Client) -> None:
+    """Raise RaftError if the backup would be lost with an AWX job, or if the token may not restore."""
     params = module.params
-    wanted_devices = None
-    if params["audit_devices"]:
-        wanted_devices = audit.devices_in(json.loads(params["audit_devices"]))
-    if target:
-        for warning in job.examine_audit(target, wanted_devices, params["cluster_shares_file"] or ""):
-            module.warn(warning)
-
-
-def authorise_and_back_up(module: AnsibleModule, job: transfer.Restore, leader: Client) -> None:
-    """Check that the token may restore. With the option `backup`, then save the cluster's current state."""
-    params = module.params
-    directory = params["backup_dir"] or os.path.dirname(os.path.abspath(params["path"]))
     if params["backup"]:
         alternative = "set backup=false (in the playbook restore: holdfast_backup=false)"
-        ephemeral.check(directory, params["allow_ephemeral"], alternative)
-
+        ephemeral.check(_backup_dir(module), params["allow_ephemeral"], alternative)
     endpoints = ["snapshot"]
     if params["force"]:
         endpoints.append("snapshot-force")
     authorised(leader, "update", *endpoints, certain=module.check_mode)
 
-    if not params["backup"]:
-        return
-    if module.check_mode:
-        transfer.writable(directory)
-    else:
-        job.keep_present(leader, directory)
 
-
-@contextlib.contextmanager
-def explaining_failures(job: transfer.Restore) -> t.Iterator[None]:
-    """Add the backup of the previous state to an error, and whether the snapshot's keys have become valid."""
-    try:
-        yield
-    except RaftError as exc:
-        if job.opened:
-            exc.details["opened"] = True
-        advice = ""
-        if job.backup_file:
-            advice += f"; the state before the restore is in {job.backup_file}"
-        if job.audit_advice and isinstance(exc, (TimedOut, stalls.SealedLeader)):
-            advice += f". {job.audit_advice}"
-        if not advice:
-            raise
-        details = {**exc.details, "backup_file": job.backup_file}
-        raise RaftError(f"{exc}{advice}", **details) from exc
-
-
-def perform(module: AnsibleModule, job: transfer.Restore, leader: Client, losses: list[str]) -> None:
-    """Send the snapshot, warn of its `losses`, and wait for the restore."""
-    with explaining_failures(job):
+def _perform_restore(module: AnsibleModule, job: Restore, leader: Client, target: Product | None) -> Effects:
+    """Back up the present state, send the snapshot, and wait until the servers have it."""
+    if module.params["backup"]:
+        job.keep_present(leader, _backup_dir(module))
+    losses = job.find_losses(leader)
+    stale = _expected_stale_standbys(module, job, target)
+    with job.explaining_failures():
         job.send(leader)
-        for warning in losses:
+        for warning in losses.warnings:
             module.warn(warning)
         if module.params["wait"]:
-            job.finish(leader)
+            Completion(job).wait(leader)
+        _warn_of_changed_keys(module, job)
+        if module.params["wait"] and target == OPENBAO:
+            stale = _reseal_standbys(module, job)
+    return losses, stale
+
+
+def _warn_of_changed_keys(module: AnsibleModule, job: Restore) -> None:
     if job.revives_keys:
         module.warn(
             "the keys that a rekey had retired are valid again. To retire them, run the playbook rekey or the module "
@@ -673,32 +560,109 @@ def perform(module: AnsibleModule, job: transfer.Restore, leader: Client, losses
         )
 
 
-def run(module: AnsibleModule) -> dict[str, object]:
-    path = module.params["path"]
-    state = module.params["state"]
-    is_predicted = path in forecasting.Forecast.of(module).files and not os.path.lexists(path)
-    if is_predicted and state == "checked":
-        return {"changed": False, **forecasting.unchecked(module, "the snapshot", [path])}
-    if is_predicted and state == "restored":
-        authorised(module_base.cluster_of(module).leader(), "update", "snapshot", certain=True)
-        note = forecasting.unchecked(module, "the snapshot", [path])
-        return {"changed": True, "backup_file": "", "stale_standbys": [], **note}
-    if state == "checked":
-        with snapshot_archive.as_saved(path) as file:
-            return checked(module, file)
-    if state == "restored" and not os.path.isfile(path):
-        raise ArchiveError(
-            f"{path} does not exist (on the host where the module runs), or is not a file; nothing was restored"
+def _expected_stale_standbys(module: AnsibleModule, job: Restore, target: Product | None) -> standbys.Standbys:
+    """Return the standbys that this task would leave with the old state."""
+    seals_them = job.other_cluster and job.contents.seal_type == "shamir"
+    if target != OPENBAO or seals_them:
+        return {}
+    obstacles = standbys.find(job.cluster, _standby_keys(module, job), job.waiter)
+    if job.takes_over_unsealed:
+        return dict.fromkeys(obstacles, standbys.TAKEOVER)
+    if not module.params["wait"] or not module.params["reseal_standbys"]:
+        return dict.fromkeys(obstacles, "wait or reseal_standbys is false")
+    return {name: obstacle for name, obstacle in obstacles.items() if obstacle}
+
+
+def _reseal_standbys(module: AnsibleModule, job: Restore) -> standbys.Standbys:
+    """Make the standbys load the restored state, and return those that keep the old one."""
+    if job.sealing:
+        return {}
+    keys = _standby_keys(module, job)
+    stale = standbys.find(job.cluster, keys, job.waiter)
+    if job.takes_over_unsealed:
+        return dict.fromkeys(stale, standbys.TAKEOVER)
+    if not module.params["reseal_standbys"]:
+        return stale
+    return standbys.reseal_all(job.cluster, stale, keys, job.waiter)
+
+
+def _standby_keys(module: AnsibleModule, job: Restore) -> standbys.Keys:
+    shares = job.shares or job.keys.cluster_shares()
+    module_base.mask(module, filter(share_bytes, shares))
+    return standbys.Keys(job.contents, shares, job.keys.static_keys())
+
+
+def _report(
+    module: AnsibleModule, job: Restore, archive: Archive, losses: Losses, stale: standbys.Standbys
+) -> dict[str, object]:
+    """Return the result of a restore, and warn of standbys that keep the old state."""
+    if stale and module.params["reseal_standbys"]:
+        remedy = "restart and unseal them one at a time, for example with the playbook rolling_restart"
+        if job.takes_over_unsealed:
+            remedy = "restart the standbys and then the leader, without waiting for them to be healthy"
+        module.warn(
+            f"{standbys.EFFECT}. This task cannot do that for {standbys.describe(stale)}. After the restore, {remedy}"
         )
-    if state == "saved":
-        overwriting.check_target(path)
-        overwriting.check_credentials(path, module.params)
-    cluster = module_base.cluster_of(module)
-    transfer.check_storage(cluster)
-    if state == "saved":
-        return saved(module, cluster)
-    with snapshot_archive.as_saved(path) as file:
-        return restored(module, cluster, file)
+    after = _describe(archive)
+    return {
+        "changed": True,
+        "diff": {"before": {"state": "that of the cluster"}, "after": after},
+        "undone_revocations": losses.revocations,
+        "stale_standbys": list(stale),
+        "foreign": job.foreign,
+        "retired_keys": job.revives_keys,
+        "backup_file": job.backup_file,
+        **after,
+    }
+
+
+def _predict_save(module: AnsibleModule, cluster: Cluster, path: str, before: dict[str, object]) -> dict[str, object]:
+    """Return the result of `save` for check mode."""
+    authorised(cluster.leader(), "read", "snapshot", certain=True)
+    directory = _snapshot_dir(module)
+    if module.params["forecast"] is not None and not os.path.lexists(directory):
+        # The forecast does not cover the modules of other collections.
+        module.warn(f"{directory} does not exist. A real run fails unless an earlier task creates it")
+    else:
+        saving.check_writable(directory)
+    if not before and not module.params["force"]:
+        overwriting.predict_move(path)
+    diff = {"before": before, "after": {"state_sha256": "that of the leader"}}
+    return {"changed": True, "diff": diff, **forecasting.predict(module, files=[path])}
+
+
+def _predict_restore(module: AnsibleModule, job: Restore, leader: Client, target: Product | None) -> Effects:
+    """Return the effects that `_perform_restore` would have, for check mode."""
+    if module.params["backup"]:
+        saving.check_writable(_backup_dir(module))
+    losses = job.find_losses(leader)
+    stale = _expected_stale_standbys(module, job, target)
+    for warning in losses.warnings:
+        module.warn(warning)
+    return losses, stale
+
+
+def _predict_without_file(module: AnsibleModule, path: str) -> dict[str, object]:
+    """Return the result for check mode, if only a real run of an earlier task would save the snapshot."""
+    if module.params["state"] == "checked":
+        return {"changed": False, **forecasting.unchecked(module, "the snapshot", [path])}
+    authorised(module_base.cluster_of(module).leader(), "update", "snapshot", certain=True)
+    note = forecasting.unchecked(module, "the snapshot", [path])
+    return {"changed": True, "backup_file": "", "stale_standbys": [], **note}
+
+
+def _describe(archive: Archive | None) -> dict[str, object]:
+    if archive is None:
+        return {}
+    return {**dataclasses.asdict(archive), "servers": list(archive.servers)}
+
+
+def _snapshot_dir(module: AnsibleModule) -> str:
+    return os.path.dirname(os.path.abspath(str(module.params["path"])))
+
+
+def _backup_dir(module: AnsibleModule) -> str:
+    return module.params["backup_dir"] or _snapshot_dir(module)
 
 
 def main() -> None:

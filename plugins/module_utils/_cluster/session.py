@@ -14,8 +14,8 @@ import time
 import typing as t
 from concurrent.futures import ThreadPoolExecutor
 
-from .._base.errors import ApiError, NotFound, ProxyError, RaftError, Sealed, Unreachable, Untrusted
-from .._base.products import HOLDFAST, kind_of
+from .._base.errors import ApiError, Forbidden, NotFound, ProxyError, RaftError, Sealed, Unreachable, Untrusted
+from .._base.products import HOLDFAST, KINDS, Product, kind_of
 from .._base.waiter import Waiter
 from .._http.client import Client, Settings
 from . import capabilities
@@ -411,3 +411,19 @@ def authorised(leader: Client, capability: str, *calls: str, certain: bool) -> N
     is_confirmed = capabilities.check(leader, needs)
     if certain and not is_confirmed:
         leader.get(f"{RAFT}/configuration")
+
+
+def product_of(leader: Client) -> Product | None:
+    """Return the product that a server runs, or None if it does not say."""
+    return HOLDFAST if is_holdfast(leader) else KINDS.get(try_node(leader).product)
+
+
+def routes(client: Client) -> bool:
+    """Return whether the server routes requests. A 403 counts, because the restore may have removed the token."""
+    try:
+        client.get("sys/mounts")
+    except (Forbidden, NotFound):
+        return True
+    except ApiError as exc:
+        return exc.status < 500
+    return True

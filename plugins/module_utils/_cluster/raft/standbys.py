@@ -22,9 +22,8 @@ from ..._http.client import Client
 from .. import capabilities
 from ..models import ClusterView, Node, Server
 from ..seal.unseal import SHAMIR, add
-from ..session import Cluster, check_not_removed, read_node, read_nodes
+from ..session import Cluster, check_not_removed, read_node, read_nodes, routes
 from ..snapshot.metadata import SnapshotContents
-from ..snapshot.transfer import routes
 from .membership import informed_view
 from .replication import ENTRY
 

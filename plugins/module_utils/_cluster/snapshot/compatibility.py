@@ -2,12 +2,16 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""Checks that a snapshot can be restored into a cluster. Each check raises Refused before anything is sent."""
+"""Checks that a cluster has snapshots, and can restore a given one. Each raises Refused before anything is sent."""
 
 from __future__ import annotations
 
-from ..._base.errors import Refused
+import contextlib
+
+from ..._base.errors import ApiError, Refused, Unreachable
 from ..._base.products import HOLDFAST, OPENBAO, VAULT, Product
+from ..._http.client import Client
+from ..session import Cluster
 from .metadata import SnapshotContents
 
 SHAMIR = "shamir"
@@ -90,3 +94,29 @@ def check_place(contents: SnapshotContents, url: str, same_cluster: bool) -> Non
 
 def _named(seal_type: str) -> str:
     return "unseal keys" if seal_type == SHAMIR else f"the seal {seal_type}"
+
+
+# Advice for each storage type that has no snapshot API.
+INSTEAD = {
+    "postgresql": "the playbooks snapshot and restore (module raft_dump) do it with pg_dump and pg_restore",
+    "file": "copy the data directory of the stopped server instead",
+}
+
+
+def check_storage(cluster: Cluster) -> None:
+    """Raise Refused unless the first server that responds uses Raft, the only storage with a snapshot API.
+
+    Do nothing if none responds.
+    """
+    for url in cluster.urls:
+        with contextlib.suppress(ApiError, Unreachable):
+            status = Client(url, cluster.settings).get("sys/seal-status").body
+            storage = str(status.get("storage_type") or "raft")
+            if storage == "raft":
+                return
+            if storage not in INSTEAD:
+                raise Refused(f"{url} has {storage} storage, of which there are no snapshots")
+            raise Refused(
+                f"{url} has its data in {storage} storage, not in Raft, so its API has no snapshots; nothing was "
+                f"written or sent. Instead, {INSTEAD[storage]}"
+            )

@@ -9,11 +9,13 @@ See decision 36.
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import json
 import os
 import re
 import subprocess
+import tempfile
 import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
@@ -21,10 +23,13 @@ from ansible.module_utils.basic import AnsibleModule
 from ..._base.errors import RaftError, Refused
 from ..._base.products import Product
 from ..._base.text import shortened
+from ..._http.client import Client
 from .. import module_base
 from ..behaviour import rows
 from ..seal.key_sources import from_file, seal_key_from_file, token_in
-from .metadata import SnapshotContents
+from ..session import try_node
+from . import compatibility
+from .metadata import Snapshot, SnapshotContents, read_snapshot
 
 Report = t.Dict[str, t.Any]
 MAX_LOGINS = 20
@@ -109,6 +114,56 @@ class Converter:
         else:
             reason = f"{self.program} ended with status {process.returncode}"
         raise RaftError(f"the snapshot cannot be converted for {self.target.name}: {reason}")
+
+
+@contextlib.contextmanager
+def if_needed(
+    module: AnsibleModule, leader: Client, snapshot: Snapshot, target: Product | None
+) -> t.Iterator[tuple[Snapshot, list[str]]]:
+    """Yield the snapshot, or a temporary copy that is converted for `target`, and a description of the conversion.
+
+    Raise Refused unless the module's options consent to it, and to everything that it leaves behind.
+    """
+    if target is None or not compatibility.needs_conversion(snapshot.contents.product, target):
+        yield snapshot, []
+        return
+    if not (module.params["convert"] or module.params["leave_behind"]):
+        _refuse(module, leader, snapshot, target)
+
+    path = snapshot.contents.path
+    snapshot_dir = os.path.dirname(os.path.abspath(path))
+    parent_dir = snapshot_dir if os.access(snapshot_dir, os.W_OK) else None
+    with tempfile.TemporaryDirectory(prefix=".snapshot-", dir=parent_dir) as directory:
+        copy = os.path.join(directory, "converted.snap")
+        converter = Converter.of(module, snapshot.contents, target, [leader.settings.token])
+        report = converter.run(snapshot.file, copy, try_node(leader).version)
+        if reason := refusal(report):
+            reasons = "; ".join([*describe(report), reason])
+            raise Refused(f"{path} was not converted, and nothing was sent. {reasons}")
+        converted = read_snapshot(path, copy)
+        archive = dataclasses.replace(converted.archive, made=snapshot.archive.made)
+        yield converted._replace(archive=archive), describe(report)
+
+
+def _refuse(module: AnsibleModule, leader: Client, snapshot: Snapshot, target: Product) -> None:
+    """Raise Refused for another product's snapshot.
+
+    The message says what a conversion would leave behind, and how to consent to it.
+    """
+    details = {}
+    try:
+        converter = Converter.of(module, snapshot.contents, target, [leader.settings.token])
+        report = converter.run(snapshot.file, target_version=try_node(leader).version)
+        lines = [*describe(report), refusal(report)]
+        preview = "; ".join(line for line in lines if line)
+    except RaftError as exc:
+        preview = f"unknown, because {exc}"
+        details = exc.details
+    try:
+        compatibility.check_product(snapshot.contents, leader.url, target)
+    except Refused as exc:
+        consent = "Or convert it, with convert (in the playbook restore: holdfast_convert=true)"
+        raise Refused(f"{exc}. {consent}. The outcome of that: {preview}", **details) from None
 
 
 def _seal(params: t.Mapping[str, t.Any], contents: SnapshotContents) -> dict[str, t.Any]:

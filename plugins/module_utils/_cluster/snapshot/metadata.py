@@ -22,6 +22,7 @@ from ..._base.products import HOLDFAST, OPENBAO, VAULT, Product
 from ..seal.blob import KEY_ID, KEY_INFO, decrypt_aes_gcm, decrypt_blob
 from ..seal.key_sources import share_bytes
 from ..seal.shamir import combine
+from .archive import Archive, check
 
 SEAL_CONFIG = b"core/seal-config"
 ROOT_KEY = b"core/hsm/barrier-unseal-keys"
@@ -331,6 +332,25 @@ KEYS_ADVICE = (
     "holdfast_restore_shares_file). Use the file that the build of that cluster wrote, or the one that a later rekey "
     "saved."
 )
+
+
+class Snapshot(t.NamedTuple):
+    """A verified snapshot. `file` holds it in the format that servers write."""
+
+    file: str
+    archive: Archive
+    contents: SnapshotContents
+
+
+def read_snapshot(path: str, file: str) -> Snapshot:
+    """Verify the snapshot in `file`, which messages call `path`. Raise ArchiveError if no server could restore it."""
+    contents = SnapshotContents(path)
+    try:
+        archive = check(file, contents.feed)
+    except ArchiveError as exc:
+        raise ArchiveError(str(exc).replace(file, path), **exc.details) from exc
+    contents.finish()
+    return Snapshot(file, archive, contents)
 
 
 def records(state: t.IO[bytes]) -> t.Iterator[tuple[bytes, bytes]]:

@@ -17,13 +17,12 @@ from ..._base.waiter import Waiter
 from ..._http.client import Client, Settings
 from ..models import Node
 from ..seal.unseal import unseal
-from ..session import RAFT, Cluster, read_nodes
+from ..session import RAFT, Cluster, read_nodes, routes
 from ..workers import for_each, within
 from .losses import KeyRecords, Losses, compare
 from .metadata import SnapshotContents
 from .postgres import Database, Dump
-from .saving import publish, temporary_file_for
-from .transfer import routes, unused
+from .saving import backup_path, publish, temporary_file_for
 
 DATA_VISIBLE_TIMEOUT_S = 5.0  # seconds
 
@@ -114,7 +113,7 @@ class Restore:
         """
         if self.database.tables() is None:
             return
-        path = unused(directory, "dump")
+        path = backup_path(directory, "dump")
         contents = KeyRecords("the database")
         with temporary_file_for(path) as partial:
             dump = self.database.save(partial.name, contents)

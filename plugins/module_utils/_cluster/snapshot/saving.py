@@ -2,7 +2,7 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""The files in which a snapshot or a dump is saved. It gets its name only after it has been verified."""
+"""Saving of snapshots and dumps. A file gets its name only after it has been verified."""
 
 from __future__ import annotations
 
@@ -11,7 +11,12 @@ import os
 import typing as t
 
 from ..._base import durable
-from ..._base.errors import ArchiveError, KeyStoreError
+from ..._base.errors import ArchiveError, KeyStoreError, RaftError
+from ..._http.client import Client
+from ..seal.health import seal_errors
+from ..session import RAFT, Cluster, try_node
+from . import archive, overwriting
+from .metadata import SnapshotContents
 
 
 @contextlib.contextmanager
@@ -35,3 +40,71 @@ def publish(partial: str, path: str) -> None:
         durable.publish(partial, path)
     except OSError as exc:
         raise ArchiveError(f"{path} could not be written: {exc.strerror}") from exc
+
+
+def save(cluster: Cluster, path: str, force: bool = False) -> tuple[bool, archive.Archive]:
+    """Download a snapshot from the leader, verify it, and rename it to `path` (mode 0600).
+
+    Returns whether the file changed, and the snapshot's metadata. A file with the same state is left unchanged.
+    Without `force`, `overwriting.protect` decides about any other file.
+    """
+    old_contents = SnapshotContents(path)
+    new_contents = SnapshotContents(path)
+    old = described(path, old_contents)
+    with temporary_file_for(path) as partial:
+        try:
+            leader = cluster.leader()
+            with _naming_a_failing_seal(leader):
+                with partial:
+                    leader.download(f"{RAFT}/snapshot", partial.write)
+                new = archive.check(partial.name, new_contents.glance)
+        except OSError as exc:
+            raise ArchiveError(f"{path} could not be written: {exc.strerror}") from exc
+        if old is not None and old.state_sha256 == new.state_sha256:
+            return False, old
+        if not force:
+            overwriting.protect(path, old_contents if old else None, new_contents)
+        publish(partial.name, path)
+    return True, new
+
+
+@contextlib.contextmanager
+def _naming_a_failing_seal(leader: Client) -> t.Iterator[None]:
+    """Replace the error of a download if the seal has caused it. OpenBao and Vault then only end the snapshot early."""
+    try:
+        yield
+    except RaftError as exc:
+        errors = {}
+        with contextlib.suppress(RaftError):
+            errors = seal_errors([try_node(leader)], leader.settings)
+        if not errors:
+            raise
+        raise ArchiveError(
+            f"no snapshot was saved, because the seal of {leader.url} does not work ({errors[leader.url]}). Restart no "
+            "server, and repair the key service or the seal's credentials"
+        ) from exc
+
+
+def backup_path(directory: str, ending: str) -> str:
+    """Return an unused path in `directory` for the backup before a restore."""
+    return overwriting.unused_path(os.path.join(directory, "before-restore"), f".{ending}")
+
+
+def check_writable(directory: str) -> None:
+    """Raise KeyStoreError if `directory` is not writable."""
+    if not os.access(directory, os.W_OK):
+        raise KeyStoreError(f"no file can be created in {directory}")
+
+
+def described(path: str, contents: SnapshotContents | None = None) -> archive.Archive | None:
+    """Return the metadata of the snapshot at `path`, or None if it is missing or invalid.
+
+    `contents` collects its seal records.
+    """
+    if not os.path.exists(path):
+        return None
+    on_state = contents.glance if contents else None
+    try:
+        return archive.check(path, on_state)
+    except ArchiveError:
+        return None

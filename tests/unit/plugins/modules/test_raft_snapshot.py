@@ -17,7 +17,9 @@ from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import 
 from ansible_collections.holdfast.raft.plugins.module_utils._base.products import VAULT
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import Node
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot import archive as snapshot_archive
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot import overwriting, transfer
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot import completion, overwriting
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot.completion import Completion
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot.restore import Restore
 from ansible_collections.holdfast.raft.plugins.modules import raft_snapshot
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import FakeCluster, Lab
@@ -239,15 +241,15 @@ def test_another_clusters_snapshot_is_restored_and_unsealed(
 def test_a_server_that_seals_a_second_time_is_unsealed_again(
     lab: Lab, cluster: FakeCluster, foreign: FakeCluster, path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    leader, is_open = lab.nodes[cluster.leader], transfer.Restore._open
+    leader, is_open = lab.nodes[cluster.leader], Completion._open
     pending = [leader]
 
-    def open_and_seal(job: transfer.Restore, url: str, patient: bool = True) -> None:
-        is_open(job, url, patient)
+    def open_and_seal(self: Completion, url: str, patient: bool = True) -> None:
+        is_open(self, url, patient)
         if url == leader.url and pending:
             pending.pop().sealed = True
 
-    monkeypatch.setattr(transfer.Restore, "_open", open_and_seal)
+    monkeypatch.setattr(Completion, "_open", open_and_seal)
     run(lab.params(cluster, path=str(path), state="restored", force=True, shares=foreign.shares))
     assert not pending
     assert [node.sealed for node in lab.nodes.values()] == [False] * 4
@@ -255,19 +257,20 @@ def test_a_server_that_seals_a_second_time_is_unsealed_again(
 
 def reporting(monkeypatch: pytest.MonkeyPatch, change: t.Callable[[Node], Node]) -> None:
     """Make the fake servers Vault, and let `change` alter the status that a restore reads."""
-    finish, read = transfer.Restore.finish, transfer.try_node
+    finish, read = Completion.wait, completion.try_node
 
-    def finish_as_vault(job: transfer.Restore, leader: transfer.Client) -> list[Node]:
+    def finish_as_vault(self: Completion, leader: completion.Client) -> list[Node]:
+        job = self.job
         job.holdfast, job.before = False, [dataclasses.replace(node, product=VAULT.name) for node in job.before]
-        monkeypatch.setattr(transfer, "try_node", lambda client: change(read(client)))
+        monkeypatch.setattr(completion, "try_node", lambda client: change(read(client)))
         monkeypatch.setattr(
-            transfer,
+            completion,
             "read_nodes",
-            lambda urls, settings: [change(read(transfer.Client(url, settings))) for url in urls],
+            lambda urls, settings: [change(read(completion.Client(url, settings))) for url in urls],
         )
-        return finish(job, leader)
+        return finish(self, leader)
 
-    monkeypatch.setattr(transfer.Restore, "finish", finish_as_vault)
+    monkeypatch.setattr(Completion, "wait", finish_as_vault)
 
 
 @pytest.mark.parametrize(
@@ -283,7 +286,7 @@ def test_a_follower_that_the_restore_has_not_reached_is_named(
         return dataclasses.replace(node, sealed=False, cluster_id="" if has_snapshot else own) if is_behind else node
 
     reporting(monkeypatch, change)
-    monkeypatch.setattr(transfer.stalls, "FOLLOWER_WAIT_S", 0.1)
+    monkeypatch.setattr(completion.stalls, "FOLLOWER_WAIT_S", 0.1)
     with pytest.raises(ModuleFailed, match=f"is restored, but {slow} .*{advice}") as caught:
         run(lab.params(cluster, path=str(path), state="restored", force=True, take_over=True, shares=foreign.shares))
     assert (caught.value.result["opened"], caught.value.result[key]) == (True, [slow])
@@ -296,13 +299,14 @@ def test_a_timeout_with_auto_unseal_says_whose_recovery_keys_are_valid(
 ):
     slow, cluster_id = lab.nodes["n2"].url, foreign.cluster_id if is_restored else cluster.cluster_id
     reporting(monkeypatch, lambda node: dataclasses.replace(node, sealed=node.url == slow, cluster_id=cluster_id))
-    finish = transfer.Restore.finish
+    finish = Completion.wait
 
-    def finish_with_auto_unseal(job: transfer.Restore, leader: transfer.Client) -> list[Node]:
-        job.foreign, job.other_recovery_keys, job.waiter = False, True, transfer.Waiter(0.3)
-        return finish(job, leader)
+    def finish_with_auto_unseal(self: Completion, leader: completion.Client) -> list[Node]:
+        job = self.job
+        job.foreign, job.other_recovery_keys, job.waiter = False, True, completion.Waiter(0.3)
+        return finish(self, leader)
 
-    monkeypatch.setattr(transfer.Restore, "finish", finish_with_auto_unseal)
+    monkeypatch.setattr(Completion, "wait", finish_with_auto_unseal)
     with pytest.raises(ModuleFailed, match=f"{slow} is sealed") as caught:
         run(lab.params(cluster, path=str(path), state="restored", force=True, take_over=True, shares=foreign.shares))
     assert caught.value.result.get("opened", False) is is_restored
@@ -316,7 +320,7 @@ def test_a_vault_that_hangs_after_the_upload_is_named(lab, cluster, foreign, pat
     reporting(
         monkeypatch, lambda node: node if cluster.index == index else Node(node.url, error="no response", silent=True)
     )
-    monkeypatch.setattr(transfer.stalls, "SILENCE_S", 0.1)
+    monkeypatch.setattr(completion.stalls, "SILENCE_S", 0.1)
     shares = foreign.shares if of_another_cluster else []
     with pytest.raises(ModuleFailed, match="Vault is in a deadlock") as caught:
         run(lab.params(cluster, path=str(path), state="restored", force=True, take_over=True, shares=shares))
@@ -328,11 +332,11 @@ def test_a_leader_that_seals_itself_during_a_restore_is_named(lab, cluster, path
     leader = lab.nodes[cluster.leader].url
     reporting(monkeypatch, lambda node: dataclasses.replace(node, sealed=node.url == leader))
 
-    def expect_audit_trouble(job: transfer.Restore, *_arguments: t.Any) -> list[str]:
+    def expect_audit_trouble(job: Restore, *_arguments: t.Any) -> list[str]:
         job.audit_advice = "Check the audit devices"
         return []
 
-    monkeypatch.setattr(transfer.Restore, "examine_audit", expect_audit_trouble)
+    monkeypatch.setattr(Restore, "examine_audit", expect_audit_trouble)
     with pytest.raises(ModuleFailed, match=f"^{leader} is sealed, probably.*restore again.*Check the audit devices"):
         run(lab.params(cluster, path=str(path), state="restored", wait_timeout=5))
 
@@ -459,7 +463,7 @@ def test_a_leader_that_refuses_proven_shares_is_not_waited_for(
     lab: Lab, cluster: FakeCluster, foreign: FakeCluster, path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """OpenBao keeps its old seal configuration until it is restarted."""
-    monkeypatch.setattr(transfer, "KEY_RELOAD_TIMEOUT_S", 0.3)
+    monkeypatch.setattr(completion, "KEY_RELOAD_TIMEOUT_S", 0.3)
     lab.nodes["n1"].after_force_unsealable = 10**6
     with pytest.raises(ModuleFailed, match=r"restart that server.*the state before the restore is in") as caught:
         run(lab.params(cluster, path=str(path), state="restored", force=True, shares=foreign.shares, wait_timeout=600))

@@ -15,7 +15,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import 
 from ansible_collections.holdfast.raft.plugins.module_utils._base.products import HOLDFAST, OPENBAO, VAULT
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.audit import devices_in
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.shamir import combine
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot import audit, transfer
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot import audit, completion
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_state import archive, record
 from ansible_collections.holdfast.raft.tests.unit.plugins.modules.test_raft_snapshot_compatibility import (
@@ -64,7 +64,7 @@ def test_a_timeout_names_the_likely_cause(lab, tmp_path, monkeypatch, has_keys, 
 
     cluster, path = lab.cluster("n1"), tmp_path / "a.snap"
     path.write_bytes(archive(state(cluster.seal, *entries), cluster.key_id))
-    monkeypatch.setattr(transfer.Restore, "finish", time_out)
+    monkeypatch.setattr(completion.Completion, "wait", time_out)
     with pytest.raises(
         ModuleFailed, match="no leader serves requests yet; the state before the restore is in"
     ) as failed:

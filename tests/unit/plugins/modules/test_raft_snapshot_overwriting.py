@@ -5,7 +5,8 @@ from __future__ import annotations
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot import overwriting, transfer
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot import overwriting
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot.saving import described
 from ansible_collections.holdfast.raft.plugins.modules import raft_snapshot
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_state import archive, record
@@ -79,7 +80,7 @@ def test_an_unrecognised_file_is_moved_aside(lab, cluster, tmp_path, warnings, c
     path = tmp_path / "a.snap"
     path.write_bytes(old_bytes)
     assert run_module(raft_snapshot.main, lab.params(cluster, path=str(path), force=force))["changed"]
-    assert transfer.described(str(path)).index == cluster.index
+    assert described(str(path)).index == cluster.index
     moved = list(tmp_path.glob("a.snap.replaced-*"))
     assert [file.read_bytes() for file in moved] == ([old_bytes] if is_kept else [])
     assert len(warnings) == len(moved)

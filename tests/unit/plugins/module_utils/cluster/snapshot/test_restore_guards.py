@@ -23,8 +23,9 @@ from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot im
     conversion,
     metadata,
     overwriting,
-    transfer,
+    restore,
 )
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot.keys import StoredKeys
 from ansible_collections.holdfast.raft.plugins.modules import raft_snapshot
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_state import NAMES, archive, record, varint
@@ -77,10 +78,11 @@ def restores(secrets, snapshot, shares):
     path = secrets / "a.snap"
     path.touch()
     key_file = str(secrets / "seal.key") if snapshot.seal_type == "static" else ""
+    keys = StoredKeys(snapshot, key_file, [str(secrets / "old"), str(secrets)])
     for values in itertools.product((False, True), repeat=len(OVERRIDES)):
         options = dict(zip(OVERRIDES, values))
-        options.update(shares=shares, waiter=Waiter(0), seal_key_file=key_file, key_dirs=[str(secrets / "old")])
-        yield set(itertools.compress(OVERRIDES, values)), transfer.Restore(None, str(path), snapshot, **options)
+        options.update(shares=shares, waiter=Waiter(0), file=str(path), contents=snapshot, keys=keys)
+        yield set(itertools.compress(OVERRIDES, values)), restore.Restore(None, str(path), **options)
 
 
 REKEYED = {"share": OTHER_SHARE}
@@ -131,9 +133,9 @@ def cluster(secrets, monkeypatch):
     def prepare(is_readable=True, threshold=1, shares=1, **facts):
         present = contents(secrets, **facts)
         node = Node(URL, seal_type=present.seal_type, threshold=threshold, shares=shares)
-        monkeypatch.setattr(transfer, "try_node", lambda _leader: node)
-        monkeypatch.setattr(transfer, "product_of", lambda _leader: present.product)
-        monkeypatch.setattr(transfer, "present_state", lambda _leader: present if is_readable else None)
+        monkeypatch.setattr(restore, "try_node", lambda _leader: node)
+        monkeypatch.setattr(restore, "product_of", lambda _leader: present.product)
+        monkeypatch.setattr(restore, "present_state", lambda _leader: present if is_readable else None)
         return node
 
     return prepare
@@ -168,9 +170,9 @@ def test_other_numbers_of_unseal_keys_need_both_overrides(secrets, cluster, coun
 @pytest.mark.parametrize(
     ("seal", "shares", "response", "error", "remedies"),
     [
-        ("shamir", [SHARE], transfer.OTHER_CLUSTER, "also set force", [{"force"}]),
-        ("shamir", [], transfer.OTHER_CLUSTER, "with other unseal keys", [BY_HAND]),
-        ("static", [SHARE], transfer.OTHER_CLUSTER, "even with force", []),
+        ("shamir", [SHARE], restore.OTHER_CLUSTER, "also set force", [{"force"}]),
+        ("shamir", [], restore.OTHER_CLUSTER, "with other unseal keys", [BY_HAND]),
+        ("static", [SHARE], restore.OTHER_CLUSTER, "even with force", []),
         ("shamir", [SHARE], "the disk is full", "the disk is full", []),
     ],
 )
@@ -251,12 +253,14 @@ def test_a_conversion_needs_consent_to_each_loss(secrets, cluster, monkeypatch, 
         return report
 
     monkeypatch.setattr(conversion.Converter, "of", lambda *_arguments: mock.Mock(run=convert))
-    monkeypatch.setattr(raft_snapshot, "try_node", mock.Mock(return_value=cluster()))
-    monkeypatch.setattr(raft_snapshot, "send", mock.Mock(return_value={}))
+    monkeypatch.setattr(conversion, "try_node", mock.Mock(return_value=cluster()))
+    monkeypatch.setattr(raft_snapshot.module_base, "cluster_of", lambda _module: mock.Mock(urls=[]))
+    monkeypatch.setattr(raft_snapshot, "product_of", lambda _leader: HOLDFAST)
+    monkeypatch.setattr(raft_snapshot, "_restore", mock.Mock(return_value={}))
     params = {"path": str(path), "convert": False, "leave_behind": [], **dict.fromkeys(OVERRIDES, True), **options}
     with expecting(error):
-        raft_snapshot.restored(mock.Mock(params=params), mock.Mock(), str(path))
-    assert raft_snapshot.send.called == (not error)
+        raft_snapshot.restore(mock.Mock(params=params), str(path))
+    assert raft_snapshot._restore.called == (not error)
 
 
 @pytest.mark.parametrize(

@@ -1,0 +1,295 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""The checks, the backup and the upload of a restore. completion.py has the wait that follows."""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import typing as t
+
+from ..._base import progress
+from ..._base.errors import (
+    ApiError,
+    ArchiveError,
+    OutcomeUnknown,
+    RaftError,
+    Refused,
+    TimedOut,
+)
+from ..._base.products import HOLDFAST, OPENBAO, VAULT, Product
+from ..._base.waiter import Waiter
+from ..._http.client import Client
+from ..audit import Device
+from ..models import Node
+from ..session import RAFT, Cluster, product_of, read_nodes, try_node
+from . import archive, audit, compatibility, leader_lock, losses, stalls
+from .keys import StoredKeys
+from .metadata import KEYS_ADVICE, SnapshotContents
+from .present import present_state, read_whole
+from .saving import backup_path, save
+
+# Vault's and OpenBao's error for a snapshot whose sealed checksums this cluster cannot decrypt.
+OTHER_CLUSTER = "could not verify hash file"
+
+
+@dataclasses.dataclass
+class Restore:
+    """One restore: call `observe`, `examine`, `keep_present` and then `send`."""
+
+    cluster: Cluster
+    path: str  # the snapshot's name in messages
+    file: str  # the file to upload, which may be a converted copy
+    contents: SnapshotContents
+    force: bool
+    shares: t.Sequence[str]
+    keys: StoredKeys
+    waiter: Waiter
+    leave_sealed: bool = False
+    take_over: bool = False
+    same_cluster: bool = False
+    other_cluster: bool = False  # Both are false if the origins cannot be compared.
+    other_recovery_keys: bool = False
+    unproven: str = ""  # the reason why the snapshot's recovery keys could not be verified
+    before: t.Sequence[Node] = ()
+    foreign: bool = False
+    backup_file: str = ""
+    holdfast: bool = False
+    audit_advice: str = ""  # for a timeout or a sealed leader that an audit device may have caused
+    sealing: bool = False  # whether the restore seals the servers
+    opened: bool = False  # whether a server has accepted the snapshot's keys, so that only those are valid
+
+    def observe(self) -> Client:
+        """Record the state of every known server, and return the leader. Raises Unreachable if there is none."""
+        settings = self.cluster.settings
+        leader = self.cluster.leader()
+        with contextlib.suppress(ApiError):
+            self.cluster.view_at(leader)  # learns the addresses of all servers
+        self.before = read_nodes(self.cluster.urls, settings)
+        return leader
+
+    def examine(self, leader: Client) -> None:
+        """Raise Refused, before anything is sent, if the servers could not be unsealed or used after the restore."""
+        node = try_node(leader)
+        product = product_of(leader)
+        self.holdfast = product == HOLDFAST
+        compatibility.check_product(self.contents, leader.url, product)
+        compatibility.check_seal(self.contents, leader.url, node.seal_type)
+        present = present_state(leader)
+        self.same_cluster = present is not None and bool(present.origin) and present.origin == self.contents.origin
+        self.other_cluster = present is not None and present.origin != self.contents.origin
+        self._check_seal_key()
+        if self.shares:
+            self.shares = self.contents.prove(self.shares)
+        elif node.seal_type == "shamir" and not self.has_same_key_counts(node):
+            self._refuse_unopened(leader.url)
+        # Without force, the server itself rejects a snapshot with different unseal keys.
+        server_checks_keys = not self.force and self.contents.seal_type == "shamir"
+        if not self.holdfast and not self.take_over and not server_checks_keys:
+            compatibility.check_place(self.contents, leader.url, self.same_cluster)
+        if self.contents.seal_type != "shamir":
+            self._check_recovery_keys(present, leader.url)
+
+    def has_same_key_counts(self, node: Node) -> bool:
+        """Return whether a server has the snapshot's threshold and number of unseal keys."""
+        return node.threshold == self.contents.threshold and node.shares == self.contents.shares
+
+    def examine_audit(self, product: Product, wanted: t.Sequence[Device] | None) -> list[str]:
+        """Raise Refused if the snapshot's audit devices conflict with `wanted`, which is None if unknown.
+
+        Otherwise return warnings.
+        """
+        shares = self.shares or self.keys.cluster_shares()
+        stored = self.contents.audit_entries(shares, self.keys.static_keys())
+        if product == OPENBAO and stored != []:
+            self.audit_advice = audit.LIKELY_CAUSE
+        if stored is None or wanted is None:
+            return []
+        return audit.compare(self.path, stored, wanted, product)
+
+    def find_losses(self, leader: Client) -> losses.Losses:
+        """Return the revocations and keys that the restore undoes, or the reason why they are unknown.
+
+        Call it before `send`.
+        """
+        present = losses.KeyRecords(leader.url)
+        restored = losses.KeyRecords(self.path)
+        try:
+            if self.backup_file:
+                archive.check(self.backup_file, present.feed)
+            else:
+                read_whole(leader, present)
+            if present.mounts:
+                archive.check(self.file, restored.feed)
+                seal_keys = self.keys.static_keys()
+                for state in (present, restored):
+                    state.unlock([self.shares, self.keys.cluster_shares()], seal_keys)
+        except RaftError as exc:
+            return losses.Losses.unknown(f"the present state cannot be read ({exc})")
+        return losses.compare(present, restored)
+
+    def _check_seal_key(self) -> None:
+        """Raise Refused if the snapshot needs an earlier static seal key that only the controller still has."""
+        if self.contents.seal_type != "static" or not self.same_cluster:
+            return
+        key_file = self.keys.opening_key_file
+        if key_file and not self.keys.servers_have(key_file):
+            raise Refused(
+                f"{self.path} was sealed with an earlier seal key, which the servers no longer have; nothing was sent. "
+                f"Copy {key_file} to {self.keys.previous_key_file}, run the playbook build, and restore again. "
+                f"{self.keys.advice()}"
+            )
+
+    def _check_recovery_keys(self, present: SnapshotContents | None, url: str) -> None:
+        """Refuse a snapshot whose recovery keys are unavailable.
+
+        Auto-unseal would still work, so their loss would go unnoticed.
+        """
+        if present is None:
+            self.unproven = (
+                "the token may not read a snapshot, so the recovery keys of this one were not compared with the "
+                "cluster's"
+            )
+            return
+        seal_keys = list(self.keys.seal_keys.values())
+        self.other_recovery_keys = not self.contents.has_recovery_keys_of(present, seal_keys)
+        if self.shares and self.contents.accepts(self.shares, seal_keys) is False:
+            raise Refused(
+                f"the recovery keys given are not those of {self.path}; nothing was sent. {self.keys.advice()}"
+            )
+        if self.shares or not self.other_recovery_keys:
+            return
+        if self.take_over and not self.same_cluster:
+            self.unproven = (
+                f"{self.path} is another cluster's: after the restore only its recovery keys are valid, and none were "
+                "given"
+            )
+            return
+        if self.force and self.leave_sealed:
+            return
+        if seal_keys and not self.same_cluster and not self.keys.servers_have(self.keys.opening_key_file):
+            raise Refused(compatibility.OTHER_KEY.format(self.path, self.contents.seal_type, url))
+        raise Refused(
+            f"{self.path} is a snapshot with other recovery keys than {url}: it is from before a rekey, or from "
+            "another cluster. After the restore, the current recovery keys could not generate a root token; "
+            f"nothing was sent. {self.keys.advice()} If only the seal key has changed since, give the current "
+            "keys. If key holders have the snapshot's keys, set force and leave_sealed (holdfast_force, "
+            "holdfast_leave_sealed)"
+        )
+
+    def keep_present(self, leader: Client, directory: str) -> None:
+        """Back up the current state to a new file in `directory`. Raises Refused if that fails."""
+        path = backup_path(directory, "snap")
+        try:
+            save(self.cluster, path)
+        except RaftError as exc:
+            raise Refused(
+                f"the present state of {leader.url} could not be saved before the restore ({exc}); nothing was "
+                "restored. Remove the cause, or give up the present state with backup=false (in the playbook restore: "
+                "holdfast_backup=false)",
+                **exc.details,
+            ) from exc
+        self.backup_file = path
+
+    def send(self, leader: Client) -> None:
+        """Upload the snapshot to the leader, which verifies it before it changes anything.
+
+        The normal endpoint is tried first, even with `force`. The seal check is bypassed only if that reveals a
+        snapshot with different keys.
+        """
+        try:
+            self._upload(leader, "snapshot", self.file)
+        except ApiError as exc:
+            if not exc.says(OTHER_CLUSTER):
+                raise
+            if self.contents.seal_type != "shamir":
+                message = compatibility.OTHER_KEY.format(self.path, self.contents.seal_type, leader.url)
+                raise Refused(message, **exc.details) from exc
+            if not self.force or not self.shares:
+                self._refuse_unopened(leader.url, exc)
+            self.foreign = True
+            if self.contents.has_leader_lock and self.is_vault(leader.url):
+                with leader_lock.cleared(self.file) as copy:
+                    self._upload(leader, "snapshot-force", copy)
+            else:
+                self._upload(leader, "snapshot-force", self.file)
+
+    def _refuse_unopened(self, url: str, cause: ApiError | None = None) -> None:
+        """Raise Refused for a snapshot with other unseal keys, unless both `force` and `leave_sealed` are set."""
+        details = {"status": cause.status, "url": cause.url} if cause else {}
+        if not self.force:
+            raise Refused(
+                f"{self.path} was saved from a cluster with other unseal keys than that of {url}, or before a rekey; "
+                f"nothing was changed. {self.keys.advice()} With the module, also set force",
+                **details,
+            ) from cause
+        if not self.leave_sealed:
+            raise Refused(
+                f"{self.path} was saved from a cluster with other unseal keys than that of {url}: every server would "
+                f"be sealed by it; nothing was changed. {KEYS_ADVICE} To unseal the servers by hand afterwards, set "
+                "leave_sealed (in the playbook restore: holdfast_leave_sealed)",
+                **details,
+            ) from cause
+
+    @contextlib.contextmanager
+    def explaining_failures(self) -> t.Iterator[None]:
+        """Add the backup of the previous state to an error, and whether the snapshot's keys have become valid."""
+        try:
+            yield
+        except RaftError as exc:
+            if self.opened:
+                exc.details["opened"] = True
+            advice = ""
+            if self.backup_file:
+                advice += f"; the state before the restore is in {self.backup_file}"
+            if self.audit_advice and isinstance(exc, (TimedOut, stalls.SealedLeader)):
+                advice += f". {self.audit_advice}"
+            if not advice:
+                raise
+            details = {**exc.details, "backup_file": self.backup_file}
+            raise RaftError(f"{exc}{advice}", **details) from exc
+
+    def left_out(self) -> list[str]:
+        """Return the servers that were sealed or unreachable before the restore, and so are not waited for."""
+        return [node.url for node in self.before if not node.reachable or node.sealed]
+
+    def is_vault(self, url: str) -> bool:
+        return any(node.url == url and node.product == VAULT.name for node in self.before)
+
+    @property
+    def revives_keys(self) -> bool:
+        """Return whether the snapshot predates a rekey of this cluster, so that the replaced keys become valid."""
+        return self.same_cluster and (self.foreign or self.other_recovery_keys)
+
+    @property
+    def takes_over_unsealed(self) -> bool:
+        """Return whether the servers may get another cluster's data without being sealed by it."""
+        return self.take_over and not self.same_cluster and self.contents.seal_type != "shamir"
+
+    @property
+    def stays_sealed(self) -> bool:
+        """Return whether the servers stay sealed, because the snapshot needs other unseal keys and none were given."""
+        return self.foreign and not self.shares and self.contents.seal_type == "shamir"
+
+    def _upload(self, leader: Client, endpoint: str, file: str) -> None:
+        try:
+            with open(file, "rb") as stream:
+                leader.upload(f"{RAFT}/{endpoint}", stream, timeout=max(self.waiter.left(), leader.settings.timeout))
+                progress.record(f"sent the snapshot to {leader.url}")
+        except OSError as exc:
+            raise ArchiveError(f"{self.path} cannot be read: {exc.strerror}") from exc
+        except ApiError as exc:
+            if not exc.says("i/o timeout"):
+                raise
+            message = (
+                f"{exc}; the upload took longer than the server's http_read_timeout (30s): raise that listener "
+                "setting, restart the server, and try again"
+            )
+            raise Refused(message, **exc.details) from exc
+        except OutcomeUnknown as exc:
+            progress.record("sent the snapshot (not confirmed)")
+            raise RaftError(
+                f"it is unknown whether the restore began ({exc}); check the cluster before retrying"
+            ) from exc
