@@ -11,10 +11,10 @@ import contextlib
 from ..._base.errors import ApiError, Refused, Unreachable
 from ..._base.products import HOLDFAST, OPENBAO, VAULT, Product
 from ..._http.client import Client
+from ..seal.unseal import SHAMIR
 from ..session import Cluster
 from .metadata import SnapshotContents
 
-SHAMIR = "shamir"
 OTHER_KEY = (
     "{} was sealed with another key of {} than {} has, so no server could be unsealed with it, even with force; "
     "nothing was changed. Restore it into servers whose seal stanza names that cluster's key. If the playbook build "

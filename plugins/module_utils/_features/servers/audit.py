@@ -2,19 +2,22 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""The comparison of holdfast_audit with a cluster's audit devices, before a build changes a server.
-
-This module does no I/O.
-"""
+"""The comparison of holdfast_audit with a cluster's audit devices, before a build changes a server."""
 
 from __future__ import annotations
 
+import json
 import typing as t
 
-from ..._base.errors import Refused
-from ..._base.products import OPENBAO, Product
+from ansible.module_utils.basic import AnsibleModule
+
+from ..._base.errors import Forbidden, Refused
+from ..._base.products import HOLDFAST, KINDS, OPENBAO, Product
 from ..._cluster import audit
 from ..._cluster.audit import Device
+from ..._cluster.raft.restart_check import ClusterObservation
+from ..._cluster.session import Cluster
+from .installation import kind_to_install
 
 # The result `audit_blocks` of holdfast_node by node ID, for the inspected hosts that have data.
 Blocks = t.Mapping[str, t.Mapping[str, t.Sequence[str]]]
@@ -73,3 +76,30 @@ def check_without_leader(blocks: Blocks) -> None:
             "leader. Bring the cluster into service without this change first. If the change is the repair, set "
             "holdfast_force=true. Nothing was changed"
         )
+
+
+def check_devices(module: AnsibleModule, cluster: Cluster, observed: ClusterObservation, changing: bool) -> None:
+    """Refuse an audit device that conflicts with an enabled one, before a server starts with it."""
+    params = module.params
+    wanted = audit.devices_in(json.loads(params["audit_devices"]))
+    product = KINDS[kind_to_install(params["servers"], ())]
+    if all(device.declare for device in wanted) and (product == HOLDFAST or not changing):
+        return
+    audit_blocks = {}
+    for entry in params["hosts"]:
+        if entry["state"] and entry["audit_blocks"]:
+            audit_blocks[entry["node_id"]] = entry["audit_blocks"]
+    if observed.view is None or observed.view.leader is None:
+        if product == OPENBAO and not params["force_seal"]:
+            check_without_leader(audit_blocks)
+        return
+    try:
+        enabled = cluster.leader().get("sys/audit").data
+    except Forbidden:
+        module.warn(
+            "the token may not read sys/audit, so holdfast_audit was not compared with the enabled devices. A changed "
+            "device stops OpenBao from electing a leader. Run the playbook policies to update holdfast-members"
+        )
+        return
+    for warning in compare(wanted, product, enabled, audit_blocks, observed.view.leader.node_id):
+        module.warn(warning)

@@ -2,498 +2,293 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""Checks that a build can complete, made before its first change."""
+"""The order of the checks that a build can complete, made before its first change, and the requests for them."""
 
 from __future__ import annotations
 
-import contextlib
 import dataclasses
-import importlib.util
-import sys
+import os
 import typing as t
 
-from ..._base.errors import Forbidden, NotFound, Refused
-from ..._base.products import HOLDFAST, KINDS, UNMANAGED_PLAYBOOKS, version_numbers
-from ..._cluster.models import NON_VOTER, VOTER, Node, Server
-from ..._cluster.raft.join import taken
-from ..._cluster.raft.planner import check_restart, plan
-from ..._cluster.raft.restart_check import ClusterObservation, name_of
-from ..._cluster.seal.key_sources import share_bytes
-from ..._cluster.session import RAFT
-from ..._http.client import Client
-from ..._http.proxy import connect
+from ansible.module_utils.basic import AnsibleModule
 
-SHAMIR = "shamir"
-UNCHANGED = "nothing was changed"
-SEAL_AND_AUDIT_FORMAT = 3  # the first holdfast data format that supports auto-unseal and audit devices
-LIBRARIES = ("requests", "cryptography")
+from ..._base.errors import (
+    Forbidden,
+    NotPossible,
+    RaftError,
+    Refused,
+)
+from ..._base.products import HOLDFAST
+from ..._base.results import Preflight
+from ..._base.waiter import Waiter
+from ..._cluster import module_base
+from ..._cluster.key_checks import shares as share_checks
+from ..._cluster.models import Node
+from ..._cluster.raft.restart_check import ClusterObservation, observe
+from ..._cluster.seal.health import seal_errors
+from ..._cluster.seal.unseal import SHAMIR, opens_by_restart
+from ..._cluster.session import Cluster, cut_off, find_other_programs, read_nodes
+from ..status import info
+from . import audit as audit_checks
+from . import certificates, credentials, data_format, installation, members, seal
+from .work import UNCHANGED, Host, Work, common_seal_type, is_silent, leader_among, work_of, work_of_recovery
 
-
-def check_libraries() -> None:
-    """Raise Refused if a required Python library is missing.
-
-    Otherwise that would only show after the servers were installed.
-    """
-    missing = [name for name in LIBRARIES if importlib.util.find_spec(name) is None]
-    if missing:
-        raise Refused(
-            f"Python libraries are missing; run: pip install {' '.join(missing)}, for {sys.executable}, which runs "
-            f"ansible-playbook; {UNCHANGED}"
-        )
+HOST_FIELDS = ("host", "node_id", "url", "non_voter", "present", "running", "state", "restart")
+ELECTION_WAIT_S = 15.0
 
 
-@dataclasses.dataclass(frozen=True)
-class Host:
-    """One server of the inventory.
+def preflight(module: AnsibleModule) -> Preflight:
+    """Return the result of raft_preflight. Raise Refused if the run could not complete."""
+    installation.check_libraries()
+    run = PlannedRun(module)
+    run.read_servers()
+    run.check_installation()
+    certificates.check_ca(module.params, run.settings)
+    run.certificates_due = certificates.check_certificates(module.params)
+    run.work = work_of(run.hosts, run.nodes, no_ca=run.lacks_ca)
+    run.read_keys()
+    run.postpone_restarts()
+    run.plan_recovery()
+    if module.params["installs"]:
+        seal.check_seal(module, list(run.nodes.values()), run.settings)
 
-    `present` means that it takes part in the run. Only then are these fields known:
-
-    - `running`: its process is running.
-    - `state`: its data directory holds a Raft log.
-    - `restart`: it runs an older configuration or version than the inventory specifies.
-    """
-
-    host: str
-    node_id: str
-    url: str
-    non_voter: bool = False
-    present: bool = False
-    running: bool = False
-    state: bool = False
-    restart: bool = False
-
-
-@dataclasses.dataclass(frozen=True)
-class Work:
-    """The hosts that a playbook run must restart, unseal or join to the cluster."""
-
-    initialized: bool
-    restarting: tuple[Host, ...] = ()
-    sealed: tuple[Host, ...] = ()
-    joining: tuple[Host, ...] = ()
-    fresh: tuple[Host, ...] = ()  # joining hosts that have no data yet, and so restart without a safety check
-    threshold: int = 0
-    # the data is in a database and no server has Raft state, so the first one forms a new cluster
-    unformed: bool = False
-
-    def needing_shares(self, leave_sealed: bool) -> list[Host]:
-        """Return the hosts that need unseal keys. With `leave_sealed`, someone else unseals, so there are none."""
-        if leave_sealed:
-            return []
-        return list(dict.fromkeys([*self.restarting, *self.sealed, *self.joining]))
-
-    def described(self, leave_sealed: bool) -> str:
-        """List the hosts that need unseal keys by reason, such as "n1 to be restarted; n2 to join"."""
-        if leave_sealed:
-            return ""
-        hosts_by_reason = {
-            "to be restarted": self.restarting,
-            "sealed or stopped": self.sealed,
-            "to join": self.joining,
-        }
-        parts = []
-        for reason, hosts in hosts_by_reason.items():
-            if hosts:
-                names = ", ".join(host.host for host in hosts)
-                parts.append(f"{names} {reason}")
-        return "; ".join(parts)
+    if not run.work.initialized:
+        installation.check_oldest(module.params["servers"])
+        credentials.check_init(module.params, run.hosts)
+    elif run.work.restarting or not run.keys.interrupted:  # raft_bootstrap explains an interrupted initialisation.
+        credentials.check_shares(run.work, run.leave_sealed, run.shares_problem)
+        run.read_membership()
+        run.check_token()
+        run.test_seal()
+        run.check_shares_fit()
+        run.check_audit()
+        run.check_joins_and_restarts()
+    return run.result()
 
 
-def work_of(hosts: t.Sequence[Host], nodes: t.Mapping[str, Node], no_ca: bool = False) -> Work:
-    """Determine which of the hosts in the playbook run must be restarted, unsealed or joined to the cluster.
+class PlannedRun:
+    """The state that the steps of `preflight` share. Each check raises Refused if the run could not complete."""
 
-    `nodes` maps each URL to its server's status, and is empty if no server could be queried. `no_ca` means that the CA
-    does not exist yet, so hosts outside the run cannot be queried later either.
+    def __init__(self, module: AnsibleModule) -> None:
+        self.module = module
+        self.params = module.params
+        self.hosts = [_host(entry) for entry in self.params["hosts"]]
+        self.urls = [host.url for host in self.hosts]
+        self.leave_sealed: bool = self.params["leave_sealed"]
+        self.settings, self.token_problem = credentials.read_settings(module)
 
-    Raises Refused if the run would create a new cluster although a host outside the run may already have one.
-    """
-    initialized_nodes = [node for node in nodes.values() if node.reachable and node.initialized]
-    initialized = bool(initialized_nodes) or any(host.state for host in hosts)
-    present = [host for host in hosts if host.present]
-    if not initialized:
-        unreachable_urls = {url for url, node in nodes.items() if not node.reachable}
-        absent = [host for host in hosts if not host.present]
-        silent = [host.host for host in absent if no_ca or host.url in unreachable_urls]
-        if present and silent:
-            raise Refused(
-                f"{', '.join(silent)} of the inventory group do not respond and take no part in this run, so it is not "
-                f"known whether they have a cluster already; {UNCHANGED}. The first build needs all hosts: run it "
-                "without --limit, and take hosts that are lost out of the group"
+        ca_cert = self.params["ca_cert"]
+        self.lacks_ca = bool(ca_cert) and not os.path.exists(ca_cert)
+        replaces_ca = bool(ca_cert) and self.params["new_ca"]
+        # A new CA cannot verify the servers' current certificates, so they cannot be queried yet.
+        self.can_query = not (self.lacks_ca or replaces_ca)
+
+        # The steps fill these in.
+        self.nodes: dict[str, Node] = {}
+        self.certificates_due = False
+        self.work = Work(initialized=False)
+        self.keys = credentials.Keys([])
+        self.shares_problem = ""
+        self.postponed: list[Host] = []
+        self.observed = ClusterObservation(None, {})
+        self.seal_errors: dict[str, str] = {}
+
+    def read_servers(self) -> None:
+        is_up_to_date = all(host.running and not host.restart for host in self.hosts)
+        if is_up_to_date and not self.params["recovery"]:
+            # The checks and the summary ask the same questions.
+            self.settings = dataclasses.replace(self.settings, recent={})
+        if self.can_query:
+            self.nodes = {node.url: node for node in read_nodes(self.urls, self.settings)}
+        unsealed = [node for node in self.nodes.values() if not node.sealed]
+        self.seal_errors = {node.url: node.seal_warning for node in unsealed if node.seal_warning}
+
+    def check_installation(self) -> None:
+        """Check the product and version to install, and that its addresses are free and can be reached."""
+        if not self.params["installs"]:
+            return
+        product = installation.kind_to_install(self.params["servers"], self.nodes.values())
+        other_programs = find_other_programs(self.urls, self.settings, self.nodes, product)
+        installation.check_servers(self.hosts, other_programs, product)
+
+        stopped_hosts = [host for host in self.hosts if host.present and not host.running]
+        urls = [host.url for host in stopped_hosts if host.host not in self.params["opening"]]
+        installation.check_reachable(self.hosts, cut_off(urls, self.settings), self.params["port_advice"])
+
+    def read_keys(self) -> None:
+        """Read the unseal keys. Without another token, use the one that is stored with them."""
+        self.keys = credentials.read_keys(self.module)
+        self.shares_problem = self.keys.problem
+        if not self.shares_problem:
+            self.shares_problem = credentials.shares_problem(
+                self.work, self.keys.shares, credentials.key_source(self.module)
             )
-        return Work(False, fresh=tuple(host for host in present if host.restart))
+        if not self.settings.token:
+            self.settings = dataclasses.replace(self.settings, token=self.keys.token)
 
-    restarting: list[Host] = []
-    sealed: list[Host] = []
-    joining: list[Host] = []
-    fresh: list[Host] = []
-    for host in present:
-        node = nodes.get(host.url)
-        is_empty = not host.state
-        is_sealed = not host.running
-        if node is not None and node.reachable:
-            is_sealed = node.sealed
-            # With ha_storage, every server reports that it is initialised as soon as the storage is.
-            if not node.shared:
-                is_empty = not node.initialized
+    def postpone_restarts(self) -> None:
+        """Set aside restarts that are switched off, or that only bring new defaults and would leave a server sealed."""
+        lacks_keys = self.keys.problem or len(self.keys.shares) < self.work.threshold
+        optional_hosts = []
+        if self.work.threshold and (self.leave_sealed or lacks_keys):
+            optional_hosts = [entry["host"] for entry in self.params["hosts"] if entry["new_defaults"]]
 
-        if is_empty:
-            joining.append(host)
-        elif is_sealed:
-            sealed.append(host)
-        if host.restart and is_empty:
-            fresh.append(host)
-        elif host.restart:
-            restarting.append(host)
-
-    in_database = bool(initialized_nodes) and all(node.shared for node in initialized_nodes)
-    all_empty = all(host.present and not host.state for host in hosts)
-    return Work(
-        initialized=True,
-        restarting=tuple(restarting),
-        sealed=tuple(sealed),
-        joining=tuple(joining),
-        fresh=tuple(fresh),
-        threshold=_threshold(initialized_nodes),
-        unformed=in_database and all_empty,
-    )
-
-
-def _threshold(nodes: t.Sequence[Node]) -> int:
-    """Return the number of keys that unseal these servers: 0 with auto-unseal, and 1 if it is unknown."""
-    if not nodes:
-        return 1
-    if all(node.seal_type not in ("", SHAMIR) for node in nodes):
-        return 0
-    return max(node.threshold for node in nodes) or 1
-
-
-def work_of_recovery(work: Work, hosts: t.Sequence[Host], unmanaged: t.Iterable[Node]) -> Work:
-    """Return the work of a quorum recovery, in which every server is restarted.
-
-    Raises Refused if the certificate of an `unmanaged` server is not trusted, because the run cannot replace it.
-    """
-    untrusted = [node.error for node in unmanaged if node.untrusted]
-    if untrusted:
-        raise Refused(f"{'; '.join(untrusted)}; {UNCHANGED}. The recovery needs the API, so correct that first")
-    sealed = tuple(host for host in hosts if host.state)
-    joining = tuple(host for host in hosts if not host.state)
-    return Work(True, sealed=sealed, joining=joining, threshold=work.threshold)
-
-
-def seal_type(nodes: t.Iterable[Node]) -> str:
-    """Return the seal type that all reachable servers report.
-
-    Return "" if they differ, none responds or a migration is pending.
-    """
-    types = set()
-    for node in nodes:
-        if node.reachable and node.initialized:
-            if node.migrates:
-                return ""
-            types.add(node.seal_type)
-    return types.pop() if len(types) == 1 else ""
-
-
-def leader_among(nodes: t.Iterable[Node]) -> Node | None:
-    """Return the first server that reports that it is the leader, or None."""
-    for node in nodes:
-        if node.reachable and node.is_leader:
-            return node
-    return None
-
-
-def is_silent(host: Host, nodes: t.Mapping[str, Node], outdated: t.Sequence[Host]) -> bool:
-    """Return whether `host` both needs a restart (is in `outdated`) and does not respond at its inventory address."""
-    node = nodes.get(host.url)
-    return host in outdated and node is not None and not node.reachable
-
-
-def kind_to_install(servers: t.Sequence[str], nodes: t.Iterable[Node]) -> str:
-    """Return the name of the product to install. `servers` has each host's product and version, such as `Vault 2.0.1`.
-
-    Raises Refused if the products differ, or if a version is older than the leader's. OpenBao and Vault cannot read
-    data that a newer version wrote.
-    """
-    leader = leader_among(nodes)
-    for server in servers:
-        kind, _blank, version = server.partition(" ")
-        if not version or leader is None or leader.product != kind:
-            continue
-        if version_numbers(leader.version) > version_numbers(version):
-            raise Refused(
-                f"holdfast_release is {kind} {version}, but the leader runs {leader.version}, which no older version "
-                f"can follow; {UNCHANGED}. Set it to a release of {leader.version} or later. To roll back, restore a "
-                f"snapshot from before the upgrade into a new cluster of {version}"
-            )
-    kinds = sorted({server.partition(" ")[0] for server in servers}) or [HOLDFAST.name]
-    if len(kinds) > 1:
-        raise Refused(
-            f"the hosts of the run would get servers of {' and '.join(kinds)}, which cannot form one cluster; "
-            f"{UNCHANGED}. Set the same holdfast_release for all of them, for example as a group variable"
-        )
-    return kinds[0]
-
-
-def check_oldest(servers: t.Sequence[str]) -> None:
-    """Raise Refused if a new cluster would use a version that is too old.
-
-    Existing clusters are exempt, so that they can be upgraded.
-    """
-    for server in servers:
-        name, _blank, version = server.partition(" ")
-        if version and version_numbers(version) < KINDS[name].oldest:
-            oldest = ".".join(map(str, KINDS[name].oldest))
-            raise Refused(
-                f"holdfast_release is {name} {version}, and a new cluster needs "
-                f"{oldest} or later; {UNCHANGED}. Use a newer release file"
-            )
-
-
-def check_servers(hosts: t.Sequence[Host], programs: t.Mapping[str, str], kind: str) -> None:
-    """Raise Refused if something other than the product `kind` responds at an inventory address.
-
-    The run would install a server next to it, which would take over its port at its next restart. `programs` maps each
-    such URL to a description.
-    """
-    clashes = [f"{programs[host.url]} answers at {host.url} ({host.host})" for host in hosts if host.url in programs]
-    if clashes:
-        raise Refused(
-            f"{', '.join(clashes)}, and this playbook installs servers of {kind}; {UNCHANGED}. These playbooks work "
-            f"with existing OpenBao and Vault servers: {UNMANAGED_PLAYBOOKS}; for a restart set holdfast_service to "
-            f"their systemd unit. To install new servers of {kind} next to them, use other ports "
-            "(holdfast_node_api_addr)"
-        )
-
-
-def check_reachable(
-    hosts: t.Sequence[Host],
-    unreached: t.Mapping[str, str],
-    advice: t.Mapping[str, str] | None = None,
-    outcome: str = UNCHANGED,
-) -> None:
-    """Raise Refused if this controller could not reach a server that it installs.
-
-    `unreached` maps each such URL to the reason.
-
-    `advice` says for each host with a firewall how to open its port.
-    """
-    failures = []
-    commands = ""
-    for host in hosts:
-        if host.url in unreached:
-            failures.append(f"{host.url} of {host.host} ({unreached[host.url]})")
-            if advice and host.host in advice:
-                commands += f"\n{advice[host.host]}"
-    if failures:
-        remedy = "The playbooks call each server's API from the controller: check its address, and open its port"
-        if not connect.has_routes():
-            remedy += f". {connect.ADVICE}"
-        raise Refused(f"this controller cannot reach {', '.join(failures)}; {outcome}. {remedy}{commands}")
-
-
-def shares_problem(work: Work, shares: t.Sequence[str], place: str) -> str:
-    """Return the reason why `shares` cannot unseal the cluster, or "" if they look usable. No server is contacted."""
-    distinct = {share_bytes(share) for share in shares}
-    if None in distinct:
-        return f"{place} gives unseal keys that are encrypted or damaged"
-    if len(distinct) < work.threshold:
-        return f"{place} gives {len(distinct)} different unseal keys, and {work.threshold} are needed"
-    return ""
-
-
-def check_shares(work: Work, leave_sealed: bool, problem: str) -> None:
-    """Raise Refused if unseal keys are needed and unavailable. `problem` is the reason, or "" if they are available."""
-    if problem and work.threshold and work.needing_shares(leave_sealed):
-        raise Refused(
-            f"{work.described(leave_sealed)}: this needs the unseal keys, and {problem}; {UNCHANGED}. "
-            f"{advice(work, leave_sealed)}"
-        )
-
-
-def check_token(work: Work, leave_sealed: bool, problem: str) -> None:
-    """Raise Refused, with advice, if no available token can read the cluster's membership.
-
-    `problem` is the reason, or "" if a token can.
-    """
-    if problem:
-        alternative = ""
-        if work.restarting and not work.joining:
-            alternative = ". With holdfast_restart=false the servers keep running without a restart"
-        raise Refused(
-            f"{work.described(leave_sealed) or _named(work)}: this needs a token that may read the membership, and "
-            f"{problem}; {UNCHANGED}. {advice(work, leave_sealed)}{alternative}. If you have no valid token, see The "
-            "root token in docs/operate/tokens-and-policies.md"
-        )
-
-
-def check_audit(leader: Client) -> None:
-    """Raise Refused if audit devices cannot be configured yet, because the cluster's upgrade is unfinished.
-
-    A server with audit devices would stay sealed until the upgrade is finished.
-    """
-    try:
-        _check_finished(leader, "holdfast_audit", "would not audit")
-    except Forbidden:
-        raise Refused(
-            f"holdfast_audit needs a token that may read {RAFT}/upgrade, to check that the upgrade is finished; "
-            f"{UNCHANGED}. Run the playbook policies, which adds this permission to the policy holdfast-members"
-        ) from None
-
-
-def check_auto_unseal(leader: Client) -> None:
-    """Raise Refused for a seal migration during an unfinished upgrade.
-
-    If the token may not check this, the first restarted server rejects the migration instead.
-    """
-    with contextlib.suppress(Forbidden):
-        _check_finished(leader, "holdfast_seal", "has only unseal keys")
-
-
-def _check_finished(leader: Client, variable: str, because: str) -> None:
-    try:
-        data_format = int(leader.get(f"{RAFT}/upgrade").data["format"])
-    except NotFound:
-        data_format = 0
-    if data_format < SEAL_AND_AUDIT_FORMAT:
-        raise Refused(
-            f"{variable} has to wait until the upgrade is finished, since an earlier version {because}; {UNCHANGED}. "
-            "Leave it out, run the playbook upgrade with holdfast_finish_upgrade=true, and then set it"
-        )
-
-
-def check_joins(work: Work, observed: ClusterObservation, leave_sealed: bool) -> None:
-    """Raise Refused if a join cannot succeed.
-
-    That is the case if the cluster has no leader and the run unseals no server that could become one, or if a joining
-    server has the node ID of an existing voter.
-    """
-    unseals_servers = work.sealed and not leave_sealed
-    expects_leader = observed.view is not None or work.unformed or unseals_servers
-    if work.joining and not expects_leader:
-        names = ", ".join(host.host for host in work.joining)
-        raise Refused(
-            f"{names} cannot join: {observed.unknown}; {UNCHANGED}. Start and "
-            "unseal the cluster's servers first, and run again"
-        )
-    for host in work.joining:
-        server = observed.view.get(host.node_id) if observed.view else None
-        if server is not None and server.voter:
-            raise Refused(f"{taken(host.node_id, host.url)}; {UNCHANGED}")
-
-
-def check_identities(hosts: t.Sequence[Host], nodes: t.Mapping[str, Node], observed: ClusterObservation) -> None:
-    """Raise Refused if the inventory gives a member a different node ID from its real one.
-
-    A holdfast server would fail to restart, and operations by node ID would miss it or affect another server. `nodes`
-    maps each URL to its state.
-    """
-    if observed.view is None:
-        return
-    for host in hosts:
-        node = nodes.get(host.url)
-        reports_data = node is not None and node.reachable and node.initialized and not node.shared
-        has_data = host.state or reports_data
-        if host.present and has_data and observed.view.get(host.node_id) is None:
-            member = observed.view.meant(host.node_id, host.url)
-            if member is not None:
-                raise Refused(
-                    f"{host.host} is the member {member.node_id} of the cluster, and the inventory calls it "
-                    f"{host.node_id}; {UNCHANGED}. The identity of a server never changes: set "
-                    f"holdfast_node_id={member.node_id} for it"
-                )
-
-
-def with_member_ids(hosts: t.Sequence[Host], work: Work, observed: ClusterObservation) -> tuple[list[Host], Work]:
-    """Return `hosts` and `work` with the node IDs that the cluster has for their API addresses."""
-    renamed = {}
-    for host in hosts:
-        member_id = name_of(observed.view, host.node_id, host.url)
-        renamed[host] = dataclasses.replace(host, node_id=member_id)
-    work = dataclasses.replace(
-        work,
-        restarting=tuple(renamed[host] for host in work.restarting),
-        sealed=tuple(renamed[host] for host in work.sealed),
-        joining=tuple(renamed[host] for host in work.joining),
-        fresh=tuple(renamed[host] for host in work.fresh),
-    )
-    return list(renamed.values()), work
-
-
-def check_restarts(work: Work, hosts: t.Sequence[Host], observed: ClusterObservation, leave_sealed: bool) -> None:
-    """Raise Refused if a restart would risk quorum loss, even after the other servers are unsealed and have joined."""
-    if observed.view is None and work.sealed and not leave_sealed:
-        return  # unsealing comes first, and safety is checked again before each restart
-    predicted = _predicted_state(work, observed, leave_sealed)
-    for host in work.restarting:
-        try:
-            check_restart(
-                predicted.view, predicted.serving, host.node_id, alone=len(hosts) == 1, unknown=predicted.unknown
-            )
-        except Refused as exc:
-            if observed.view is None and all(other.running for other in hosts if other.present):
-                remedy = (
-                    "All of them run: if the inventory has new addresses for them, change those of one host at a time"
-                )
-            elif predicted.view and predicted.view.has_hidden_fault:
-                remedy = "Let the voters reach each other's cluster port. The playbook status names the connections"
+        restarting = []
+        for host in self.work.restarting:
+            if self.params["restart"] and host.host not in optional_hosts:
+                restarting.append(host)
             else:
-                remedy = "Bring the other servers back first, and run again"
+                self.postponed.append(host)
+        self.work = dataclasses.replace(self.work, restarting=tuple(restarting))
+
+    def plan_recovery(self) -> None:
+        """Replace the work with that of a quorum recovery, if the run is one."""
+        if self.params["recovery"]:
+            unmanaged_nodes = () if self.params["installs"] else self.nodes.values()
+            self.work = work_of_recovery(self.work, self.hosts, unmanaged_nodes)
+
+    def read_membership(self) -> None:
+        if not self.settings.token or not self.can_query:
+            return
+        if self.params["recovery"] and not leader_among(self.nodes.values()):
+            return  # The servers may still name the lost leader, and its timeout would prolong the outage.
+        patient = bool(self.work.restarting and not self.work.sealed)
+        try:
+            self.observed = _observe_cluster(self._cluster(), self.hosts, patient)
+        except Forbidden as exc:
+            self.token_problem = f"{exc}{module_base.token_source(self.module)}"
+
+    def check_token(self) -> None:
+        needs_token = self.work.restarting or self.work.joining or self.params["recovery"]
+        if not needs_token:
+            return
+        problem = self.token_problem
+        if not problem and not self.settings.token:
+            problem = f"there is no token in {credentials.key_source(self.module)}"
+        credentials.check_token(self.work, self.leave_sealed, problem)
+
+    def test_seal(self) -> None:
+        """Test the auto-unseal before a restart. The leader of OpenBao or Vault stands in for its standbys."""
+        if not self.work.restarting or self.observed.view is None:
+            return
+        unsealed = [node for node in self.nodes.values() if not node.sealed]
+        if all(node.seal_type == SHAMIR for node in unsealed):
+            return
+        try:
+            self.seal_errors = seal_errors(unsealed, self.settings)
+        except NotPossible as exc:
+            self.module.warn(f"the seal was not tested through the API: {exc}")
+        except RaftError as exc:
+            self.seal_errors = {node.url: f"its test has failed: {exc}" for node in unsealed}
+        leader = leader_among(unsealed)
+        if leader and leader.product != HOLDFAST.name and leader.url in self.seal_errors:
+            self.seal_errors = {node.url: self.seal_errors[leader.url] for node in unsealed}
+
+    def check_shares_fit(self) -> None:
+        """Check that the unseal keys belong to this cluster, if the run needs them."""
+        if self.shares_problem or self.observed.view is None:
+            return
+        if not self.work.threshold or not self.work.needing_shares(self.leave_sealed):
+            return
+        proofs = share_checks.prove_keys(self._cluster().leader(), self.keys.shares)
+        if proofs.snapshot_error and self.work.restarting and not self.params["force_seal"]:
             raise Refused(
-                f"{host.host} has a pending change that needs a restart: {exc}; {UNCHANGED}. {remedy}"
-            ) from None
+                f"the unseal keys cannot be verified before a restart, because the leader sends no snapshot: "
+                f"{proofs.snapshot_error}; {UNCHANGED}. Run the playbook status. If the restart is "
+                "the repair, set holdfast_force=true"
+            )
+        if proofs.shares.status == "wrong":
+            problem = f"those in {credentials.key_source(self.module)} do not open the cluster's root key"
+            credentials.check_shares(self.work, self.leave_sealed, problem)
+
+    def check_audit(self) -> None:
+        changing = bool(self.work.restarting or self.work.joining or self.work.sealed or self.postponed)
+        if self.params["audit"]:
+            product = installation.kind_to_install(self.params["servers"], ())
+            if product == HOLDFAST.name and self.observed.view is not None and changing:
+                data_format.check_audit(self._cluster().leader())
+        if self.params["audit_devices"]:
+            audit_checks.check_devices(self.module, self._cluster(), self.observed, changing)
+
+    def check_joins_and_restarts(self) -> None:
+        """Match the hosts with the members, and check that each join can succeed and each restart is safe."""
+        if not self.can_query or self.params["recovery"]:
+            return
+        if self.params["installs"]:
+            members.check_identities(self.hosts, self.nodes, self.observed)
+        else:
+            self.hosts, self.work = members.with_member_ids(self.hosts, self.work, self.observed)
+        members.check_joins(self.work, self.observed, self.leave_sealed)
+        members.check_restarts(self.work, self.hosts, self.observed, self.leave_sealed)
+
+    def result(self) -> Preflight:
+        work = self.work
+        nodes = self.nodes.values()
+        seal_type = common_seal_type(nodes)
+        versions = {node.version for node in nodes if node.initialized and node.version}
+        stuck_urls = {node.url for node in nodes if node.sealed and opens_by_restart(node)}
+        failing_seals = {host.host: self.seal_errors[host.url] for host in self.hosts if host.url in self.seal_errors}
+        member_ids = {}
+        if not self.params["installs"]:
+            member_ids = {host.host: host.node_id for host in self.hosts}
+
+        result: Preflight = {
+            "changed": False,
+            "initialized": work.initialized,
+            "settled": members.is_settled(work, self.hosts, self.observed),
+            "has_leader": self.observed.view is not None or any(node.is_leader for node in nodes),
+            "leader": self.observed.leader_id,
+            "roles": self.observed.view.summary() if self.observed.view else {},
+            "versions": sorted(versions),
+            "certificates_due": self.certificates_due,
+            "restarting": _names(members.leader_last(work.restarting, self.observed)),
+            "waiting": _names(members.leader_last(self.postponed, self.observed)),
+            "stuck": [host.host for host in work.restarting if host.url in stuck_urls],
+            "failing_seal": list(failing_seals),
+            "seal_errors": failing_seals,
+            "product": next((node.product for node in nodes if node.product), ""),
+            "unsealing": _names(work.sealed),
+            "joining": _names(work.joining),
+            "called": member_ids,
+            "shares": not self.shares_problem or self.keys.interrupted or not work.threshold,
+            "automatic": work.initialized and seal_type != SHAMIR,
+            "seal_type": seal_type,
+            "token": bool(self.settings.token and not self.token_problem),
+            "fresh": _names(work.fresh),
+            "asked": self._usable_urls(),
+        }
+        if result["settled"]:
+            result["info"] = info.read(list(self.nodes), self.settings)
+        return result
+
+    def _usable_urls(self) -> list[str]:
+        """Return the API addresses of the run's hosts, except those that respond only after a restart."""
+        outdated = [*self.work.restarting, *self.postponed]
+        present = [host for host in self.hosts if host.present]
+        return [host.url for host in present if not is_silent(host, self.nodes, outdated)]
+
+    def _cluster(self) -> Cluster:
+        return Cluster(self.urls, self.settings)
 
 
-def leader_last(hosts: t.Sequence[Host], observed: ClusterObservation) -> list[Host]:
-    """Return `hosts` in restart order. The leader comes last, so that leadership moves only once."""
-    return sorted(hosts, key=lambda host: host.node_id == observed.leader_id)
+def _host(entry: dict[str, t.Any]) -> Host:
+    fields = {name: entry[name] for name in HOST_FIELDS}
+    return Host(**fields)
 
 
-def is_settled(work: Work, hosts: t.Sequence[Host], observed: ClusterObservation) -> bool:
-    """Return whether every server in the run is an unsealed member with the right role, and needs no restart."""
-    if not work.initialized or work.sealed or work.joining or work.restarting:
-        return False
-    if observed.view is None or observed.view.leader is None:
-        return False
-    present = [host for host in hosts if host.present]
-    if any(not observed.serving.get(host.node_id) for host in present):
-        return False
-    wanted_roles = {}
-    for host in present:
-        wanted_roles[host.node_id] = NON_VOTER if host.non_voter else VOTER
-    try:
-        return not plan(observed.view, wanted_roles)
-    except Refused:
-        return False
+def _names(hosts: t.Iterable[Host]) -> list[str]:
+    return [host.host for host in hosts]
 
 
-def _predicted_state(work: Work, observed: ClusterObservation, leave_sealed: bool) -> ClusterObservation:
-    """Predict the state before the first restart, when the run's other servers are started, unsealed and joined."""
-    if observed.view is None:
-        return observed
-    view = observed.view
-    serving = dict(observed.serving)
-    # A dead unmanaged server has no known address, and its node ID may differ from its host name. Do not add a member
-    # for it.
-    returning = list(work.joining)
-    if not leave_sealed:
-        returning += [host for host in work.sealed if view.get(host.node_id)]
-    for host in returning:
-        server = view.get(host.node_id) or Server(host.node_id, "", voter=not host.non_voter)
-        view = view.having(dataclasses.replace(server, healthy=True))
-        serving[host.node_id] = True
-    if returning:
-        view = dataclasses.replace(view, failure_tolerance=view.spare_voters)
-    return ClusterObservation(view, serving, observed.unknown)
+def _observe_cluster(cluster: Cluster, hosts: list[Host], patient: bool) -> ClusterObservation:
+    """Observe the cluster.
 
+    With `patient`, wait for an election to finish and for autopilot to learn the voters' health.
+    """
+    urls = {host.node_id: host.url for host in hosts}
+    timeout = ELECTION_WAIT_S if patient else 0.0
 
-def _named(work: Work) -> str:
-    """Return the names of the hosts to restart or join, separated by commas. Those steps need a token."""
-    return ", ".join(host.host for host in dict.fromkeys([*work.restarting, *work.joining]))
+    def shows_health(observed: ClusterObservation) -> bool:
+        return observed.view is not None and all(server.healthy is not None for server in observed.view.voters)
 
-
-def advice(work: Work, leave_sealed: bool) -> str:
-    """Return advice for a run that needs the cluster's unseal keys or token on a controller that does not have them."""
-    text = "Run from the controller that has this cluster's keys (holdfast_shares_file or holdfast_shares_command)"
-    if work.restarting and not work.joining and not leave_sealed:
-        text += ", or, when others unseal, set holdfast_leave_sealed=true to restart without unsealing"
-    return text
+    return Waiter(timeout).poll(lambda: observe(cluster, urls), shows_health)

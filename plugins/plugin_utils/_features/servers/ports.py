@@ -11,7 +11,8 @@ import typing as t
 from ....module_utils._base.address import endpoint
 from ....module_utils._base.errors import RaftError
 from ....module_utils._cluster.session import cut_off
-from ....module_utils._features.servers import preflight
+from ....module_utils._features.servers.installation import check_reachable
+from ....module_utils._features.servers.work import Host
 from ....module_utils._host.network.backend import Rule
 from ....module_utils._host.network.ports import REFUSED, UNRESOLVED
 from ....module_utils._host.network.routes import is_loopback
@@ -77,8 +78,8 @@ def check_ports(plan: Plan, _run_module: RunModule, earlier: PlanResult) -> Modu
     # raft_preflight could not try these hosts from the controller, because they had no rules yet.
     waiting = [plan.members[host] for host in opened if host not in predicted and not _is_running(plan, host)]
     if waiting:
-        hosts = [preflight.Host(member.host, member.node_id, member.url) for member in waiting]
-        preflight.check_reachable(
+        hosts = [Host(member.host, member.node_id, member.url) for member in waiting]
+        check_reachable(
             hosts, cut_off([host.url for host in hosts], Settings()), outcome="only firewall rules were changed"
         )
     return {"warnings": messages}

@@ -9,9 +9,9 @@ import tempfile
 import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft import membership
+from ansible_collections.holdfast.raft.plugins.module_utils._features.servers import preflight
 from ansible_collections.holdfast.raft.plugins.module_utils._host import instance
 from ansible_collections.holdfast.raft.plugins.module_utils._http import client
-from ansible_collections.holdfast.raft.plugins.modules import raft_preflight
 from ansible_collections.holdfast.raft.tests.unit.plugins.building import IDS, Build
 from ansible_collections.holdfast.raft.tests.unit.plugins.direct_requests import open_session
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import Lab
@@ -32,7 +32,7 @@ def lab(lab: Lab, monkeypatch: pytest.MonkeyPatch) -> Lab:
 
 @pytest.fixture
 def build(lab: Lab, tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> Build:
-    monkeypatch.setattr(raft_preflight, "ELECTION_WAIT_S", 0.3)
+    monkeypatch.setattr(preflight, "ELECTION_WAIT_S", 0.3)
     return Build(lab, lab.cluster(*IDS), tmp_path)
 
 

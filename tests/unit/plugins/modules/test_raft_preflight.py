@@ -10,7 +10,8 @@ import typing as t
 import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot import present
-from ansible_collections.holdfast.raft.plugins.modules import holdfast_pki, raft_info, raft_preflight
+from ansible_collections.holdfast.raft.plugins.module_utils._features.servers import installation, preflight
+from ansible_collections.holdfast.raft.plugins.modules import holdfast_pki, raft_info
 from ansible_collections.holdfast.raft.tests.unit.plugins.building import IDS, LEADER_LAST, Build
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import FakeCluster, Lab
@@ -76,7 +77,7 @@ def test_a_seal_waits_until_the_upgrade_is_finished(build: Build) -> None:
 
 def test_missing_libraries_on_the_controller_are_reported(build: Build, monkeypatch: pytest.MonkeyPatch) -> None:
     """A first build contacts no server at this stage, so the check must be explicit."""
-    monkeypatch.setattr(raft_preflight.preflight_checks, "LIBRARIES", ("requests", "no_such_library"))
+    monkeypatch.setattr(installation, "LIBRARIES", ("requests", "no_such_library"))
     assert build.refused() == (
         f"Python libraries are missing; run: pip install no_such_library, for {sys.executable}, which runs "
         "ansible-playbook; nothing was changed"
@@ -342,7 +343,7 @@ def test_a_new_cluster_is_formed_on_a_database_whose_raft_state_is_lost(
     lab: Lab, tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The servers are running and initialised, but must not be treated as joining a leaderless cluster."""
-    monkeypatch.setattr(raft_preflight, "ELECTION_WAIT_S", 0.3)
+    monkeypatch.setattr(preflight, "ELECTION_WAIT_S", 0.3)
     nodes = shared(lab, *IDS)
     cluster = nodes[0].cluster
     assert cluster is not None

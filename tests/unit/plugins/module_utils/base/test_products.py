@@ -9,7 +9,7 @@ import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import Refused
 from ansible_collections.holdfast.raft.plugins.module_utils._base.products import kind_of, rekey_path
-from ansible_collections.holdfast.raft.plugins.module_utils._features.servers.preflight import check_oldest
+from ansible_collections.holdfast.raft.plugins.module_utils._features.servers.installation import check_oldest
 
 NEW, OLD = "sys/rotate/root", "sys/rekey"
 

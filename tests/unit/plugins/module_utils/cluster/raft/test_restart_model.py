@@ -19,7 +19,14 @@ from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import 
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import ClusterView, Node, Server
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft.planner import check_restart
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft.restart_check import ClusterObservation
-from ansible_collections.holdfast.raft.plugins.module_utils._features.servers import preflight
+from ansible_collections.holdfast.raft.plugins.module_utils._features.servers.members import (
+    check_identities,
+    check_joins,
+    check_restarts,
+    is_settled,
+    leader_last,
+)
+from ansible_collections.holdfast.raft.plugins.module_utils._features.servers.work import Host, work_of
 
 pytestmark = pytest.mark.slow
 
@@ -72,13 +79,11 @@ class World:
         healthy = sum(1 for server in servers if server.healthy)
         return ClusterObservation(ClusterView(servers, max(0, healthy - len(servers) // 2 - 1)), serving)
 
-    def hosts(self) -> list[preflight.Host]:
+    def hosts(self) -> list[Host]:
         return [
-            preflight.Host(
-                name, name, f"https://{name}:8200", False, True, m.running, not m.empty, m.running and m.outdated
-            )
+            Host(name, name, f"https://{name}:8200", False, True, m.running, not m.empty, m.running and m.outdated)
             if not m.lost
-            else preflight.Host(name, name, f"https://{name}:8200")
+            else Host(name, name, f"https://{name}:8200")
             for name, m in self.machines.items()
         ]
 
@@ -103,10 +108,10 @@ class World:
         Raise Refused before the first step, or where the restart check would never pass.
         """
         hosts, sight = self.hosts(), self.sight()
-        work = preflight.work_of(hosts, self.nodes())
-        preflight.check_identities(hosts, self.nodes(), sight)
-        preflight.check_joins(work, sight, False)
-        preflight.check_restarts(work, hosts, sight, False)
+        work = work_of(hosts, self.nodes())
+        check_identities(hosts, self.nodes(), sight)
+        check_joins(work, sight, False)
+        check_restarts(work, hosts, sight, False)
         here = {name: machine for name, machine in self.machines.items() if not machine.lost}
         for name, machine in here.items():
             if not machine.running:
@@ -124,7 +129,7 @@ class World:
                 raise Refused("no leader to join")
             self.machines[name] = Machine(empty=False, running=True, sealed=False, outdated=False, lost=False)
             yield f"join {name}"
-        for host in preflight.leader_last(work.restarting, sight):
+        for host in leader_last(work.restarting, sight):
             now, machine = self.sight(), self.machines[host.host]
             check_restart(now.view, now.serving, host.node_id, alone=len(self.machines) == 1, unknown=now.unknown)
             machine.running = False
@@ -166,8 +171,8 @@ def test_a_build_interrupted_at_any_step_finishes_on_a_rerun(machines: list[Mach
         run(world, 1000)
     assert run(world, 1000) == 0, "nothing is left to do"
     assert all(machine.serves and not machine.outdated for machine in world.machines.values())
-    work = preflight.work_of(world.hosts(), world.nodes())
-    assert preflight.is_settled(work, world.hosts(), world.sight())
+    work = work_of(world.hosts(), world.nodes())
+    assert is_settled(work, world.hosts(), world.sight())
 
 
 @settings(max_examples=1500)

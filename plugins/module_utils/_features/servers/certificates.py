@@ -1,0 +1,73 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""Checks of the CA and the certificates that a run would install."""
+
+from __future__ import annotations
+
+import os
+import typing as t
+
+from ansible.module_utils.parsing.convert_bool import boolean
+
+from ..._base.errors import MissingLibrary, RaftError, Refused
+from ..._host.pki import ca_checks, store
+from ..._http.client import Settings
+from .work import UNCHANGED
+
+
+def check_ca(params: dict[str, t.Any], settings: Settings) -> None:
+    """Raise Refused if the controller's CA is not the cluster's, unless the run replaces it."""
+    if params["ca_cert"] and not params["new_ca"]:
+        ca = ca_checks.ControllerCa(params["ca_cert"], params["ca_key"] or "", params["ca_common_name"])
+        certificates = [_host_certificates(entry, params) for entry in params["hosts"]]
+        ca_checks.check(ca, certificates, settings.proxy)
+
+
+def check_certificates(params: dict[str, t.Any]) -> bool:
+    """Return whether the run will issue or renew certificates.
+
+    Raises Refused if a required certificate is missing, or is older than the one on the host.
+    """
+    options = params["pki"]
+    try:
+        due = store.due(options) if options else {}
+    except MissingLibrary:
+        raise
+    except RaftError as exc:
+        raise Refused(f"{exc}; {UNCHANGED}") from None
+    if not params["certificate_dir"]:
+        return bool(due)
+
+    present = [entry for entry in params["hosts"] if entry["present"]]
+    if not params["installs"]:
+        # Such a run gives no certificate to a host that does not already have one from us.
+        present = [entry for entry in present if entry["certificate"]]
+    supplied = [_host_certificates(entry, params) for entry in present if entry["tls_cert"] or not options]
+    ca_checks.check_there(supplied)
+
+    if not params["new_ca"] and not params["older_certificates"]:
+        reissued = {entry["host"] for entry in present if f"{entry['host']}.pem" in due and not entry["tls_cert"]}
+        new_keys = bool(options) and boolean(options.get("new_keys") or False)
+        certificates = [_host_certificates(entry, params) for entry in present]
+        ca_checks.check_newest(params["ca_cert"] or "", certificates, reissued, new_keys)
+    return bool(due)
+
+
+def _host_certificates(entry: dict[str, t.Any], params: dict[str, t.Any]) -> ca_checks.HostCertificates:
+    directory = params["certificate_dir"]
+    certificate_file = entry["tls_cert"] or ""
+    key_file = entry["tls_key"] or ""
+    if directory and entry["host"] not in params["own_certificates"]:
+        certificate_file = certificate_file or os.path.join(directory, f"{entry['host']}.pem")
+        key_file = key_file or os.path.join(directory, f"{entry['host']}.key")
+    return ca_checks.HostCertificates(
+        host=entry["host"],
+        url=entry["url"],
+        ca=entry["ca"],
+        certificate=entry["certificate"],
+        state=entry["state"],
+        own=certificate_file,
+        key=key_file,
+    )
