@@ -208,7 +208,22 @@ from ..module_utils._cluster.seal.key_store import CommandKeyStore, FileKeyStore
 from ..module_utils._http.client import Client
 
 
-def key_store_of(params: dict[str, t.Any]) -> KeyStore:
+def run(module: AnsibleModule) -> dict[str, object]:
+    key_store = _key_store(module.params)
+    key_store.lock(change=not module.check_mode)
+    try:
+        job = _prepare(module, key_store)
+        if module.check_mode:
+            return _predict(module, job)
+        before = job.observe()  # This refuses to lose or overwrite keys.
+        result = _check_key_files(module, job)
+        after = _perform(module, job, result)
+        return {**module_base.changes(before, after), **result, "initialized_url": job.initialized_url}
+    finally:
+        key_store.release()
+
+
+def _key_store(params: dict[str, t.Any]) -> KeyStore:
     if params["shares_file"]:
         return FileKeyStore(params["shares_file"], params["allow_ephemeral"])
     if params["shares_command"]:
@@ -216,37 +231,25 @@ def key_store_of(params: dict[str, t.Any]) -> KeyStore:
     return NoKeyStore()
 
 
-def run(module: AnsibleModule) -> dict[str, object]:
-    key_store = key_store_of(module.params)
-    key_store.lock(change=not module.check_mode)
-    try:
-        return bootstrap(module, key_store)
-    finally:
-        key_store.release()
-
-
-def bootstrap(module: AnsibleModule, key_store: KeyStore) -> dict[str, object]:
-    """Initialise the server. The caller holds the key store's lock."""
+def _prepare(module: AnsibleModule, key_store: KeyStore) -> seal_init.Bootstrap:
+    """Build the bootstrap from the module's options."""
     params = module.params
     if params["pgp_key_files"]:
         keys = [pgp.public_key(path) for path in params["pgp_key_files"]]
         params = {**params, "pgp_keys": keys, "secret_shares": len(keys)}
-    job = seal_init.Bootstrap(
+    return seal_init.Bootstrap(
         client=Client(params["url"], module_base.settings_of(module, needs_token=False)),
         peers=params["peers"],
         key_store=key_store,
         request=seal_init.request_of(params),
         waiter=module_base.waiter_of(module),
-        patient=module.params["wait"] and not module.check_mode,
+        patient=params["wait"] and not module.check_mode,
     )
-    forecast = forecasting.Forecast.of(module)
-    waiting = forecast.waiting([params["url"], *params["peers"]], job.client.settings)
-    stopped_urls = [node.url for node in waiting if not node.reachable]
-    if stopped_urls:
-        started_nodes = [forecast.after_start(url) for url in stopped_urls]
-        before = job.assume(started_nodes)
-    else:
-        before = job.observe()
+
+
+def _check_key_files(module: AnsibleModule, job: seal_init.Bootstrap) -> dict[str, object]:
+    """Check the files that hold or will hold the keys, and return the results that are known before any change."""
+    params = module.params
     shares_file = params["shares_file"] or ""
     if shares_file and job.initialized_url and job.kept is None:
         module.warn(
@@ -254,41 +257,38 @@ def bootstrap(module: AnsibleModule, key_store: KeyStore) -> dict[str, object]:
             "place"
         )
         shares_file = ""
-    result: dict[str, object] = {"initialized_url": job.initialized_url, "shares_file": shares_file, "share_files": []}
     if not job.initialized_url and params["share_dir"]:
         pgp.check_place(params["share_dir"], params["pgp_key_files"], params["allow_ephemeral"])
-    if module.check_mode:
-        after = job.predict(unseal=params["unseal"], ha_storage=params["ha_storage"])
-        if before != after:
-            result.update(forecasting.predict(module, opened=[params["url"]]))
-            result.update(forecasting.unchecked(module, "the servers' certificates and seals", stopped_urls))
-        return {**module_base.changes(before, after), **result}
-    _claim(key_store, params, proven=not job.initialized_url)
-    init_response = job.initialize()
+    return {"initialized_url": job.initialized_url, "shares_file": shares_file, "share_files": []}
+
+
+def _perform(module: AnsibleModule, job: seal_init.Bootstrap, result: dict[str, object]) -> dict[str, object]:
+    """Initialise the server, add its keys to `result`, and return its new state.
+
+    A later error includes `result`, because the server issues the keys only once.
+    """
+    params = module.params
+    _claim(job.key_store, params, proven=not job.initialized_url)
+    response = job.initialize()
+    if response is None:
+        return _activate(module, job)
     try:
-        return _after_init(module, job, init_response, before, result)
+        if params["return_shares"]:
+            result["init"] = json.loads(response)
+        if params["share_dir"]:
+            shares = json.loads(response)["keys_base64"]
+            store = params["shares_file"] or "the key store"
+            result["share_files"] = module_base.write_share_files(module, shares, store)
+        return _activate(module, job)
     except RaftError as exc:
-        if init_response is not None:
-            exc.details.update(result)
+        exc.details.update(result)
         raise
 
 
-def _after_init(
-    module: AnsibleModule,
-    job: seal_init.Bootstrap,
-    init_response: bytes | None,
-    before: dict[str, t.Any],
-    result: dict[str, object],
-) -> dict[str, object]:
-    """Run the steps after initialisation.
-
-    A failure here must still return `result`, because the server issues the keys only once.
-    """
+def _activate(module: AnsibleModule, job: seal_init.Bootstrap) -> dict[str, object]:
+    """Unseal the server and start Raft for its `ha_storage`, as far as the options ask, and return its new state."""
     params = module.params
-    if init_response is not None and params["return_shares"]:
-        result["init"] = json.loads(init_response)
-    if init_response is not None and params["share_dir"]:
-        result["share_files"] = _write_share_files(module, json.loads(init_response)["keys_base64"])
+    was_sealed = job.nodes[0].sealed
     if params["unseal"]:
         job.unseal(params["wait"])
     if params["ha_storage"] and not job.activate_ha_storage():
@@ -297,9 +297,8 @@ def _after_init(
             "cluster with raft_join"
         )
     after = job.observe()
-    keys_unsealed_it = before["sealed"] and not after["sealed"]
-    _claim(job.key_store, params, proven=keys_unsealed_it)
-    return {**module_base.changes(before, after), **result, "initialized_url": job.initialized_url}
+    _claim(job.key_store, params, proven=was_sealed and not after["sealed"])
+    return after
 
 
 def _claim(key_store: KeyStore, params: dict[str, t.Any], proven: bool) -> None:
@@ -315,17 +314,22 @@ def _claim(key_store: KeyStore, params: dict[str, t.Any], proven: bool) -> None:
         key_store.claim(urls)
 
 
-def _write_share_files(module: AnsibleModule, shares: list[str]) -> list[str]:
-    """Write each encrypted key to its own file. The keys are already stored, so a failure only causes a warning."""
+def _predict(module: AnsibleModule, job: seal_init.Bootstrap) -> dict[str, object]:
+    """Return the result for check mode, in which earlier tasks may not really have started the servers."""
     params = module.params
-    try:
-        return pgp.write(params["share_dir"], params["pgp_key_files"], shares)
-    except OSError as exc:
-        where = params["shares_file"] or "the key store"
-        module.warn(
-            f"the encrypted shares are in {where} only, since {params['share_dir']} cannot be written: {exc.strerror}"
-        )
-        return []
+    forecast = forecasting.Forecast.of(module)
+    waiting = forecast.waiting([params["url"], *params["peers"]], job.client.settings)
+    stopped_urls = [node.url for node in waiting if not node.reachable]
+    if stopped_urls:
+        before = job.assume([forecast.after_start(url) for url in stopped_urls])
+    else:
+        before = job.observe()
+    result = _check_key_files(module, job)
+    after = job.predict(unseal=params["unseal"], ha_storage=params["ha_storage"])
+    if before != after:
+        result.update(forecasting.predict(module, opened=[params["url"]]))
+        result.update(forecasting.unchecked(module, "the servers' certificates and seals", stopped_urls))
+    return {**module_base.changes(before, after), **result}
 
 
 def main() -> None:

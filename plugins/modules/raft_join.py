@@ -270,58 +270,25 @@ class JoinModule(AnsibleModule):  # type: ignore[misc]  # ansible-core has no ty
 
 
 def run(module: AnsibleModule) -> dict[str, object]:
-    params = module.params
-    request = join.request_of(params)
-    awaited_file = module_base.awaited(module)
-    member_urls = _member_urls(module)
-    settings = module_base.settings_of(module, needs_token=not awaited_file, extra_urls=member_urls)
+    request = join.request_of(module.params)
+    if module.check_mode:
+        return _predict(module, request)
+    settings = module_base.settings_of(module, extra_urls=_member_urls(module))
+    job = _prepare(module, request, settings)
 
-    forecast = forecasting.Forecast.of(module)
-    waiting_nodes = forecast.waiting([params["url"], *member_urls], settings)
-    waiting_urls = [node.url for node in waiting_nodes]
-    cluster_urls = member_urls or [params["url"]]
-    cluster_waits = any(url.rstrip("/") in waiting_urls for url in cluster_urls)
-    # A cluster that does not exist yet has no keys, wherever they will be stored.
-    is_new = cluster_waits and not _any_initialized(member_urls, settings)
-    is_predicted = bool(awaited_file) or is_new
-
-    job = _prepare(module, request, settings, forecast, is_predicted)
-    is_stopped = any(node.url == job.joiner.url and not node.reachable for node in waiting_nodes)
-    if is_stopped:
-        before = job.assume(forecast.after_start(job.joiner.url))
-    else:
-        before = job.observe()
-    if not module.check_mode:
-        return _perform(module, job, before)
-
-    if awaited_file and (job.node.initialized or _any_initialized(member_urls, settings)):
-        raise KeyStoreError(f"{awaited_file} cannot be read: No such file or directory")
-    if is_stopped and job.membership_error and not cluster_waits:
-        raise RaftError(job.membership_error)
-    prediction = _predict(module, job, before)
-    prediction.update(forecasting.unchecked(module, "that the server can join", waiting_urls))
-    return prediction
-
-
-def _member_urls(module: AnsibleModule) -> list[str]:
-    """Return the API addresses of the cluster to join. With auto_join, there may be none."""
-    if module.params["cluster_url"]:
-        return list(module.params["cluster_url"])
-    if module.params["leader_api_addr"]:
-        return [module.params["leader_api_addr"]]
-    return []
-
-
-def _any_initialized(urls: list[str], settings: Settings) -> bool:
-    return any(node.initialized for node in read_nodes(urls, settings))
+    before = job.observe()  # This refuses a server that must not join.
+    try:
+        job.join()
+        after = job.finish(module.params["wait"])
+    except TimedOut as exc:
+        if module.params["retry"]:
+            raise job.explained(exc) from None
+        raise
+    return _report(module, job, before, after)
 
 
 def _prepare(
-    module: AnsibleModule,
-    request: dict[str, object],
-    settings: Settings,
-    forecast: forecasting.Forecast,
-    is_predicted: bool,
+    module: AnsibleModule, request: dict[str, object], settings: Settings, is_predicted: bool = False
 ) -> join.Join:
     """Build the join from the module's options."""
     params = module.params
@@ -340,7 +307,7 @@ def _prepare(
         shares=shares,
         role=role,
         wait_for=params["wait_for"],
-        replace=params["replace"] or params["node_id"] in forecast.removed,
+        replace=params["replace"],
         waiter=module_base.waiter_of(module),
         log_command=params["log_command"] or "",
         background=params["retry"] and not params["wait"],
@@ -349,37 +316,69 @@ def _prepare(
     )
 
 
-def _predict(module: AnsibleModule, job: join.Join, before: dict[str, object]) -> dict[str, object]:
-    """Return the result for check mode."""
-    params = module.params
-    job.check_removal()
-    after = job.predict()
-    prediction = {**module_base.changes(before, after), "state": after}
-    if before != after:
-        group = "non_voters" if params["non_voter"] else "voters"
-        new_member = {group: [params["node_id"]]}
-        prediction.update(forecasting.predict(module, opened=[params["url"]], **new_member))
-    return prediction
-
-
-def _perform(module: AnsibleModule, job: join.Join, before: dict[str, object]) -> dict[str, object]:
-    """Join the server, and return the module's result."""
-    params = module.params
-    try:
-        job.join()
-        after = job.finish(params["wait"])
-    except TimedOut as exc:
-        if params["retry"]:
-            raise job.explained(exc) from None
-        raise
-
+def _report(
+    module: AnsibleModule, job: join.Join, before: dict[str, object], after: dict[str, object]
+) -> dict[str, object]:
+    """Return the module's result, and warn of failed attempts to join in the background."""
     result = {**module_base.changes(before, after), "state": after}
     status = job.status() if job.background else None
     if status is not None:
         result["join_status"] = status.as_result()
         if status.attempts:
-            module_base.warn(module, f"{params['url']}: {job.describe_attempts(status)}")
+            module_base.warn(module, f"{module.params['url']}: {job.describe_attempts(status)}")
     return result
+
+
+def _predict(module: AnsibleModule, request: dict[str, object]) -> dict[str, object]:
+    """Return the result for check mode, in which earlier tasks may not really have started or initialised a server."""
+    params = module.params
+    awaited_file = module_base.awaited(module)
+    member_urls = _member_urls(module)
+    settings = module_base.settings_of(module, needs_token=not awaited_file, extra_urls=member_urls)
+
+    forecast = forecasting.Forecast.of(module)
+    waiting_nodes = forecast.waiting([params["url"], *member_urls], settings)
+    waiting_urls = [node.url for node in waiting_nodes]
+    cluster_urls = member_urls or [params["url"]]
+    cluster_waits = any(url.rstrip("/") in waiting_urls for url in cluster_urls)
+    # A cluster that does not exist yet has no keys, wherever they will be stored.
+    is_new = cluster_waits and not _any_initialized(member_urls, settings)
+    job = _prepare(module, request, settings, is_predicted=bool(awaited_file) or is_new)
+    if job.node_id in forecast.removed:
+        job.replace = True
+
+    is_stopped = any(node.url == job.joiner.url and not node.reachable for node in waiting_nodes)
+    if is_stopped:
+        before = job.assume(forecast.after_start(job.joiner.url))
+    else:
+        before = job.observe()
+    if awaited_file and (job.node.initialized or _any_initialized(member_urls, settings)):
+        raise KeyStoreError(f"{awaited_file} cannot be read: No such file or directory")
+    if is_stopped and job.membership_error and not cluster_waits:
+        raise RaftError(job.membership_error)
+    job.check_removal()
+
+    after = job.predict()
+    prediction = {**module_base.changes(before, after), "state": after}
+    if before != after:
+        group = "non_voters" if params["non_voter"] else "voters"
+        new_member = {group: [job.node_id]}
+        prediction.update(forecasting.predict(module, opened=[params["url"]], **new_member))
+    prediction.update(forecasting.unchecked(module, "that the server can join", waiting_urls))
+    return prediction
+
+
+def _member_urls(module: AnsibleModule) -> list[str]:
+    """Return the API addresses of the cluster to join. With auto_join, there may be none."""
+    if module.params["cluster_url"]:
+        return list(module.params["cluster_url"])
+    if module.params["leader_api_addr"]:
+        return [module.params["leader_api_addr"]]
+    return []
+
+
+def _any_initialized(urls: list[str], settings: Settings) -> bool:
+    return any(node.initialized for node in read_nodes(urls, settings))
 
 
 def main() -> None:

@@ -147,14 +147,34 @@ leader:
 from ansible.module_utils.basic import AnsibleModule
 
 from ..module_utils._base.errors import RaftError
+from ..module_utils._base.waiter import Waiter
 from ..module_utils._cluster import forecasting, module_base
-from ..module_utils._cluster.models import NON_VOTER
-from ..module_utils._cluster.raft.membership import as_lines, informed_view, reconcile
+from ..module_utils._cluster.models import NON_VOTER, ClusterView
+from ..module_utils._cluster.raft import membership
 from ..module_utils._cluster.raft.near_misses import describe_near_misses
-from ..module_utils._cluster.raft.planner import ABSENT
+from ..module_utils._cluster.raft.planner import ABSENT, Wanted
+from ..module_utils._cluster.session import Cluster
 
 
 def run(module: AnsibleModule) -> dict[str, object]:
+    params = module.params
+    wanted_roles = _wanted_roles(module)
+    cluster = module_base.cluster_of(module)
+    waiter = module_base.waiter_of(module)
+    removal = {}
+    if params["dr_operation_token"]:
+        removal["dr_operation_token"] = params["dr_operation_token"]
+
+    view = membership.informed_view(cluster, waiter)
+    if module.check_mode:
+        return _predict(module, cluster, view, wanted_roles, waiter)
+    change = membership.decide(cluster, view, wanted_roles, waiter, params["force"])
+    outcome = membership.perform(cluster, change, waiter, params["wait"], removal)
+    return _report(module, outcome)
+
+
+def _wanted_roles(module: AnsibleModule) -> Wanted:
+    """Return the role that the options give each server. Raise RaftError if they contradict each other."""
     params = module.params
     role = ABSENT if params["state"] == "absent" else params["role"]
     if params["dr_operation_token"] and role != ABSENT:
@@ -162,28 +182,14 @@ def run(module: AnsibleModule) -> dict[str, object]:
     both = sorted(set(params["node_ids"]) & set(params["non_voters"]))
     if both:
         raise RaftError(f"both node_ids and non_voters name {', '.join(both)}; name each server only once")
-    removal = {}
-    if params["dr_operation_token"]:
-        removal["dr_operation_token"] = params["dr_operation_token"]
-    cluster = module_base.cluster_of(module)
-    waiter = module_base.waiter_of(module)
-    forecast = forecasting.Forecast.of(module)
-    predicted_view = None
-    if forecast.joined:
-        predicted_view = forecast.applied_to(informed_view(cluster, waiter))
     wanted_roles = dict.fromkeys(params["node_ids"], role)
     wanted_roles.update(dict.fromkeys(params["non_voters"], NON_VOTER))
-    outcome = reconcile(
-        cluster,
-        wanted_roles,
-        waiter,
-        view=predicted_view,
-        force=params["force"],
-        removal=removal,
-        wait=params["wait"],
-        check_mode=module.check_mode,
-    )
-    for warning in (*describe_near_misses(outcome.before, params["node_ids"]), *outcome.warnings):
+    return wanted_roles
+
+
+def _report(module: AnsibleModule, outcome: membership.Outcome) -> dict[str, object]:
+    """Return the module's result, and show its warnings."""
+    for warning in (*describe_near_misses(outcome.before, module.params["node_ids"]), *outcome.warnings):
         module_base.warn(module, warning)
     voter_count = len(outcome.after.voters)
     if outcome.steps and voter_count % 2 == 0:
@@ -195,12 +201,22 @@ def run(module: AnsibleModule) -> dict[str, object]:
         changes["changed"] = True
     return {
         **changes,
-        **forecasting.unchecked(module, "the health of new members", forecast.joined),
         **forecasting.predict(module, removed=removed_ids),
-        "steps": as_lines(outcome.steps),
+        "steps": membership.as_lines(outcome.steps),
         "members": outcome.after.summary(),
         "leader": outcome.after.leader_id,
     }
+
+
+def _predict(
+    module: AnsibleModule, cluster: Cluster, view: ClusterView, wanted_roles: Wanted, waiter: Waiter
+) -> dict[str, object]:
+    """Return the result for check mode, counting the servers that earlier tasks would have joined."""
+    forecast = forecasting.Forecast.of(module)
+    change = membership.decide(cluster, forecast.applied_to(view), wanted_roles, waiter, module.params["force"])
+    prediction = _report(module, membership.predict(cluster, change))
+    prediction.update(forecasting.unchecked(module, "the health of new members", forecast.joined))
+    return prediction
 
 
 def main() -> None:

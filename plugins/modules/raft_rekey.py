@@ -165,13 +165,8 @@ def run(module: AnsibleModule) -> dict[str, object]:
     progress.record("replaced the key shares")
     files: list[str] = []
     if public_keys and params["share_dir"]:
-        try:
-            files = pgp.write(params["share_dir"], params["pgp_key_files"], response["keys_base64"])
-        except OSError as exc:
-            module.warn(
-                f"the encrypted shares are in {location.place} only, since {params['share_dir']} cannot be written: "
-                f"{exc.strerror}"
-            )
+        files = module_base.write_share_files(module, response["keys_base64"], location.place)
+
     try:
         if rotates_root_key:
             leader.put(ROTATE_ROOT, {})

@@ -301,6 +301,18 @@ def read_shares(params: t.Mapping[str, t.Any], show_warning: t.Callable[[str], N
     return keys
 
 
+def write_share_files(module: AnsibleModule, keys: list[str], store: str) -> list[str]:
+    """Write each encrypted key to its own file. They are already in `store`, so a failure only causes a warning."""
+    params = module.params
+    try:
+        return pgp.write(params["share_dir"], params["pgp_key_files"], keys)
+    except OSError as exc:
+        module.warn(
+            f"the encrypted shares are in {store} only, since {params['share_dir']} cannot be written: {exc.strerror}"
+        )
+        return []
+
+
 def waiter_of(module: AnsibleModule) -> Waiter:
     """Return the Waiter for the module's `wait_timeout`. Raises RaftError if that is negative."""
     if module.params["wait_timeout"] < 0:

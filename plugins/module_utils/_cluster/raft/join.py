@@ -17,9 +17,10 @@ from ..models import LEARNER, VOTER, ClusterView, Node, Server, role_of
 from ..seal.key_sources import from_file
 from ..seal.unseal import needed, unseal
 from ..session import NO_ACTIVE, RAFT, Cluster, check_not_removed, read_node, try_node, wait_for_node
+from . import membership
 from .auto_join import settings_of
 from .join_status import JoinStatus, read_join_status
-from .membership import HEALTH_TIMEOUT_S, informed_view, reconcile
+from .membership import HEALTH_TIMEOUT_S, informed_view
 from .planner import ABSENT
 
 MOVE = "stop it, move its data directory away, start it, and run again"
@@ -135,8 +136,9 @@ class Join:
 
     def check_removal(self) -> None:
         """Raise RaftError if `join` could not safely remove the old member with this node ID."""
-        if self.cluster and self.node.outside and self._member():
-            reconcile(self.cluster, {self.node_id: ABSENT}, self.waiter, check_mode=True, view=self.view)
+        if self.cluster and self.view and self.node.outside and self._member():
+            removal = membership.decide(self.cluster, self.view, {self.node_id: ABSENT}, self.waiter)
+            membership.predict(self.cluster, removal)
 
     def predict(self) -> dict[str, t.Any]:
         """Return the state that the server would have after the join, for check mode."""
@@ -164,8 +166,9 @@ class Join:
         view = self.view
         self.keeps_role = False
         self.view = None  # It is stale from here on.
-        if member and self.cluster:
-            reconcile(self.cluster, {self.node_id: ABSENT}, self.waiter, view=view)
+        if member and self.cluster and view:
+            removal = membership.decide(self.cluster, view, {self.node_id: ABSENT}, self.waiter)
+            membership.perform(self.cluster, removal, self.waiter)
         try:
             self._send_request()
             progress.record(f"{self.joiner.url} accepted the join request")
@@ -265,10 +268,11 @@ class Join:
             else:
                 self.node = read_node(self.joiner)
         if self.cluster and wait and not self.node.sealed:
-            view = self.view if self._member() else self._wait_until_listed()
+            view = self.view if self.view and self._member() else self._wait_until_listed()
             waits_for_role = self.wait_for == "role"
             roles = {} if self.keeps_role else {self.node_id: self.role}
-            outcome = reconcile(self.cluster, roles, self.waiter, wait=waits_for_role, view=view)
+            change = membership.decide(self.cluster, view, roles, self.waiter)
+            outcome = membership.perform(self.cluster, change, self.waiter, waits_for_role)
             self.view = outcome.after
         elif self.view is None:
             self.view = self._read_view()
@@ -305,7 +309,7 @@ class Join:
         command_hint = f", shown on its host by: {self.log_command}" if self.log_command else ""
         return f"the exact reasons are in the log of that server{command_hint}"
 
-    def _wait_until_listed(self) -> ClusterView | None:
+    def _wait_until_listed(self) -> ClusterView:
         """Wait until the leader lists the joining server as a member, and return that membership.
 
         Raises Refused if a leader does not list it soon: the server was then removed, or belongs to another cluster.
@@ -327,7 +331,7 @@ class Join:
             return None
 
         try:
-            return self.waiter.until(listed, bool, f"{self.node_id} to be a member")
+            return t.cast(ClusterView, self.waiter.until(listed, bool, f"{self.node_id} to be a member"))
         except TimedOut as exc:
             if patience is None and self.cluster:
                 raise Unreachable(

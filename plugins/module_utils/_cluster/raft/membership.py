@@ -45,54 +45,62 @@ class Outcome:
     warnings: tuple[str, ...] = ()
 
 
-def reconcile(
-    cluster: Cluster,
-    wanted: Wanted,
-    waiter: Waiter,
-    force: bool = False,
-    wait: bool = True,
-    check_mode: bool = False,
-    view: ClusterView | None = None,
-    removal: t.Mapping[str, str] | None = None,
-) -> Outcome:
-    """Change the membership to `wanted` (see `planner.plan`), one safe step at a time.
+@dataclasses.dataclass(frozen=True)
+class Change:
+    """The safe steps from the membership `before` to the `wanted` roles (see `planner.plan`)."""
 
-    - `wait`: whether to wait for autopilot to promote learners.
-    - `view`: a result of `informed_view` that is still current, to save a request.
-    - `removal`: extra fields for each remove-peer request.
+    before: ClusterView
+    wanted: Wanted
+    steps: list[Step]
+    force: bool
 
-    Raises Refused, before any change, if the plan is unsafe or a wanted server is not a member.
-    """
-    view = view or informed_view(cluster, waiter)
+
+def decide(cluster: Cluster, view: ClusterView, wanted: Wanted, waiter: Waiter, force: bool = False) -> Change:
+    """Plan a change of the membership `view`. Raise Refused if it is unsafe, or a wanted server is not a member."""
     try:
         steps = plan(view, wanted, force)
     except Refused:
         view = _wait_for_autopilot(cluster, view, waiter)
         steps = plan(view, wanted, force)
-    before = view
-    if check_mode:
-        capabilities.check(cluster.leader(confirm=False), needs(steps))
-        for step in steps:
-            view = after(view, step, wanted)
-        return Outcome(before, view, tuple(steps))
-    if len(needs(steps)) > 1:  # a single denied request cannot leave a partial change
-        capabilities.check(cluster.leader(confirm=False), needs(steps))
-    if not force and any(step.action in ("remove", "demote", "transfer") for step in steps):
+    return Change(view, wanted, steps, force)
+
+
+def predict(cluster: Cluster, change: Change) -> Outcome:
+    """Return the outcome that `perform` would have. Raise Forbidden if the token may not take a step."""
+    capabilities.check(cluster.leader(confirm=False), needs(change.steps))
+    view = change.before
+    for step in change.steps:
+        view = after(view, step, change.wanted)
+    return Outcome(change.before, view, tuple(change.steps))
+
+
+def perform(
+    cluster: Cluster, change: Change, waiter: Waiter, wait: bool = True, removal: t.Mapping[str, str] | None = None
+) -> Outcome:
+    """Change the membership, one safe step at a time. Raise Refused first if too few voters receive the log.
+
+    - `wait`: whether to wait for autopilot to promote learners.
+    - `removal`: extra fields for each remove-peer request.
+    """
+    view = change.before
+    if len(needs(change.steps)) > 1:  # a single denied request cannot leave a partial change
+        capabilities.check(cluster.leader(confirm=False), needs(change.steps))
+    if not change.force and any(step.action in ("remove", "demote", "transfer") for step in change.steps):
         view = _proven(cluster, view)
-        plan(view, wanted)
+        plan(view, change.wanted)
 
     done: list[Step] = []
     warnings: dict[str, None] = {}  # each warning once, in order
     try:
         while True:
-            view, chosen = _choose(cluster, view, wanted, waiter, force)
+            view, chosen = _choose(cluster, view, change.wanted, waiter, change.force)
             if chosen is None or (chosen.action == "wait" and not wait):
-                return Outcome(before, view, tuple(done), tuple(warnings))
+                return Outcome(change.before, view, tuple(done), tuple(warnings))
             step = chosen
             warnings.update(dict.fromkeys(_execute(cluster, step, removal or {})))
             done.append(step)
             if step.action in ("promote", "demote") and not wait:
-                return Outcome(before, cluster.view(), tuple(done), tuple(warnings))
+                return Outcome(change.before, cluster.view(), tuple(done), tuple(warnings))
             view = _take_effect(cluster, step, waiter)
     except RaftError as exc:
         taken = as_lines(step for step in done if step.action != "wait")
