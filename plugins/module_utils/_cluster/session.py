@@ -61,11 +61,6 @@ def read_node(client: Client) -> Node:
     return dataclasses.replace(parse_node(client.url, seal, health, leader), clock_offset=clock_offset)
 
 
-def wait_for_node(client: Client, waiter: Waiter) -> Node:
-    """Return the status of a server that may still be starting. Raise TimedOut if it never responds."""
-    return waiter.retry(lambda: read_node(client), f"{client.url} to respond", (Unreachable,))
-
-
 def check_not_removed(node: Node, **details: t.Any) -> None:
     """Raise RaftError for a server that reports its removal from the cluster. No wait can change that."""
     if node.removed:

@@ -16,7 +16,7 @@ from ..._http.client import Client, check_address
 from ..models import LEARNER, VOTER, ClusterView, Node, Server, role_of
 from ..seal.key_sources import from_file
 from ..seal.unseal import needed, unseal
-from ..session import NO_ACTIVE, RAFT, Cluster, check_not_removed, read_node, try_node, wait_for_node
+from ..session import NO_ACTIVE, RAFT, Cluster, check_not_removed, read_node, try_node
 from . import membership
 from .auto_join import settings_of
 from .join_status import JoinStatus, read_join_status
@@ -117,7 +117,7 @@ class Join:
 
         Raises Refused if the server must not or cannot join.
         """
-        self.node = wait_for_node(self.joiner, self.waiter)
+        self.node = self.waiter.retry(lambda: read_node(self.joiner), f"{self.joiner.url} to respond", (Unreachable,))
         self.view = self._read_view()
         self._check_may_join()
         if not self.node.initialized and "auto_join" in self.request and "leader_api_addr" in self.request:

@@ -15,7 +15,7 @@ from ..._base.errors import ApiError, OutcomeUnknown, RaftError, Refused, Unreac
 from ..._base.waiter import Waiter
 from ..._http.client import Client
 from ..models import Node
-from ..session import RAFT, check_not_removed, read_node, read_nodes, try_node, wait_for_node
+from ..session import RAFT, check_not_removed, read_node, read_nodes, try_node
 from ..workers import within
 from .key_sources import shares_in, token_in
 from .key_store import KeyStore
@@ -102,7 +102,7 @@ class Bootstrap:
 
         Raises Refused if continuing could lose or overwrite keys.
         """
-        wait_for_node(self.client, self.waiter)
+        self.waiter.retry(lambda: read_node(self.client), f"{self.client.url} to respond", (Unreachable,))
         peers = [url.rstrip("/") for url in self.peers if url.rstrip("/") != self.client.url]
         self._read([self.client.url, *peers])
         self.kept = self.key_store.read()

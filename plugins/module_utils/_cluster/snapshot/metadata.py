@@ -22,7 +22,7 @@ from ..._base.products import HOLDFAST, OPENBAO, VAULT, Product
 from ..seal.blob import KEY_ID, KEY_INFO, decrypt_aes_gcm, decrypt_blob
 from ..seal.key_sources import share_bytes
 from ..seal.shamir import combine
-from .archive import Archive, check
+from . import archive as snapshot_archive
 
 SEAL_CONFIG = b"core/seal-config"
 ROOT_KEY = b"core/hsm/barrier-unseal-keys"
@@ -338,7 +338,7 @@ class Snapshot(t.NamedTuple):
     """A verified snapshot. `file` holds it in the format that servers write."""
 
     file: str
-    archive: Archive
+    archive: snapshot_archive.Archive
     contents: SnapshotContents
 
 
@@ -346,7 +346,7 @@ def read_snapshot(path: str, file: str) -> Snapshot:
     """Verify the snapshot in `file`, which messages call `path`. Raise ArchiveError if no server could restore it."""
     contents = SnapshotContents(path)
     try:
-        archive = check(file, contents.feed)
+        archive = snapshot_archive.check(file, contents.feed)
     except ArchiveError as exc:
         raise ArchiveError(str(exc).replace(file, path), **exc.details) from exc
     contents.finish()

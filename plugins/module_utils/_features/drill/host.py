@@ -33,7 +33,7 @@ from ..._base.products import KINDS
 from ..._cluster.backup.names import SnapshotName
 from ..._cluster.backup.schedule import Schedule
 from ..._cluster.snapshot import archive, compatibility
-from ..._cluster.snapshot.metadata import SnapshotContents
+from ..._cluster.snapshot.metadata import SnapshotContents, read_snapshot
 from ..._host.key_service import KeyService, Rejected, key_service
 from ..._host.sandbox import isolation, memory, relay
 from ..._host.sandbox.order import DRILL, Order
@@ -130,13 +130,11 @@ class Drill:
         """Return the snapshot's metadata. Raise ArchiveError if it is damaged, or the host's server cannot read it."""
         self._snapshot.flush()
         path = f"/proc/self/fd/{self._snapshot.fileno()}"
-        contents = SnapshotContents(self._report.file)
         try:
-            metadata = archive.check(path, contents.feed)
-            contents.finish()
+            _file, metadata, contents = read_snapshot(self._report.file, path)
             compatibility.check_product(contents, "this host's server", KINDS[self._order.product])
         except RaftError as exc:
-            raise ArchiveError(str(exc).replace(path, self._report.file)) from None
+            raise ArchiveError(str(exc)) from None
         return metadata, contents
 
     def _key_service(self, kind: str) -> KeyService:
