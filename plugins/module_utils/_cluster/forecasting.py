@@ -20,8 +20,9 @@ from .._base.address import endpoint
 from .._base.errors import Untrusted
 from .._http.client import Settings
 from .._http.proxy.url import Proxy
+from .anonymous import probe_nodes
 from .models import ClusterView, Node, Server
-from .session import probe_nodes, read_nodes
+from .session import read_nodes
 
 TLS_FILES = ("ca_cert", "ca_path", "client_cert", "client_key")
 JOINER_FILES = ("leader_client_cert_file", "leader_client_key_file")

@@ -14,13 +14,12 @@ import time
 import typing as t
 from concurrent.futures import ThreadPoolExecutor
 
-from .._base.errors import ApiError, Forbidden, NotFound, ProxyError, RaftError, Sealed, Unreachable, Untrusted
+from .._base.errors import ApiError, Forbidden, NotFound, RaftError, Sealed, Unreachable, Untrusted
 from .._base.products import HOLDFAST, KINDS, Product, kind_of
 from .._base.waiter import Waiter
 from .._http.client import Client, Settings
 from . import capabilities
 from .models import ClusterView, Node, parse_node, parse_view
-from .workers import for_each
 
 # sys/health normally encodes the state in its status code. These parameters make it return 200 in every state.
 HEALTH = (
@@ -32,8 +31,6 @@ HEAD_START = 1.0
 # The error that an unsealed OpenBao standby returns for its seal status until the leader has finished a seal migration.
 SEAL_MIGRATION_ERROR = "barrier seal type of"
 NO_ACTIVE = "active cluster node not found"  # A standby of OpenBao or Vault knows no leader to forward to.
-NO_STORE = "a program that is no secret store"
-PROBE_TIMEOUT_S = 5.0  # timeout in seconds for a request that only identifies a server
 ELECTION_TIMEOUT_S = 45.0  # seconds to wait for a leader; OpenBao needs 15 to 30 after all servers were sealed
 POLL_INTERVAL_S = 0.25
 T = t.TypeVar("T")
@@ -99,68 +96,6 @@ def read_nodes(urls: t.Sequence[str], settings: Settings) -> list[Node]:
     """Query each server's status in parallel, so that the timeouts of unreachable servers do not add up."""
     with ThreadPoolExecutor(max_workers=max(1, min(16, len(urls)))) as pool:
         return list(pool.map(lambda url: try_node(Client(url, settings.reading(url))), urls))
-
-
-def cut_off(urls: t.Sequence[str], settings: Settings) -> dict[str, str]:
-    """Map each URL that this machine cannot reach to the reason. A refused connection counts as reachable."""
-    anonymous = _probe_settings(urls, settings)
-
-    def ask(url: str) -> str:
-        try:
-            Client(url, anonymous).get("sys/seal-status")
-        except ProxyError:
-            raise
-        except RaftError as exc:
-            summary, _separator, reason = str(exc).partition(": ")
-            if summary.startswith("no connection") and "refused" not in reason:
-                return reason
-        return ""
-
-    return {url: reason for url, reason in zip(urls, for_each(urls, ask)) if reason}
-
-
-def _probe_settings(urls: t.Sequence[str], settings: Settings) -> Settings:
-    """Return settings for an anonymous probe. Any certificate is accepted, because the request contains no secret."""
-    return dataclasses.replace(
-        settings,
-        token=None,
-        ca_cert=None,
-        ca_path=None,
-        validate_certs=False,
-        user_urls=tuple(urls),
-        timeout=min(settings.timeout, PROBE_TIMEOUT_S),
-    )
-
-
-def probe_nodes(urls: t.Sequence[str], settings: Settings) -> list[Node]:
-    """Query the status of the servers without a token, and without verifying their certificates."""
-    return read_nodes(urls, _probe_settings(urls, settings))
-
-
-def find_other_programs(
-    urls: t.Sequence[str], settings: Settings, nodes: t.Mapping[str, Node], wanted: str = HOLDFAST.name
-) -> dict[str, str]:
-    """Map each URL at which a program other than the product `wanted` responds to that program's description.
-
-    `nodes` holds the server statuses that are already known, by URL.
-    """
-    programs = {url: f"{node.product} {node.version}" for url, node in nodes.items() if node.reachable and node.product}
-    anonymous = _probe_settings(urls, settings)
-
-    def identify(url: str) -> str:
-        try:
-            seal = Client(url, anonymous).get("sys/seal-status").body
-        except ApiError as exc:
-            return "" if exc.status >= 500 else NO_STORE  # a load balancer may have no backend yet
-        except RaftError:
-            return ""
-        kind = kind_of(seal)
-        return f"{kind.name} {seal['version']}" if kind else NO_STORE
-
-    silent_urls = {url for url, node in nodes.items() if node.silent}
-    unknown_urls = [url for url in urls if url not in programs and url not in silent_urls]
-    programs.update(zip(unknown_urls, for_each(unknown_urls, identify)))
-    return {url: program for url, program in programs.items() if program and not program.startswith(f"{wanted} ")}
 
 
 @dataclasses.dataclass(frozen=True)

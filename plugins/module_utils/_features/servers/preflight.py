@@ -22,12 +22,13 @@ from ..._base.products import HOLDFAST
 from ..._base.results import Preflight
 from ..._base.waiter import Waiter
 from ..._cluster import module_base
+from ..._cluster.anonymous import cut_off, find_other_programs
 from ..._cluster.key_checks import shares as share_checks
 from ..._cluster.models import Node
 from ..._cluster.raft.restart_check import ClusterObservation, observe
 from ..._cluster.seal.health import seal_errors
 from ..._cluster.seal.unseal import SHAMIR, opens_by_restart
-from ..._cluster.session import Cluster, cut_off, find_other_programs, read_nodes
+from ..._cluster.session import Cluster, read_nodes
 from ..status import info
 from . import audit as audit_checks
 from . import certificates, credentials, data_format, installation, members, seal

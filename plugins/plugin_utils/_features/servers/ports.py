@@ -10,7 +10,7 @@ import typing as t
 
 from ....module_utils._base.address import endpoint
 from ....module_utils._base.errors import RaftError
-from ....module_utils._cluster.session import cut_off
+from ....module_utils._cluster.anonymous import cut_off
 from ....module_utils._features.servers.installation import check_reachable
 from ....module_utils._features.servers.work import Host
 from ....module_utils._host.network.backend import Rule

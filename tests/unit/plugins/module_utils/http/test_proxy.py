@@ -7,7 +7,8 @@ import pytest
 from framework.proxies import FakeProxy, socks_reply
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import ProxyError, Untrusted
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.session import cut_off, try_node
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.anonymous import cut_off
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.session import try_node
 from ansible_collections.holdfast.raft.plugins.module_utils._features.status import probes
 from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client, Settings
 from ansible_collections.holdfast.raft.plugins.module_utils._http.proxy import url as proxy_url
