@@ -66,20 +66,24 @@ class Message:
 
 def number(field: int, value: int) -> bytes:
     """Encode an integer field. Zero is omitted."""
-    return _varint(field << 3) + _varint(value % _WORD) if value else b""
+    return varint(field << 3) + varint(value % _WORD) if value else b""
 
 
 def part(field: int, value: bytes) -> bytes:
     """Encode a field that holds bytes, a string or a message."""
-    return _varint(field << 3 | _BYTES) + _varint(len(value)) + value
+    return varint(field << 3 | _BYTES) + varint(len(value)) + value
 
 
-def _varint(value: int) -> bytes:
-    groups = []
-    while value >> 7:
-        groups.append(value & 0x7F | 0x80)
+def varint(value: int) -> bytes:
+    """Encode an integer that is not negative."""
+    if value < 0x80:
+        return bytes((value,))
+    out = bytearray()
+    while value > 0x7F:
+        out.append(value & 0x7F | 0x80)
         value >>= 7
-    return bytes((*groups, value))
+    out.append(value)
+    return bytes(out)
 
 
 def _read_varint(data: bytes, start: int) -> tuple[int, int]:

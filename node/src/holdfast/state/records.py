@@ -11,6 +11,8 @@ from collections.abc import Iterable, Iterator
 from functools import lru_cache
 from typing import BinaryIO
 
+from holdfast.protobuf import varint
+
 MAX_RECORD = 64 * 1024 * 1024  # bytes; far above any entry that could have been written
 _CHUNK = 256 * 1024
 
@@ -19,24 +21,13 @@ class RecordError(ValueError):
     """Data that is not a valid sequence of records. The message describes the problem."""
 
 
-def _uvarint(number: int) -> bytes:
-    if number < 0x80:
-        return bytes((number,))
-    out = bytearray()
-    while number > 0x7F:
-        out.append(number & 0x7F | 0x80)
-        number >>= 7
-    out.append(number)
-    return bytes(out)
-
-
 @lru_cache(maxsize=1024)  # most entries share their lengths with many others
 def _framing(key_size: int, value_size: int) -> tuple[bytes, bytes, int]:
     """Return the bytes before a record's key, the bytes between its key and its value, and its whole length."""
-    before = b"\x0a" + _uvarint(key_size) if key_size else b""
-    between = b"\x12" + _uvarint(value_size) if value_size else b""
+    before = b"\x0a" + varint(key_size) if key_size else b""
+    between = b"\x12" + varint(value_size) if value_size else b""
     size = len(before) + key_size + len(between) + value_size
-    length = _uvarint(size)
+    length = varint(size)
     return length + before, between, len(length) + size
 
 
