@@ -50,6 +50,10 @@ class OutcomeUnknown(Unreachable):
     """A request was sent but no response arrived, so it may or may not have taken effect."""
 
 
+class LeaderLost(Unreachable):
+    """A cluster had a leader during this task, and has none now. An election may be in progress."""
+
+
 class ProxyError(RaftError):
     """A proxy's settings are wrong, or it forbids a connection. That says nothing about the server behind it."""
 

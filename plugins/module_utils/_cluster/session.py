@@ -14,7 +14,7 @@ import time
 import typing as t
 from concurrent.futures import ThreadPoolExecutor
 
-from .._base.errors import ApiError, Forbidden, NotFound, RaftError, Sealed, Unreachable, Untrusted
+from .._base.errors import ApiError, Forbidden, LeaderLost, NotFound, RaftError, Sealed, Unreachable, Untrusted
 from .._base.products import HOLDFAST, KINDS, Product, kind_of
 from .._base.waiter import Waiter
 from .._http.client import Client, Settings
@@ -142,6 +142,7 @@ class Cluster:
         self.settings = settings
         self._leader: _Leader | None = None
         self._patience = patience
+        self._had_leader = False
         # addresses that the leader search does not try, with the error that they have just given
         self.failed: dict[str, str] = {}
 
@@ -169,12 +170,15 @@ class Cluster:
                     standby = standby or answer
             if standby is not None:
                 return self._led_by(standby)
-            if not any(isinstance(reason, _Leaderless) for reason in reasons):
+            may_elect = any(isinstance(reason, _Leaderless) for reason in reasons)
+            if not may_elect:
                 break
-        raise Unreachable("no leader found: " + "; ".join(reasons) + _no_leader_advice(reasons))
+        error_class = LeaderLost if may_elect and self._had_leader else Unreachable
+        raise error_class("no leader found: " + "; ".join(reasons) + _no_leader_advice(reasons))
 
     def _led_by(self, leader: _Leader) -> Client:
         self._leader = leader
+        self._had_leader = True
         self._learn([leader.client.url])
         return leader.client
 
@@ -236,10 +240,19 @@ class Cluster:
             if not self._has_stepped_down(leader, exc):
                 raise
             self.forget()
-            raise Unreachable(f"the leader has just stepped down; try again after the election: {exc}") from exc
+            raise LeaderLost(f"the leader has just stepped down; try again after the election: {exc}") from exc
         if not self._still_led(view):
             self.forget()
         return view
+
+    def view_after_election(self, waiter: Waiter) -> ClusterView:
+        """Read the membership like `view`. If the leader has just been lost, wait for the next one."""
+        for _round in waiter.at_most(ELECTION_TIMEOUT_S).rounds(POLL_INTERVAL_S):
+            try:
+                return self.view()
+            except LeaderLost as exc:
+                error = exc
+        raise error
 
     def _has_stepped_down(self, leader: Client, error: ApiError) -> bool:
         """Return whether a request failed because the leader has changed since it was looked up."""

@@ -145,6 +145,9 @@ def hand_over(
             check_transfer(view, leader, excluded)
         except Refused:
             view = _wait_for_autopilot(cluster, view, waiter)
+        if view.leader and view.leader_id != leader:  # An election has ended during that wait.
+            leader = view.leader_id
+            continue
         if not check_mode:
             view = _proven(cluster, view)
         check_transfer(view, leader, excluded)
@@ -176,7 +179,7 @@ def _wait_for_autopilot(cluster: Cluster, view: ClusterView, waiter: Waiter) -> 
     patience = waiter.at_most(AUTOPILOT_LAG_S)
     while autopilot_lags(view) and patience.left():
         time.sleep(POLL_INTERVAL_S)
-        view = cluster.view()
+        view = cluster.view_after_election(waiter)
     return view
 
 
@@ -193,7 +196,7 @@ def _proven(cluster: Cluster, view: ClusterView) -> ClusterView:
 
 def informed_view(cluster: Cluster, waiter: Waiter) -> ClusterView:
     """Read the membership. After an election, wait briefly until autopilot knows the health of the voters."""
-    return patient_view(cluster.view, waiter.left())
+    return patient_view(lambda: cluster.view_after_election(waiter), waiter.left())
 
 
 def patient_view(read: t.Callable[[], ClusterView], seconds: float, settled: bool = False) -> ClusterView:

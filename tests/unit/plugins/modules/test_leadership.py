@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import itertools
 import typing as t
 
 import pytest
@@ -10,6 +11,7 @@ from framework.waiting import until
 
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import Node
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft import membership
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.session import ELECTION_TIMEOUT_S, NO_ACTIVE
 from ansible_collections.holdfast.raft.plugins.modules import (
     raft_peer,
     raft_seal,
@@ -45,6 +47,49 @@ def test_the_leader_may_step_down_between_two_requests(lab, cluster, monkeypatch
     monkeypatch.setattr(lab.nodes["n1"], "answer", step_down_late)
     assert run_module(module.main, lab.params(cluster, node_ids=["n1"], **options))["changed"]
     assert cluster.leader == "n2"
+
+
+def lose_leader(lab, cluster, monkeypatch, error, at_read=1, seconds=2):
+    """Let n1 step down during a read of the membership, and n2 win the election some seconds later."""
+    answer = lab.nodes["n1"].answer
+    reads = itertools.count(1)
+
+    def elect():
+        cluster.leader = "n2"
+        for member in cluster.members.values():
+            member.healthy = True
+
+    def step_down(method, path, *rest):
+        if path == "sys/storage/raft/configuration" and next(reads) == at_read:
+            cluster.leader = ""
+            lab.clock.after(seconds, elect)
+            return 500, [error]
+        return answer(method, path, *rest)
+
+    monkeypatch.setattr(lab.nodes["n1"], "answer", step_down)
+
+
+@pytest.mark.parametrize("error", [NO_ACTIVE, "context canceled"])
+@pytest.mark.parametrize("autopilot_lags", [False, True])
+@pytest.mark.parametrize(("module", "options"), [(raft_step_down, {}), (raft_peer, {"state": "absent"})])
+def test_the_leader_may_step_down_before_any_change(lab, cluster, monkeypatch, module, options, autopilot_lags, error):
+    monkeypatch.setattr(membership, "AUTOPILOT_LAG_S", 10.0)
+    for name in ("n2", "n3"):
+        cluster.members[name].healthy = not autopilot_lags
+    lose_leader(lab, cluster, monkeypatch, error, at_read=2 if autopilot_lags else 1)
+    result = run_module(module.main, lab.params(cluster, node_ids=["n1"], **options))
+    assert result["leader"] == "n2"
+    assert ("n1" in cluster.members) == (module is raft_step_down)
+    assert ("PUT", "sys/step-down") not in lab.nodes["n2"].requests
+
+
+@pytest.mark.parametrize(("timeout", "waited"), [(5, 5), (600, ELECTION_TIMEOUT_S)])
+def test_the_wait_for_an_election_ends(lab, cluster, monkeypatch, timeout, waited):
+    lose_leader(lab, cluster, monkeypatch, NO_ACTIVE, seconds=1000)
+    lab.clock.shortest_pause = 5
+    with pytest.raises(ModuleFailed, match=r"^no leader found"):
+        run_module(raft_peer.main, lab.params(cluster, node_ids=["n1"], wait_timeout=timeout))
+    assert lab.clock.elapsed == waited
 
 
 def test_step_down_transfers_leadership(lab: Lab, cluster: FakeCluster) -> None:
