@@ -8,7 +8,7 @@ import dataclasses
 import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status import closing, show
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status import closing, leaders, show
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import old_plan
 from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.runner import run_step
 from ansible_collections.holdfast.raft.tests.unit.plugins.clusters import (
@@ -67,7 +67,7 @@ def begin(playbook, before, planned=None, registered=None, **variables):
     """Return the inventory and the last plan of a run that has begun in the state `before`."""
     hosts = {name: {"holdfast_node_api_addr": URL[name], **(registered or {})} for name in NAMES}
     run = plan(playbook, hosts=hosts, holdfast_wait_timeout=2, **variables)
-    nodes = closing.leaders.read_nodes(run, Servers(statuses=before), NAMES)
+    nodes = leaders.read_nodes(run, Servers(statuses=before), NAMES)
     return run, {**run.described(), **closing.plan_check(run, nodes), **NO_WORK, **(planned or {})}
 
 
