@@ -128,7 +128,8 @@ from ansible.plugins.inventory import BaseInventoryPlugin, Cacheable, Constructa
 from ..module_utils._base.address import own_api_addresses, shared_addresses
 from ..module_utils._base.errors import Forbidden, RaftError, Unreachable
 from ..module_utils._cluster.models import NON_VOTER, ClusterView, role_of
-from ..module_utils._cluster.seal.key_sources import describe_missing, from_file, token_in, word
+from ..module_utils._cluster.seal.key_parser import describe_missing, token_in, word
+from ..module_utils._cluster.seal.key_sources import from_file
 from ..module_utils._cluster.session import Cluster, read_nodes
 from ..module_utils._http.client import Client, Settings
 from ..module_utils._http.proxy.url import Proxy

@@ -369,7 +369,8 @@ from ..module_utils._base.products import OPENBAO, Product
 from ..module_utils._cluster import audit, forecasting, module_base
 from ..module_utils._cluster import token as api_token
 from ..module_utils._cluster.raft import standbys
-from ..module_utils._cluster.seal.key_sources import seal_key_from_file, share_bytes
+from ..module_utils._cluster.seal.key_parser import share_bytes
+from ..module_utils._cluster.seal.key_sources import seal_key_from_file
 from ..module_utils._cluster.session import Cluster, authorised, product_of
 from ..module_utils._cluster.snapshot import compatibility, conversion, overwriting, saving
 from ..module_utils._cluster.snapshot.archive import Archive, as_saved

@@ -23,7 +23,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._base import secret_
 from ansible_collections.holdfast.raft.plugins.module_utils._base.products import kind_of
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal import unseal
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.blob import decrypt_blob
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.key_sources import shares_in
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.key_parser import shares_in
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.rekey import KeyLocation
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.session import read_node
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot import metadata

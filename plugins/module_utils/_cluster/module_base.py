@@ -36,11 +36,9 @@ from .._http.client import RATE_LIMIT_TIMEOUT_S, Settings
 from .._http.proxy.url import Proxy
 from . import forecasting
 from .seal import pgp
-from .seal.key_sources import (
+from .seal.key_parser import (
     damaged_line,
     describe_missing,
-    from_command,
-    from_file,
     has_recovery_keys,
     share_bytes,
     shares_in,
@@ -48,6 +46,7 @@ from .seal.key_sources import (
     token_in,
     word,
 )
+from .seal.key_sources import from_command, from_file
 from .session import ELECTION_TIMEOUT_S, Cluster
 
 try:

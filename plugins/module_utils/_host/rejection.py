@@ -9,7 +9,7 @@ from __future__ import annotations
 import re
 import typing as t
 
-from .._cluster.seal.key_sources import ESCAPES
+from .._cluster.seal.key_parser import ESCAPES
 
 TABLES = ("settings", "listener_settings", "storage_settings", "ha_storage_settings")
 # YAML reads these as booleans, but in an INI inventory they stay strings.

@@ -11,7 +11,7 @@ import typing as t
 from ..._base.errors import Forbidden, NotPossible, RaftError
 from ..._base.products import HOLDFAST, has_auto_unseal, kind_of, rekey_path, version_numbers
 from ..._http.client import Client
-from ..seal.key_sources import share_bytes
+from ..seal.key_parser import share_bytes
 from ..seal.rekey import Rekey
 from ..snapshot.metadata import SnapshotContents
 from ..snapshot.present import read_start

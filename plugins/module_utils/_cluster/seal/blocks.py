@@ -15,7 +15,7 @@ import re
 import typing as t
 
 from ..._base import hcl
-from .key_sources import seal_key_in
+from .key_parser import seal_key_in
 
 PREVIOUS_KEY_FILE = "previous.seal.key"  # Beside seal.key. While it exists, the servers get its key as previous_key.
 KEY_SERVICES = ("transit", "awskms")  # the seals whose key services this collection can call

@@ -17,7 +17,7 @@ from ..._http.client import Client
 from ..models import Node
 from ..session import RAFT, check_not_removed, read_node, read_nodes, try_node
 from ..workers import within
-from .key_sources import shares_in, token_in
+from .key_parser import shares_in, token_in
 from .key_store import KeyStore
 from .unseal import unseal
 

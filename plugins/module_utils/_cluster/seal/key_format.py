@@ -14,15 +14,7 @@ import re
 import typing as t
 
 from ..._base.errors import KeyStoreError
-from .key_sources import (
-    ESCAPES,
-    RECOVERY_KEY_FIELDS,
-    UNSEAL_KEY_FIELDS,
-    json_span,
-    share_bytes,
-    shares_in,
-    skipped_line,
-)
+from .key_parser import ESCAPES, RECOVERY_KEY_FIELDS, UNSEAL_KEY_FIELDS, json_span, share_bytes, shares_in, skipped_line
 
 BYTE_ORDER_MARKS = ((codecs.BOM_UTF16_LE, "utf-16-le"), (codecs.BOM_UTF16_BE, "utf-16-be"))
 # The names of the number of shares and of the threshold, in JSON and YAML.

@@ -24,7 +24,8 @@ import typing as t
 from ..._base import durable, ephemeral, secret_files
 from ..._base.errors import KeyStoreError
 from ..._base.waiter import Waiter
-from .key_sources import call, describe_missing, from_command, parsed, shares_in
+from .key_parser import describe_missing, parsed, shares_in
+from .key_sources import call, from_command
 
 RESERVED_BYTES = 1 << 16  # bytes to reserve, far more than any response needs; padding with spaces keeps the JSON valid
 STORE_PAUSES = (1, 2, 4, 8)  # seconds between attempts to store a response that has no other copy yet

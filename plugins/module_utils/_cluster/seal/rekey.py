@@ -19,7 +19,8 @@ from ..._base import secret_files
 from ..._base.errors import ApiError, Forbidden, KeyStoreError, RaftError, Refused
 from ..._http.client import Client
 from .key_format import check_replaceable, replace_shares
-from .key_sources import call, from_command, from_file, saved_key_files, share_bytes, shares_in
+from .key_parser import share_bytes, shares_in
+from .key_sources import call, from_command, from_file, saved_key_files
 
 BEFORE = "before-rekey-"  # the prefix of files with replaced keys
 

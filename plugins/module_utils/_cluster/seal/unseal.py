@@ -15,7 +15,7 @@ from ..._http.client import Client
 from ..models import Node
 from ..session import SEAL_MIGRATION_ERROR, check_not_removed, read_node
 from ..workers import within
-from .key_sources import share_bytes
+from .key_parser import share_bytes
 
 # The errors with which Vault, OpenBao and holdfast reject a wrong key. Other errors are not caused by the keys.
 WRONG = ("message authentication failed", "invalid key", "combined key", "decrypting challenge")

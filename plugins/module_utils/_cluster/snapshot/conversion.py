@@ -26,7 +26,8 @@ from ..._base.text import shortened
 from ..._http.client import Client
 from .. import module_base
 from ..behaviour import rows
-from ..seal.key_sources import from_file, seal_key_from_file, token_in
+from ..seal.key_parser import token_in
+from ..seal.key_sources import from_file, seal_key_from_file
 from ..session import try_node
 from . import compatibility
 from .metadata import Snapshot, SnapshotContents, read_snapshot

@@ -14,7 +14,8 @@ import typing as t
 
 from ..._base.errors import KeyStoreError
 from ..seal.blocks import PREVIOUS_KEY_FILE
-from ..seal.key_sources import from_file, saved_key_files, seal_key_from_file, shares_in
+from ..seal.key_parser import shares_in
+from ..seal.key_sources import from_file, saved_key_files, seal_key_from_file
 from .metadata import SnapshotContents
 
 

@@ -20,7 +20,7 @@ from ..._base import protobuf
 from ..._base.errors import ArchiveError, Refused
 from ..._base.products import HOLDFAST, OPENBAO, VAULT, Product
 from ..seal.blob import KEY_ID, KEY_INFO, decrypt_aes_gcm, decrypt_blob
-from ..seal.key_sources import share_bytes
+from ..seal.key_parser import share_bytes
 from ..seal.shamir import combine
 from . import archive as snapshot_archive
 

@@ -15,7 +15,7 @@ from ..._base.errors import KeyStoreError, RaftError, Refused
 from ..._cluster import module_base
 from ..._cluster.seal import init as seal_init
 from ..._cluster.seal import pgp
-from ..._cluster.seal.key_sources import share_bytes, shares_in, token_in
+from ..._cluster.seal.key_parser import share_bytes, shares_in, token_in
 from ..._cluster.seal.key_store import CommandKeyStore, FileKeyStore
 from ..._http.client import Settings
 from .work import UNCHANGED, Host, Work

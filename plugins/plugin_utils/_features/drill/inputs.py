@@ -18,7 +18,7 @@ from ....module_utils._base.errors import KeyStoreError, RaftError, Refused
 from ....module_utils._base.products import HOLDFAST, KINDS
 from ....module_utils._cluster.backup.names import CHECKSUM
 from ....module_utils._cluster.module_base import read_shares
-from ....module_utils._cluster.seal.key_sources import seal_key_in, share_bytes
+from ....module_utils._cluster.seal.key_parser import seal_key_in, share_bytes
 from ....module_utils._features.drill.selection import Selection
 from ....module_utils._host import config
 from ....module_utils._host.plugins import PluginSetup

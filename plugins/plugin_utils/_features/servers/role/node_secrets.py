@@ -15,7 +15,7 @@ import shlex
 import typing as t
 
 from .....module_utils._base.errors import MissingLibrary, RaftError
-from .....module_utils._cluster.seal.key_sources import seal_key_in
+from .....module_utils._cluster.seal.key_parser import seal_key_in
 from .....module_utils._host.pki import certificate, x509
 from ...._actions.controller import Values
 from ...._ansible import vault_files

@@ -8,16 +8,15 @@ import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import KeyStoreError
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.key_format import replace_shares
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.key_sources import (
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.key_parser import (
     damaged_line,
     describe_missing,
-    from_command,
-    from_file,
     share_bytes,
     shares_in,
     skipped_line,
     token_in,
 )
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.key_sources import from_command, from_file
 
 ANSWER = json.dumps({"keys": ["aa", "bb"], "keys_base64": ["qg==", "uw=="], "root_token": "s.root"}).encode()
 

@@ -16,7 +16,7 @@ import pytest
 from ansible_collections.holdfast.raft.plugins.module_utils._base import ephemeral
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import KeyStoreError
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal import key_store
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.key_sources import shares_in
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.key_parser import shares_in
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.key_store import CommandKeyStore, FileKeyStore
 from ansible_collections.holdfast.raft.tests.unit.plugins.guards import expecting
 
