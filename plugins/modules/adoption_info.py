@@ -61,7 +61,7 @@ from ..module_utils._base.errors import RaftError
 from ..module_utils._features.adopt import unit
 from ..module_utils._features.adopt.old_server import DROP_INS, OldServer
 from ..module_utils._features.adopt.variables import variables_of
-from ..module_utils._host import config, replaced_unit
+from ..module_utils._host import config, replaced_unit, unit_file
 from ..module_utils._host.facts import text_of
 from ..module_utils._host.service import Systemd, parse_properties
 
@@ -73,7 +73,7 @@ def describe(module: AnsibleModule) -> dict[str, t.Any]:
         raise RaftError("this host has no systemd")
     properties = parse_properties(module.run_command([systemctl, "show", "-p", "Id", module.params["service"]])[1])
     name = properties.get("Id", module.params["service"]).rpartition(".service")[0]  # It may be an alias.
-    if not config.UNIT_NAME.fullmatch(name):
+    if not unit_file.UNIT_NAME.fullmatch(name):
         raise RaftError("its unit is an instance of a template, or has an unusual name. Give it a plain unit")
     service = Systemd(module, config.InstancePaths(config="", data="", run="", log="", unit=name))
     if service.unit and not replaced_unit.is_foreign(service.unit):

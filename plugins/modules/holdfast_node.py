@@ -593,11 +593,13 @@ from ..module_utils._base.results import Inspection, NetworkFacts
 from ..module_utils._features.adopt.node import AdoptingNode, ReturningNode
 from ..module_utils._features.recover_quorum.directory import DataDirectory
 from ..module_utils._features.upgrade.managed import check_types
-from ..module_utils._host import rejection
+from ..module_utils._host import rejection, tls_files, uninstall
 from ..module_utils._host.config import NAMED
 from ..module_utils._host.install_holdfast import NoPython
-from ..module_utils._host.instance import ArchiveNeeded, Node
+from ..module_utils._host.instance import Instance
+from ..module_utils._host.lifecycle import Node
 from ..module_utils._host.network import rules
+from ..module_utils._host.version import ArchiveNeeded
 
 TEXT = {"type": "str"}
 SWITCH = {"type": "bool", "default": False}
@@ -688,11 +690,12 @@ def run(module: AnsibleModule) -> Inspection:
     if state == "planned":
         network = rules.inspect(module)
     adoption = (module.params["_given"] or {}).get("adoption", "")
-    node = NODES[adoption](module, dry=module.check_mode or state == "planned")
+    instance = Instance(module, dry=module.check_mode or state == "planned")
+    node = NODES[adoption](instance)
     if state == "absent":
-        inspection = node.absent()
+        inspection = uninstall.remove_server(instance)
     elif state == "renewed":
-        inspection = node.renewed()
+        inspection = tls_files.renew(instance)
     elif state == "previous":
         inspection = node.previous()
     else:
@@ -711,17 +714,17 @@ def run(module: AnsibleModule) -> Inspection:
         )
     if state == "planned":
         inspection["changed"] = False
-        inspection["planned"] = node.changes.done
+        inspection["planned"] = instance.changes.done
         inspection["done"] = []
         inspection["network"] = network
-        inspection["lost_members"] = DataDirectory(node.paths.data).lost_members()
+        inspection["lost_members"] = DataDirectory(instance.paths.data).lost_members()
         if module.get_bin_path("dnf") and not module.get_bin_path("rclone"):
             inspection["lacks_rclone"] = True
         return inspection
-    inspection["changed"] = bool(node.changes.done)
-    inspection["done"] = node.changes.done
+    inspection["changed"] = bool(instance.changes.done)
+    inspection["done"] = instance.changes.done
     if module._diff:
-        inspection["diff"] = node.changes.diff
+        inspection["diff"] = instance.changes.diff
     return inspection
 
 

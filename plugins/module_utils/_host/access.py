@@ -20,8 +20,10 @@ import typing as t
 
 from .._base import hcl
 from .._cluster.snapshot.libpq import environment_of
-from .config import InstancePaths, Options, Plugins, added_items, audit_directories, variables, writable_directories
+from .config import InstancePaths, Options
 from .removal import is_orphaned
+from .rendering import Plugins, added_items, audit_directories
+from .unit_file import variables, writable_directories
 from .writer import Writer
 
 # Hidden by the unit's ProtectHome and PrivateTmp.
@@ -53,7 +55,7 @@ def access_error(options: Options, paths: InstancePaths, home: str, interpreter:
 
     - `home`: the installation directory.
     - `interpreter`: the paths that its Python interpreter needs.
-    - `unit`: whether it runs under the systemd unit from `config.unit`.
+    - `unit`: whether it runs under the systemd unit from `unit_file.unit`.
     """
     account = Account.of(options)
     data_option = "storage_path" if options.get("storage_path") else "data_dir"

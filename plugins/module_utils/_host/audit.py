@@ -14,7 +14,7 @@ import urllib.parse
 from .._base import hcl
 from .._cluster import audit
 from .._cluster.audit import Device
-from . import access, config
+from . import access, config, rendering, unit_file
 from .audit_blocks import declared
 from .writer import Writer
 
@@ -35,9 +35,9 @@ def block_error(options: config.Options, paths: t.Collection[str], unit: bool) -
     Those at `paths` are new, so it would test them first.
 
     OpenBao's own validation of the configuration finds none of this. `unit` is true if it runs under the unit from
-    `config.unit`.
+    `unit_file.unit`.
     """
-    devices = config.declared_devices(options)
+    devices = rendering.declared_devices(options)
     prefixing = str(options["settings"].get(PREFIXING)).lower() in ("true", "1")
     if not prefixing:
         prefixing = hcl.is_true(hcl.parse(options["hcl"]), PREFIXING)
@@ -50,7 +50,7 @@ def block_error(options: config.Options, paths: t.Collection[str], unit: bool) -
             return f"the paths of the audit devices {device.path}/ and {other} overlap: give one of them another path"
         if f"{device.path}/" not in paths:
             continue
-        error = audit.openbao_error(device) or _output_error(device, config.variables(options))
+        error = audit.openbao_error(device) or _output_error(device, unit_file.variables(options))
         if not error and device.file:
             error = access.log_error(options, device.file, unit)
         if error:

@@ -7,7 +7,8 @@
 from __future__ import annotations
 
 from .._base import hcl
-from .config import MANAGED, OWNER, PLAIN_HCL
+from .config import MANAGED
+from .rendering import OWNER, PLAIN_HCL
 
 UNKNOWN_STORAGE = "unknown"
 

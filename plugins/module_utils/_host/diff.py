@@ -15,7 +15,7 @@ import re
 import typing as t
 
 from .._base import hcl
-from . import config
+from . import rendering
 from .config_file import ConfigFile
 
 HIDDEN = '"…"'
@@ -65,7 +65,7 @@ def masked_configuration(text: str, wanted: ConfigFile) -> str:
         return f"# This file is not shown, because {configuration.error}\n"
     lines = list(_lines(_generated(configuration), _generated(wanted), ""))
     if configuration.plain_items:
-        lines += [config.PLAIN_HCL, *(f"{item.name} = {HIDDEN}" for item in configuration.plain_items)]
+        lines += [rendering.PLAIN_HCL, *(f"{item.name} = {HIDDEN}" for item in configuration.plain_items)]
     return "".join(f"{line}\n" for line in lines)
 
 
@@ -77,12 +77,12 @@ def _generated(configuration: ConfigFile) -> list[Entry]:
 
 def _top_level(items: t.Iterable[hcl.Item]) -> list[Entry]:
     """Return sorted entries that are the same for every spelling of the items."""
-    label_names = {**config.ALL_LABELS, "ha_storage": ("type",)}
+    label_names = {**rendering.ALL_LABELS, "ha_storage": ("type",)}
     entries: list[Entry] = []
     for item in items:
-        name = config.OLD_NAMES.get(item.name, item.name)
+        name = rendering.OLD_NAMES.get(item.name, item.name)
         data = hcl.unwrapped(item.data)
-        blocks = config.labelled(data, label_names[name]) if name in label_names else None
+        blocks = rendering.labelled(data, label_names[name]) if name in label_names else None
         if blocks is None:
             entries.append(((name,), data))
         for labels, body in blocks or ():

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import base64
 import hashlib
+import re
 import socket
 
 from .._base.address import endpoint
@@ -15,7 +16,7 @@ from .._http.tls import unverified_context
 
 
 def served(listen: str) -> str:
-    """Return the hash of the certificate that a listener presents, in the format of `config.certificate_digest`, or "".
+    """Return the hash of the certificate that a listener presents, in the format of `certificate_digest`, or "".
 
     The certificate is not verified and no request is sent. This only checks whether the process has loaded the current
     file.
@@ -28,3 +29,11 @@ def served(listen: str) -> str:
             return hashlib.sha256(base64.b64encode(stream.getpeercert(True) or b"")).hexdigest()
     except (OSError, ValueError):
         return ""
+
+
+def certificate_digest(pem: str) -> str:
+    """Return the hash of the first certificate's base64 text without whitespace, or "" if there is no certificate."""
+    match = re.search(r"-----BEGIN CERTIFICATE-----([^-]+)-----END", pem)
+    if not match:
+        return ""
+    return hashlib.sha256(re.sub(r"\s", "", match[1]).encode()).hexdigest()

@@ -17,8 +17,9 @@ import typing as t
 from ansible.module_utils.basic import AnsibleModule
 
 from .._base.errors import NotPossible, RaftError
-from .config import InstancePaths, check, command
+from .config import InstancePaths
 from .facts import hash_of_process, text_of
+from .unit_file import check, command
 
 STATE_PROPERTIES = "MainPID,UnitFileState,NeedDaemonReload,FragmentPath,DropInPaths,ActiveState,NRestarts,Environment"
 LINES = 5

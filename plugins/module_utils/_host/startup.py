@@ -12,7 +12,7 @@ import typing as t
 from .._base import hcl
 from .._base.address import endpoint, overlap
 from .._base.products import HOLDFAST
-from . import config
+from . import config, rendering
 from .config_file import ConfigFile
 from .conflicts import holder_of, is_local
 from .facts import text_of
@@ -32,7 +32,7 @@ def startup_error(options: config.Options, paths: config.InstancePaths, pid: int
             f"holdfast_node_listener_settings: this host has no {' and no '.join(missing.values())}. Put its "
             "certificate and key there, or set holdfast_tls_cert and holdfast_tls_key for it"
         )
-    items = [item for item in config.added_items(options) if item.labels]
+    items = [item for item in rendering.added_items(options) if item.labels]
     listeners = [item.body for item in items if (item.name, item.labels) == ("listener", ("tcp",))]
     errors = [
         *_tls_errors(listeners, paths),

@@ -20,7 +20,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._host import (
     conflicts,
     facts,
     hardening,
-    instance,
+    host_setup,
     logrotate,
     service,
     startup,
@@ -61,8 +61,8 @@ class OldHost:
 
     def _simulate(self, monkeypatch) -> None:
         monkeypatch.setattr(config, "SYSTEMD", str(self.our_unit.parent))
-        monkeypatch.setattr(config, "NEEDRESTART", (f"{self.root}/etc/needrestart",))
-        monkeypatch.setattr(instance, "COMMANDS", f"{self.root}/no-commands")
+        monkeypatch.setattr(host_setup, "NEEDRESTART", (f"{self.root}/etc/needrestart",))
+        monkeypatch.setattr(host_setup, "COMMANDS", f"{self.root}/no-commands")
         monkeypatch.setattr(logrotate, "DIRECTORY", f"{self.root}/etc/logrotate.d")
         monkeypatch.setattr(access, "HIDDEN", ())
         monkeypatch.setattr(needs, "VISIBLE_DEVICES", (*needs.VISIBLE_DEVICES, str(self.root)))

@@ -9,7 +9,7 @@ from __future__ import annotations
 import os
 import typing as t
 
-from ..._host import access, config
+from ..._host import access, unit_file
 from . import unit
 from .comparison import effective
 from .setup import Setup, address_of, cluster_address_of, is_true, port_of
@@ -43,7 +43,7 @@ def unit_settings(setup: Setup, directives: unit.Directives) -> dict[str, str]:
         settings["AmbientCapabilities"] = " ".join(capabilities)
         settings["CapabilityBoundingSet"] = " ".join(capabilities)
 
-    writable = config.writable_directories({"unit_settings": settings})
+    writable = unit_file.writable_directories({"unit_settings": settings})
     outputs = _output_directories(setup)
     added = [path for path in outputs if not any(access.is_below(path, parent) for parent in writable)]
     if added:

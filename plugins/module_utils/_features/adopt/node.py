@@ -11,103 +11,138 @@ from __future__ import annotations
 
 import typing as t
 
-from ansible.module_utils.basic import AnsibleModule
-
 from ..._base import hcl
 from ..._base.errors import RaftError, Refused
 from ..._base.results import Adoption, Inspection, Stage
-from ..._host import changes, config, conflicts, facts, replaced_unit
+from ..._host import changes, conflicts, facts, host_setup, replaced_unit, uninstall, unit_file
 from ..._host.install_binary import CopiedProgram
 from ..._host.installer import Server
-from ..._host.instance import Node
+from ..._host.instance import Instance
+from ..._host.lifecycle import Node
 from ..._host.service import Start
 from ..._host.settings import read_environment
+from ..._host.switch import Switch
+from ..._host.wanted import Wanted
 from . import comparison
 from .old_server import DROP_INS, OldServer
 from .setup import Setup
 
 
+class _AdoptingSwitch(Switch):
+    """The switch from another tool's unit to ours."""
+
+    def _back_up(self, texts: t.Mapping[str, str]) -> None:
+        """Do nothing, because writing our unit records the old one."""
+
+    def _prepare_restart(self, start: Start, texts: t.Mapping[str, str]) -> None:
+        self.write_change(texts)
+        self._instance.process.check(start)
+
+    def restart(self, start: Start, texts: t.Mapping[str, str]) -> None:
+        super().restart(start, texts)
+        if not self._instance.service.enabled:
+            self._instance.service.start(start)
+
+    def restore(self) -> bool:
+        has_old_unit = replaced_unit.restore(self._instance.paths)
+        host_setup.remove_logrotate_file(self._instance)
+        return has_old_unit
+
+
+class _ReturningSwitch(Switch):
+    """The switch back to the unit from before the adoption."""
+
+    def _back_up(self, texts: t.Mapping[str, str]) -> None:
+        changes.keep(self._instance.paths.kept, [self._instance.paths.unit_file], self._instance.backup_id)
+
+    def _prepare_restart(self, start: Start, texts: t.Mapping[str, str]) -> None:
+        if not replaced_unit.restore(self._instance.paths):
+            raise RaftError(f"the record of its old unit is missing from {self._instance.paths.before_adoption}")
+
+
 class _TransferredNode(Node):
     """A node that changes between another tool's unit and ours."""
 
-    def __init__(self, module: AnsibleModule, dry: bool) -> None:
-        super().__init__(module, dry)
-        if not self._systemd:
+    def __init__(self, instance: Instance) -> None:
+        super().__init__(instance)
+        if not self.instance.systemd:
             raise Refused("only a server that systemd runs can be adopted. Nothing was changed")
         self._stage = self._find_stage()
         self._old: OldServer | None = None
 
     def _find_stage(self) -> Stage:
-        has_our_unit = conflicts.is_managed_unit(facts.text_of(self.paths.unit_file))
-        digest = self._service.running()
+        has_our_unit = conflicts.is_managed_unit(facts.text_of(self.instance.paths.unit_file))
+        digest = self.instance.service.running()
         if not has_our_unit:
             return "switching" if digest else "old"
-        if not replaced_unit.origin(self.paths):
+        if not replaced_unit.origin(self.instance.paths):
             return "managed"
         return "switching" if digest == "" else "adopted"
 
     def _installer(self) -> Server:
-        has_release_file = self.options["_given"]["release"][3]
-        return super()._installer() if has_release_file else CopiedProgram(self._module, self.prefix)
+        has_release_file = self.instance.options["_given"]["release"][3]
+        return super()._installer() if has_release_file else CopiedProgram(self.instance.module, self.instance.prefix)
 
     def _setup(self, configuration: str, environment: t.Mapping[str, str]) -> Setup:
         """Return the settings of a server that our unit runs."""
-        setup = Setup.of(self.kind, hcl.parse(configuration), environment)
-        setup.unit = {name: " ".join(values) for name, values in config.unit_settings(self.options).items()}
-        setup.unit.update(User=self._account, Group=self._group())
+        setup = Setup.of(self.instance.kind, hcl.parse(configuration), environment)
+        setup.unit = {name: " ".join(values) for name, values in unit_file.unit_settings(self.instance.options).items()}
+        setup.unit.update(User=self.instance.account, Group=self.instance.group())
         return setup
 
     def _read_old(self, report: Adoption, version: str) -> OldServer | None:
         """Read the old server, whose program must have `version`. Add the obstacles to the report."""
         try:
-            self._old = OldServer.read(*replaced_unit.read(self.paths, self._service.unit))
+            self._old = OldServer.read(*replaced_unit.read(self.instance.paths, self.instance.service.unit))
         except RaftError as exc:
             report["obstacles"].append(str(exc))
             return None
-        if (self._old.setup.product, self._old.version) != (self.kind, version):
+        if (self._old.setup.product, self._old.version) != (self.instance.kind, version):
             report["obstacles"].append(
                 f"its old program {self._old.program} is {self._old.setup.product.name} {self._old.version}, and must "
-                f"be {self.kind.name} {version}"
+                f"be {self.instance.kind.name} {version}"
             )
         return self._old
 
     def _unchanged(self, report: Adoption, change: str = "") -> Inspection:
         """Return the result for a server that keeps its unit. `change` names the switch that it has completed."""
-        inspection = self.inspect()
+        inspection = self.instance.inspect()
         if not inspection["running"] and not report["obstacles"] and inspection["has_data"]:
-            self.changes.do("start", self._service.again)
+            self.instance.changes.do("start", self.instance.service.again)
         return {**inspection, "restart": False, "change": change, "adoption": report}
 
     def _refuse(self, report: Adoption) -> None:
         """Raise Refused for an obstacle that has appeared since the plan. The plan lists those of all hosts."""
-        if report["obstacles"] and not self.changes.dry:
+        if report["obstacles"] and not self.instance.changes.dry:
             raise Refused(f"this server keeps its unit, because {'; '.join(report['obstacles'])}")
 
 
 class AdoptingNode(_TransferredNode):
     """A node whose restart replaces another tool's unit. Its rollback always restores that unit."""
 
+    switch_class = _AdoptingSwitch
+
     def present(self, switch: bool, always: bool = False, starts: bool = True) -> Inspection:
         report = Adoption(stage=self._stage, obstacles=[], differences=[], outdated=False)
-        start, texts = self._wanted()
+        start, texts, _digest = Wanted.of(self.instance, self.version.home)
         if self._stage == "managed":
             return self._unchanged(report)
         if self._stage == "adopted":
-            report["outdated"] = self._service.running() not in (None, start.digest)
+            report["outdated"] = self.instance.service.running() not in (None, start.digest)
             return self._unchanged(report, "adopt")
-        if old := self._read_old(report, self.options["_given"]["version"]):
-            wanted = self._setup(texts[self.paths.configuration], config.variables(self.options))
+        if old := self._read_old(report, self.instance.options["_given"]["version"]):
+            wanted = self._setup(texts[self.instance.paths.configuration], unit_file.variables(self.instance.options))
             report["differences"] = comparison.differences(old.with_unknown_directives(), wanted)
             report["obstacles"] += old.obstacles()
             if self._stage == "old":
-                report["obstacles"] += old.process_obstacles(self._service.pid)
-        if self._service.altered:
+                report["obstacles"] += old.process_obstacles(self.instance.service.pid)
+        if self.instance.service.altered:
             report["obstacles"].append(DROP_INS)
         self._refuse(report)
         try:
             inspection = super().present(switch, always, starts)
         except Refused as exc:
-            if not self.changes.dry:
+            if not self.instance.changes.dry:
                 raise
             report["obstacles"].append(str(exc).replace(". Nothing was changed", ""))
             return self._unchanged(report)
@@ -115,8 +150,8 @@ class AdoptingNode(_TransferredNode):
 
     def previous(self) -> Inspection:
         if self._stage in ("adopted", "switching"):
-            self.changes.do("back", self._roll_back)
-        return self.inspect()
+            self.instance.changes.do("back", self._switch.roll_back)
+        return self.instance.inspect()
 
     def _conflict(self) -> str:
         return ""  # The unit, the data and the ports are those of the old server.
@@ -125,63 +160,42 @@ class AdoptingNode(_TransferredNode):
         return texts  # The comparison proves that the seal and the audit devices stay the same.
 
     def _previous_version(self) -> str:
-        return self._server.name
+        return self.version.name
 
     def _archive(self) -> str:
-        if isinstance(self._server, CopiedProgram) and self._old and self.options["_given"].get("supervisor"):
+        is_copied = isinstance(self.version.installer, CopiedProgram)
+        if is_copied and self._old and self.instance.options["_given"].get("supervisor"):
             return self._old.program
         return super()._archive()
-
-    def _back_up(self, texts: t.Mapping[str, str]) -> None:
-        """Do nothing, because writing our unit records the old one."""
-
-    def _prepare_restart(self, start: Start, texts: t.Mapping[str, str]) -> None:
-        self._write_change(texts)
-        self._process.check(start)
-
-    def _switch(self, start: Start, texts: t.Mapping[str, str]) -> None:
-        super()._switch(start, texts)
-        if not self._service.enabled:
-            self._service.start(start)
-
-    def _restore(self) -> bool:
-        has_old_unit = replaced_unit.restore(self.paths)
-        self._remove_logrotate_file()
-        return has_old_unit
 
 
 class ReturningNode(_TransferredNode):
     """A node whose restart restores the unit from before its adoption. Once that runs, our files are removed."""
 
+    switch_class = _ReturningSwitch
+
     def present(self, switch: bool, always: bool = False, starts: bool = True) -> Inspection:
         report = Adoption(stage=self._stage, obstacles=[], differences=[], outdated=False)
-        if self._stage == "old" and not replaced_unit.is_foreign(self._service.unit):
-            report["obstacles"].append(f"it has no unit {self.paths.unit}. Take it out of the inventory")
+        if self._stage == "old" and not replaced_unit.is_foreign(self.instance.service.unit):
+            report["obstacles"].append(f"it has no unit {self.instance.paths.unit}. Take it out of the inventory")
         elif self._stage == "old":
-            self._check_stopped()
-            self._remove_logrotate_file()
-            self._remove_installation()
+            uninstall.check_stopped(self.instance)
+            host_setup.remove_logrotate_file(self.instance)
+            uninstall.remove_installation(self.instance)
         if self._stage in ("old", "managed"):
             return self._unchanged(report)
-        version = self._previous_version().partition("-")[2] or self.options["_given"]["version"]
+        version = self._previous_version().partition("-")[2] or self.instance.options["_given"]["version"]
         if old := self._read_old(report, version):
-            environment = read_environment([self.paths.environment])
-            installed = self._setup(facts.text_of(self.paths.configuration), environment)
+            environment = read_environment([self.instance.paths.environment])
+            installed = self._setup(facts.text_of(self.instance.paths.configuration), environment)
             report["differences"] = comparison.differences(installed, old.setup)
         self._refuse(report)
         if not (always or switch):
             return {**self._unchanged(report, "undo"), "restart": True}
-        inspection = self.inspect()
-        start, _texts = self._wanted()
-        self.changes.do("restart", lambda: self._switch(start, {}))
+        inspection = self.instance.inspect()
+        start = Wanted.of(self.instance, self.version.home).start
+        self.instance.changes.do("restart", lambda: self._switch.restart(start, {}))
         return {**inspection, "restart": False, "change": "undo", "adoption": report}
 
     def _previous_version(self) -> str:
-        return facts.Installed.below(self.prefix).current
-
-    def _back_up(self, texts: t.Mapping[str, str]) -> None:
-        changes.keep(self.paths.kept, [self.paths.unit_file], self._backup_id)
-
-    def _prepare_restart(self, start: Start, texts: t.Mapping[str, str]) -> None:
-        if not replaced_unit.restore(self.paths):
-            raise RaftError(f"the record of its old unit is missing from {self.paths.before_adoption}")
+        return facts.Installed.below(self.instance.prefix).current

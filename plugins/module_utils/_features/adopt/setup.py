@@ -12,7 +12,7 @@ import typing as t
 from ..._base import hcl
 from ..._base.errors import RaftError
 from ..._base.products import VAULT, Product
-from ..._host import config
+from ..._host import rendering
 
 Data = t.Dict[str, t.Any]
 
@@ -62,8 +62,8 @@ class Setup:
         setup = cls(product, {}, [], dict(environment))
         repeated = []
         for item in items:
-            name = config.OLD_NAMES.get(item.name, item.name)
-            blocks = config.labelled(item.data, config.ALL_LABELS[name]) if name in config.ALL_LABELS else None
+            name = rendering.OLD_NAMES.get(item.name, item.name)
+            blocks = rendering.labelled(item.data, rendering.ALL_LABELS[name]) if name in rendering.ALL_LABELS else None
             value = hcl.unwrapped(item.data)
             if blocks is not None:
                 setup.blocks += [Block(name, labels, hcl.unwrapped(body)) for labels, body in blocks]

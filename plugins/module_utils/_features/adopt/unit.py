@@ -13,7 +13,7 @@ import typing as t
 
 from ..._base import hcl
 from ..._base.errors import RaftError
-from ..._host import config
+from ..._host import unit_file
 
 Directives = t.Dict[str, t.List[str]]
 
@@ -21,8 +21,8 @@ SHELLS = ("sh", "bash", "dash")
 NETWORK_TARGETS = ("network.target", "network-online.target")
 # These keep their values. Those in LISTS add up if they are repeated.
 LISTS = (
-    *config.DEPENDENCIES,
-    *config.WRITABLE_DIRECTORIES,
+    *unit_file.DEPENDENCIES,
+    *unit_file.WRITABLE_DIRECTORIES,
     "CacheDirectory",
     "ConfigurationDirectory",
     "SupplementaryGroups",
@@ -35,7 +35,7 @@ KEPT = re.compile(
 )
 # Our unit has its own value for these, or does not need them.
 REPLACED = (
-    *re.findall(r"(?m)^(\w+)=", config.UNIT),
+    *re.findall(r"(?m)^(\w+)=", unit_file.UNIT),
     "Capabilities",
     "Documentation",
     "EnvironmentFile",

@@ -11,7 +11,7 @@ import typing as t
 from ..._base import address as server_address
 from ..._base import hcl
 from ..._base.errors import RaftError
-from ..._host import config
+from ..._host import rendering
 from ..._host.diff import PRIVATE, has_secret
 from .setup import Block, Data, Setup, address_of, cluster_address_of, is_true, port_of
 
@@ -34,7 +34,7 @@ def variables_of(setup: Setup, url: str) -> Data:
         "holdfast_node_log_format": setup.log_format,
         "holdfast_node_settings": settings,
         "holdfast_node_unit_settings": _without(setup.unit, "User", "Group"),
-        "holdfast_node_hcl": config.plain_hcl(private_settings) if private_settings else "",
+        "holdfast_node_hcl": rendering.plain_hcl(private_settings) if private_settings else "",
         "holdfast_seal": {block.labels[0]: block.body for block in setup.named("seal")},
         "holdfast_audit": [_audit_device(block) for block in setup.named("audit")],
         "holdfast_environment": setup.environment,
@@ -63,7 +63,7 @@ def _settings(setup: Setup, main_listener: Block) -> tuple[Data, Data]:
     """Return the other top-level settings and blocks: those without secrets, and those that may have some."""
     everything = _without(setup.settings, *NOT_SETTINGS)
     for block in setup.blocks:
-        if block.name in config.LABELS and block is not main_listener:
+        if block.name in rendering.LABELS and block is not main_listener:
             nested = block.body
             for label in reversed(block.labels):
                 nested = {label: nested}

@@ -6,23 +6,30 @@
 
 from __future__ import annotations
 
+import dataclasses
 import typing as t
 
-from ..._host.instance import Node
+from ..._base import hcl
+from ..._host import rendering, unit_file
+from ..._host.lifecycle import Node
 from ..._host.plugins import PluginSetup
+from ..._host.settings import Settings
 from . import types
 from .mounts import Mount
 
 
 def check_types(node: Node, mounts: t.Sequence[t.Mapping[str, str]]) -> None:
     """Raise Refused if the wanted version lacks a type of the mounts or the seal. May raise ArchiveNeeded."""
-    if not mounts and not types.needed_seals(node.wanted_settings(node.kind.program)):
+    instance = node.instance
+    items = hcl.parse(rendering.configuration(instance.options, instance.paths, []))
+    wanted = Settings(instance.kind.program, (), unit_file.variables(instance.options), items, ())
+    if not mounts and not types.needed_seals(wanted):
         return
-    with node.wanted_program() as program:
+    with node.version.program(instance.options["_given"]["path"]) as program:
         types.check(
-            node.wanted_settings(program),
-            PluginSetup.of(node.installed_configuration().items),
+            dataclasses.replace(wanted, program=program),
+            PluginSetup.of(instance.installed_configuration().items),
             [Mount(**mount) for mount in mounts],
-            node.paths.data,
-            node.inspect()["server"],
+            instance.paths.data,
+            instance.inspect()["server"],
         )

@@ -20,7 +20,7 @@ from ....module_utils._cluster.backup.names import CHECKSUM
 from ....module_utils._cluster.module_base import read_shares
 from ....module_utils._cluster.seal.key_parser import seal_key_in, share_bytes
 from ....module_utils._features.drill.selection import Selection
-from ....module_utils._host import config
+from ....module_utils._host import rendering
 from ....module_utils._host.plugins import PluginSetup
 from ..._actions.controller import Values
 from ..._actions.release import download, installations
@@ -142,5 +142,5 @@ def new_version(options: Values, server: Values, variables: RunVariables) -> tup
 def new_plugins(variables: RunVariables) -> Values:
     """Return the fields of the inventory's PluginSetup, or nothing if it has no plugin directory."""
     options = {"settings": variables.value("holdfast_node_settings") or {}, "hcl": variables.text("holdfast_node_hcl")}
-    plugins = PluginSetup.of(config.added_items(options))
+    plugins = PluginSetup.of(rendering.added_items(options))
     return vars(plugins) if plugins.directory else {}

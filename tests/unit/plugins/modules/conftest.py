@@ -10,7 +10,7 @@ import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft import membership
 from ansible_collections.holdfast.raft.plugins.module_utils._features.servers import preflight
-from ansible_collections.holdfast.raft.plugins.module_utils._host import instance
+from ansible_collections.holdfast.raft.plugins.module_utils._host import host_setup
 from ansible_collections.holdfast.raft.plugins.module_utils._http import client
 from ansible_collections.holdfast.raft.tests.unit.plugins.building import IDS, Build
 from ansible_collections.holdfast.raft.tests.unit.plugins.direct_requests import open_session
@@ -45,4 +45,4 @@ def command_directories(tmp_path_factory: pytest.TempPathFactory) -> pathlib.Pat
 @pytest.fixture(autouse=True)
 def no_command_of_this_machine(command_directories: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Link the server's command into a temporary directory instead of /usr/local/bin."""
-    monkeypatch.setattr(instance, "COMMANDS", tempfile.mkdtemp(dir=command_directories))
+    monkeypatch.setattr(host_setup, "COMMANDS", tempfile.mkdtemp(dir=command_directories))

@@ -19,11 +19,10 @@ import typing as t
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils._host import changes
+from ansible_collections.holdfast.raft.plugins.module_utils._host import changes, host_setup
 from ansible_collections.holdfast.raft.plugins.module_utils._host import config as files
 from ansible_collections.holdfast.raft.plugins.module_utils._host import instance as host_instance
-from ansible_collections.holdfast.raft.plugins.module_utils._host.config import certificate_digest
-from ansible_collections.holdfast.raft.plugins.module_utils._host.served import served
+from ansible_collections.holdfast.raft.plugins.module_utils._host.served import certificate_digest, served
 from ansible_collections.holdfast.raft.plugins.module_utils._host.service import Process, Systemd
 from ansible_collections.holdfast.raft.plugins.modules import holdfast_node
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
@@ -297,15 +296,15 @@ def test_updates_of_libraries_restart_no_server(host: Host, monkeypatch: pytest.
     monkeypatch.setattr(files, "SYSTEMD", str(host.root))
     monkeypatch.setattr(Systemd, "_call", lambda *_arguments, **_options: "")
     file = host.root / "needrestart" / "conf.d" / "holdfast.conf"
-    monkeypatch.setattr(files, "NEEDRESTART", tuple(map(str, (file.parent.parent, file.parent))))
-    left_alone = files.NEEDRESTART_CONFIG.replace("WORD", "holdfast")
+    monkeypatch.setattr(host_setup, "NEEDRESTART", tuple(map(str, (file.parent.parent, file.parent))))
+    left_alone = host_setup.NEEDRESTART_CONFIG.replace("WORD", "holdfast")
     predicted = host.run(service_manager="systemd", check=True)
     assert not file.exists()
     assert [diff["after"] for diff in predicted["diff"] if diff["after_header"] == str(file)] == [left_alone]
     for instance in ("a", "b"):
         host.run(service_manager="systemd", instance=instance)
     assert file.read_text() == left_alone
-    command = pathlib.Path(host_instance.COMMANDS, "holdfast")
+    command = pathlib.Path(host_setup.COMMANDS, "holdfast")
     assert command.readlink() == host.root / "opt" / "current" / "bin" / "holdfast"
     host.run("absent", service_manager="systemd")
     assert file.exists()
@@ -319,11 +318,11 @@ def test_updates_of_libraries_restart_no_server(host: Host, monkeypatch: pytest.
 def test_an_existing_command_of_the_same_name_is_kept(host: Host, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(files, "SYSTEMD", str(host.root))
     monkeypatch.setattr(Systemd, "_call", lambda *_arguments, **_options: "")
-    monkeypatch.setattr(files, "NEEDRESTART", (str(host.root / "needrestart"),))
-    pathlib.Path(host_instance.COMMANDS, "holdfast").write_text("theirs")
+    monkeypatch.setattr(host_setup, "NEEDRESTART", (str(host.root / "needrestart"),))
+    pathlib.Path(host_setup.COMMANDS, "holdfast").write_text("theirs")
     host.run(service_manager="systemd")
     host.run("absent", service_manager="systemd")
-    assert pathlib.Path(host_instance.COMMANDS, "holdfast").read_text() == "theirs"
+    assert pathlib.Path(host_setup.COMMANDS, "holdfast").read_text() == "theirs"
 
 
 def test_the_data_of_a_running_process_is_not_removed(host: Host) -> None:

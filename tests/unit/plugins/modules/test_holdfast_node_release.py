@@ -19,6 +19,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._base.products impor
     Product,
 )
 from ansible_collections.holdfast.raft.plugins.module_utils._host import config as files
+from ansible_collections.holdfast.raft.plugins.module_utils._host import rendering, unit_file
 from ansible_collections.holdfast.raft.plugins.module_utils._host.product import installed_product
 from ansible_collections.holdfast.raft.plugins.module_utils._host.release import PROCESSORS, read
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed
@@ -214,7 +215,7 @@ def test_telemetry_is_enabled_unless_the_user_gives_a_block(
     kind: Product, settings: dict[str, t.Any], lines: list[str]
 ) -> None:
     wish = files.named(options(settings=settings), kind)
-    configuration = files.configuration(wish, files.InstancePaths.of(wish, kind), [])
+    configuration = rendering.configuration(wish, files.InstancePaths.of(wish, kind), [])
     assert [line for line in configuration.splitlines() if "telemetry" in line] == lines
 
 
@@ -224,8 +225,8 @@ def test_product_specific_settings_are_written_only_for_that_product() -> None:
         wish = files.named(options(), kind)
         places = files.InstancePaths.of(wish, kind)
         texts[kind] = (
-            files.configuration(wish, places, []),
-            files.unit(wish, places, kind.word, "/opt/x", False, [], "0"),
+            rendering.configuration(wish, places, []),
+            unit_file.unit(wish, places, kind.word, "/opt/x", False, [], "0"),
         )
     assert [kind.name for kind, (configuration, _unit) in texts.items() if "disable_mlock = true" in configuration] == [
         "Vault"

@@ -7,7 +7,7 @@ import json
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils._host import instance, logrotate
+from ansible_collections.holdfast.raft.plugins.module_utils._host import instance, logrotate, tls_files
 from ansible_collections.holdfast.raft.tests.unit.plugins.certificates import issued
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed
 from ansible_collections.holdfast.raft.tests.unit.plugins.modules.test_holdfast_node import GIVEN, Host
@@ -37,7 +37,7 @@ def test_a_certificate_that_drops_a_name_follows_the_configuration(host, dropped
     old = tls(host, dropped)
     new = tls(host, NEW)
     host.run(**old)
-    monkeypatch.setattr(instance, "served", lambda _listen: "the old one")
+    monkeypatch.setattr(tls_files, "served", lambda _listen: "the old one")
     pending = host.run(**new, **MOVED)
     assert (pending["restart"], pending["done"]) == (True, [])
     assert new["tls_key_content"].splitlines()[1] not in str(pending["pending_diff"])
@@ -101,7 +101,7 @@ def test_a_renewal_does_not_apply_half_of_an_address_change(host):
 
 def test_the_audit_log_in_use_stays_rotated(host, monkeypatch):
     monkeypatch.setattr(logrotate, "DIRECTORY", str(host.root / "logrotate.d"))
-    monkeypatch.setattr(instance.Node, "_is_system_service", True)
+    monkeypatch.setattr(instance.Instance, "is_system_service", True)
 
     def rotated_after(state, name):
         device = {"type": "file", "path": name, "options": {"file_path": f"{host.root}/audit/{name}.log"}}

@@ -12,7 +12,7 @@ import typing as t
 from .....module_utils._base import hcl
 from .....module_utils._base.errors import RaftError
 from .....module_utils._base.products import HOLDFAST
-from .....module_utils._host import config
+from .....module_utils._host import unit_file
 from ...._actions.controller import Values
 from ...._actions.release.package import Package
 from . import validation
@@ -31,7 +31,7 @@ def validate(options: Values, package: Package, auto_join: t.Any, pgp: bool) -> 
     errors = [f"holdfast_retry_join: {error}" for error in validation.retry_join_errors(stanzas)]
     errors += [f"holdfast_environment: {error}" for error in validation.environment_errors(variables)]
     errors += [f"holdfast_node_hcl: {error}" for error in validation.hcl_errors(options["hcl"], options["settings"])]
-    errors += validation.unit_errors(options["unit"], config.unit_settings(options))
+    errors += validation.unit_errors(options["unit"], unit_file.unit_settings(options))
     if not errors:
         errors = validation.storage_errors(
             options["storage"], options["postgresql_url"], variables, [stanzas, auto_join]

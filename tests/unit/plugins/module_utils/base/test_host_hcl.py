@@ -11,7 +11,7 @@ import pytest
 from ansible_collections.holdfast.raft.plugins.module_utils._base import hcl
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._base.products import HOLDFAST, OPENBAO, VAULT, Product
-from ansible_collections.holdfast.raft.plugins.module_utils._host import config
+from ansible_collections.holdfast.raft.plugins.module_utils._host import config, rendering, unit_file
 from ansible_collections.holdfast.raft.plugins.module_utils._host.config_file import ConfigFile
 from ansible_collections.holdfast.raft.plugins.module_utils._host.diff import masked_configuration
 from ansible_collections.holdfast.raft.tests.unit.plugins.module_utils.host.test_host_config import (
@@ -36,7 +36,7 @@ service_registration consul {
 
 def rendered(kind: Product = OPENBAO, **given: t.Any) -> str:
     wish = options(**given)
-    return config.configuration(wish, config.InstancePaths.of(wish, kind), [])
+    return rendering.configuration(wish, config.InstancePaths.of(wish, kind), [])
 
 
 def test_comments_strings_and_heredocs_are_not_settings() -> None:
@@ -67,7 +67,7 @@ def test_a_syntax_error_names_only_its_line(text: str, line: int) -> None:
 def test_values_stay_out_of_diffs_and_messages() -> None:
     wanted = ConfigFile(rendered(hcl=TEXT))
     shown = masked_configuration(wanted.text, wanted)
-    assert shown.endswith(f'{config.PLAIN_HCL}\nui = "…"\nservice_registration = "…"\n')
+    assert shown.endswith(f'{rendering.PLAIN_HCL}\nui = "…"\nservice_registration = "…"\n')
     assert "s3cr3t" not in shown + masked_configuration(wanted.text + "} edited by hand", wanted)
     message = 'invalid duration "s3cr3t \\"one\\"", s3cr3t-two in token: seal "s3cr3t-three" {'
     assert hcl.redact(message, TEXT) == 'invalid duration "…", … in token: …'
@@ -123,5 +123,5 @@ def test_the_unit_may_write_only_plugins_that_it_downloads(
 ) -> None:
     wish = options(**given)
     assert (
-        " /plugins\n" in config.unit(wish, config.InstancePaths.of(wish, kind), "a", "/opt/a", False, [], "0")
+        " /plugins\n" in unit_file.unit(wish, config.InstancePaths.of(wish, kind), "a", "/opt/a", False, [], "0")
     ) == writable

@@ -10,7 +10,7 @@ import socket
 import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base.products import OPENBAO
-from ansible_collections.holdfast.raft.plugins.module_utils._host import audit, config
+from ansible_collections.holdfast.raft.plugins.module_utils._host import audit, rendering
 from ansible_collections.holdfast.raft.tests.unit.plugins.module_utils.host.test_host_config import options
 
 LOG = {"type": "file", "description": "", "options": {"file_path": "/log/a"}}
@@ -18,7 +18,7 @@ PREFIXED = {"type": "file", "options": {"file_path": "stdout", "prefix": "a"}}
 
 
 def rendered(*devices):
-    return config.protected(options(audit=list(devices)), OPENBAO)
+    return rendering.protected(options(audit=list(devices)), OPENBAO)
 
 
 def error(*devices, new=True, unit=False, **given):
@@ -48,7 +48,7 @@ def test_only_new_and_changed_blocks_count_as_added():
 
 def test_an_undeclared_device_gets_its_directory_but_no_block():
     device = {"type": "file", "options": {"file_path": "/log/a"}, "declare": False}
-    assert (rendered(device), config.audit_directories(options(audit=[device]))) == ("", ["/log"])
+    assert (rendered(device), rendering.audit_directories(options(audit=[device]))) == ("", ["/log"])
 
 
 @pytest.mark.parametrize(

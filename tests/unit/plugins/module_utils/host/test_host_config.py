@@ -18,6 +18,7 @@ from framework import ROOT
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base.products import OPENBAO, VAULT, Product
 from ansible_collections.holdfast.raft.plugins.module_utils._host import config as files
+from ansible_collections.holdfast.raft.plugins.module_utils._host import rendering, unit_file
 from ansible_collections.holdfast.raft.plugins.module_utils._host.config_file import ConfigFile
 from ansible_collections.holdfast.raft.plugins.module_utils._host.diff import masked_configuration
 from ansible_collections.holdfast.raft.plugins.modules.holdfast_node import SPEC
@@ -45,7 +46,7 @@ def written(directory: pathlib.Path, **given: t.Any) -> pathlib.Path:
     wish = options(config_dir=str(directory), **given)
     places = files.InstancePaths.of(wish)
     path = directory / "holdfast.hcl"
-    path.write_text(files.configuration(wish, places, files.joins(wish, places)))
+    path.write_text(rendering.configuration(wish, places, rendering.joins(wish, places)))
     return path
 
 
@@ -114,7 +115,7 @@ def test_the_database_url_stays_out_of_the_configuration(tmp_path: pathlib.Path)
     more = {"storage_settings": {"max_parallel": 4}, "ha_storage_settings": {"performance_multiplier": 2}}
     path = written(tmp_path, **wish, **more)
     assert "planted" not in path.read_text()
-    assert files.variables(options(**wish)) == {"BAO_PG_CONNECTION_URL": url}
+    assert unit_file.variables(options(**wish)) == {"BAO_PG_CONNECTION_URL": url}
     described, parallel = read(
         path, "[config.storage.describe(), config.storage.data.settings.max_parallel]", BAO_PG_CONNECTION_URL=url
     )
@@ -158,9 +159,9 @@ def test_addresses_are_derived_from_the_api_address(tmp_path: pathlib.Path) -> N
 
 
 def test_the_environment_and_its_digest() -> None:
-    values = files.variables(options(service_environment={"B": 5, "A": 'a "b" $c `d` \\ e', "_c": ""}))
-    assert files.environment_file(values) == 'A="a \\"b\\" \\$c \\`d\\` \\\\ e"\nB="5"\n_c=""\n'
-    digest = files.environment_digest
+    values = unit_file.variables(options(service_environment={"B": 5, "A": 'a "b" $c `d` \\ e', "_c": ""}))
+    assert unit_file.environment_file(values) == 'A="a \\"b\\" \\$c \\`d\\` \\\\ e"\nB="5"\n_c=""\n'
+    digest = unit_file.environment_digest
     assert digest({}, "n1") == ""
     assert (
         digest({"A": "1", "B": "2"}, "n1") == digest({"B": "2", "A": "1"}, "n1") != digest({"A": "1", "B": "3"}, "n1")
@@ -172,7 +173,7 @@ def unit(
     home: str = "/opt/holdfast/1-abi", environment: bool = False, extras: t.Sequence[str] = (), **given: t.Any
 ) -> str:
     wish = options(**given)
-    return files.unit(wish, files.InstancePaths.of(wish), "holdfast", home, environment, extras, "0123abcd")
+    return unit_file.unit(wish, files.InstancePaths.of(wish), "holdfast", home, environment, extras, "0123abcd")
 
 
 def test_the_unit_has_the_required_directives() -> None:
@@ -215,7 +216,7 @@ def test_seal_and_audit_blocks_are_written_but_never_shown() -> None:
         seal=SEAL, audit=AUDIT, retry_join=[{"leader_api_addr": "https://n2:8200", "leader_client_key": KEY}]
     )
     places = files.InstancePaths.of(wish, OPENBAO)
-    text = files.configuration(wish, places, files.joins(wish, places))
+    text = rendering.configuration(wish, places, rendering.joins(wish, places))
     assert text.endswith(
         """
 seal "transit" {
@@ -233,16 +234,16 @@ audit "file" "log" {
     assert "planted" not in shown
     assert "TUlJ" not in shown
     assert '  token = "…"\n' in shown
-    assert "audit" not in files.protected(wish, VAULT), "it is told by the API"
-    assert files.audit_directories(wish) == ["/var/log/openbao"]
-    assert f"ReadWritePaths={places.data} /var/log/openbao\n" in files.unit(
+    assert "audit" not in rendering.protected(wish, VAULT), "it is told by the API"
+    assert rendering.audit_directories(wish) == ["/var/log/openbao"]
+    assert f"ReadWritePaths={places.data} /var/log/openbao\n" in unit_file.unit(
         wish, places, "openbao", "/opt", False, [], ""
     )
 
 
 def test_two_seals_are_written_during_a_migration() -> None:
     wish = options(seal={"static": {"current_key": "k", "disabled": True}, "awskms": {"kms_key_id": "alias/a"}})
-    text = files.protected(wish, OPENBAO)
+    text = rendering.protected(wish, OPENBAO)
     assert text.index('seal "awskms" {') < text.index('seal "static" {')
     assert "  disabled = true\n" in text
 
@@ -274,7 +275,7 @@ def test_every_string_reaches_the_server_unchanged(tmp_path: pathlib.Path) -> No
     strings = {f"k{number}": "".join(rng.choices(fragments, k=rng.randrange(8))) for number in range(500)}
     path = written(tmp_path, cluster_name="Prod München 🚀")
     assert read(path, "config.cluster_name") == "Prod München 🚀"
-    text = files.protected(options(seal=json.dumps({"any": strings})), OPENBAO)
+    text = rendering.protected(options(seal=json.dumps({"any": strings})), OPENBAO)
     program = "import json, sys; from holdfast.hcl.parser import parse_hcl\n"
     program += "print(json.dumps(dict(parse_hcl(sys.stdin.read(), '')['seal'][0]['any'][0])))"
     surroundings = {**os.environ, "PYTHONPATH": str(ROOT / "node" / "src")}
@@ -287,6 +288,6 @@ def test_every_string_reaches_the_server_unchanged(tmp_path: pathlib.Path) -> No
 @pytest.mark.parametrize("kind", [OPENBAO, VAULT], ids=lambda kind: kind.name)
 def test_the_unit_disables_swap_and_keeps_names_on_one_line(kind: Product) -> None:
     wish = options(cluster_name="a\nUser=root\\")
-    lines = files.unit(wish, files.InstancePaths.of(wish, kind), "bao", "/opt", False, [], "digest").splitlines()
+    lines = unit_file.unit(wish, files.InstancePaths.of(wish, kind), "bao", "/opt", False, [], "digest").splitlines()
     assert "MemorySwapMax=0" in lines
     assert f"Description={kind.name} node n1 of a?User=root?" in lines

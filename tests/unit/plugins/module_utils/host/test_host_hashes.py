@@ -13,7 +13,9 @@ import typing as t
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils._host.instance import Node
+from ansible_collections.holdfast.raft.plugins.module_utils._host.instance import Instance
+from ansible_collections.holdfast.raft.plugins.module_utils._host.lifecycle import Node
+from ansible_collections.holdfast.raft.plugins.module_utils._host.wanted import Wanted
 from ansible_collections.holdfast.raft.tests.unit.plugins.module_utils.host.test_host_config import options
 
 GIVEN = {"version": "0.1.0-1f2e3d4c", "extras": [], "path": "", "tls": True, "ca": True}
@@ -80,5 +82,6 @@ def test_the_hash_matches_released_versions(given: dict[str, t.Any], recorded: s
         **given,
     }
     host = types.SimpleNamespace(params=options(**wish), run_command=lambda _command: (0, PYTHON, ""))
-    start, _texts = Node(t.cast(t.Any, host), dry=True)._wanted()
+    instance = Instance(t.cast(t.Any, host), dry=True)
+    start = Wanted.of(instance, Node(instance).version.home).start
     assert start.digest == recorded

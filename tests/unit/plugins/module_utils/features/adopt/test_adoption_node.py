@@ -7,7 +7,7 @@ import os
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils._host import instance
+from ansible_collections.holdfast.raft.plugins.module_utils._host import uninstall
 from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import text_of
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed
 
@@ -127,7 +127,7 @@ def test_a_removal_leaves_everything_but_the_data(any_host):
 def test_a_removal_that_has_failed_can_be_repeated(any_host, monkeypatch):
     options = adopt(any_host)
     with monkeypatch.context() as patch:
-        patch.setattr(instance, "remove", lambda *_arguments: ["vault.db (busy)"])
+        patch.setattr(uninstall, "remove", lambda *_arguments: ["vault.db (busy)"])
         with pytest.raises(ModuleFailed, match="run again"):
             any_host.run(options, "", "absent")
     any_host.loaded = any_host.layout.unit_file
