@@ -20,11 +20,12 @@ import typing as t
 
 from .._base import hcl
 from .._cluster.snapshot.libpq import environment_of
+from .account import Identity
 from .config import InstancePaths, Options
 from .removal import is_orphaned
 from .rendering import Plugins, added_items, audit_directories
 from .unit_file import variables, writable_directories
-from .writer import Writer
+from .writer import write_error
 
 # Hidden by the unit's ProtectHome and PrivateTmp.
 HIDDEN = ("/home", "/root", "/run/user", "/tmp", "/var/tmp")
@@ -94,7 +95,7 @@ def log_error(options: Options, file: str, unit: bool) -> str:
     groups = os.getgrouplist(account.name, gid)
     with contextlib.suppress(KeyError):  # The run may have to create the group.
         groups.append(grp.getgrnam(options["group"] or account.name).gr_gid)
-    reason = Writer(account.uid, gid, groups).error(file)
+    reason = write_error(Identity(account.uid, gid, groups), file)
     if not reason:
         return ""
     return (

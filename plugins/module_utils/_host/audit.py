@@ -15,8 +15,9 @@ from .._base import hcl
 from .._cluster import audit
 from .._cluster.audit import Device
 from . import access, config, rendering, unit_file
+from .account import Identity
 from .audit_blocks import declared
-from .writer import Writer
+from .writer import write_error
 
 CONNECT_TIMEOUT_S = 5
 PREFIXING = "allow_audit_log_prefixing"
@@ -66,8 +67,8 @@ def arrival_errors(devices: audit.Table, pid: int, unit: str) -> list[str]:
     """
     if not devices:
         return []
-    writer = Writer.of_process(pid)
-    if writer is None:
+    identity = Identity.of_process(pid)
+    if identity is None:
         return ["The server on this host is not running, so its audit logs cannot be tried. Start it"]
     errors = []
     for path, listing in devices.items():
@@ -78,9 +79,9 @@ def arrival_errors(devices: audit.Table, pid: int, unit: str) -> list[str]:
             continue
         if device.file.startswith("/dev/"):
             continue
-        if reason := writer.error(device.file):
+        if reason := write_error(identity, device.file, pid):
             directory = os.path.dirname(device.file) or "its working directory"
-            advice = f"Create {directory}, and give it and the file to the server's account (user ID {writer.uid})"
+            advice = f"Create {directory}, and give it and the file to the server's account (user ID {identity.uid})"
             if unit:
                 advice += (
                     f". Then add ReadWritePaths={directory} to a drop-in of the unit {unit}, and restart and unseal "

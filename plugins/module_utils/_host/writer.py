@@ -9,62 +9,43 @@ from __future__ import annotations
 import contextlib
 import errno
 import os
-import re
 import stat
-import typing as t
 
+from .account import Identity
 from .facts import text_of
 
 
-class Writer(t.NamedTuple):
-    """The account that writes. With `pid`, it sees the file system as that process does."""
+def write_error(identity: Identity, file: str, pid: int = 0) -> str:
+    """Return the operating system's reason why an account cannot use `file` as its log, or "".
 
-    uid: int
-    gid: int
-    groups: t.Sequence[int]
-    pid: int = 0
+    With `pid`, it sees the file system as that process does.
+    """
+    child = os.fork()
+    if not child:
+        status = errno.EIO
+        try:
+            _enter_root_of(pid)
+            identity.assume()
+            _write(file)
+            status = 0
+        except OSError as exc:
+            status = exc.errno or status
+        finally:
+            os._exit(status)
+    status = os.WEXITSTATUS(os.waitpid(child, 0)[1])
+    # In many containers, not even root may enter another process's root directory. Its mount table can still be
+    # read.
+    if not status and pid and is_read_only(os.path.realpath(file), text_of(f"/proc/{pid}/mountinfo")):
+        status = errno.EROFS
+    return os.strerror(status) if status else ""
 
-    @classmethod
-    def of_process(cls, pid: int) -> Writer | None:
-        """Return the account of a process, or None if it has ended."""
-        fields = dict(re.findall(r"(?m)^(Uid|Gid|Groups):(.*)$", text_of(f"/proc/{pid}/status")))
-        if not fields:
-            return None
-        uid = int(fields["Uid"].split()[-1])
-        gid = int(fields["Gid"].split()[-1])
-        groups = [int(group) for group in fields["Groups"].split()]
-        return cls(uid, gid, groups, pid)
 
-    def error(self, file: str) -> str:
-        """Return the operating system's reason why this account cannot use `file` as its log, or ""."""
-        child = os.fork()
-        if not child:
-            status = errno.EIO
-            try:
-                self._become()
-                _write(file)
-                status = 0
-            except OSError as exc:
-                status = exc.errno or status
-            finally:
-                os._exit(status)
-        status = os.WEXITSTATUS(os.waitpid(child, 0)[1])
-        # In many containers, not even root may enter another process's root directory. Its mount table can still be
-        # read.
-        if not status and self.pid and is_read_only(os.path.realpath(file), text_of(f"/proc/{self.pid}/mountinfo")):
-            status = errno.EROFS
-        return os.strerror(status) if status else ""
-
-    def _become(self) -> None:
-        os.chdir("/")
-        if self.pid:
-            with contextlib.suppress(OSError):
-                os.chdir(f"/proc/{self.pid}/cwd")
-                os.chroot(f"/proc/{self.pid}/root")  # This leads into the mount namespace of the process.
-        if os.geteuid() != self.uid:
-            os.setgroups(self.groups)
-            os.setgid(self.gid)
-            os.setuid(self.uid)
+def _enter_root_of(pid: int) -> None:
+    os.chdir("/")
+    if pid:
+        with contextlib.suppress(OSError):
+            os.chdir(f"/proc/{pid}/cwd")
+            os.chroot(f"/proc/{pid}/root")  # This leads into the mount namespace of the process.
 
 
 def _write(file: str) -> None:

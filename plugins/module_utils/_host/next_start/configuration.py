@@ -46,21 +46,13 @@ def check_files(launch: Launch) -> t.Iterator[Obstacle]:
 
 def run_program(launch: Launch, *arguments: str) -> tuple[int, str]:
     """Run the server's program with its account and environment, and return the exit status and the output."""
-    identity = launch.identity
-
-    def switch_account() -> None:
-        if os.geteuid() != identity.uid:
-            os.setgroups(identity.groups)
-            os.setgid(identity.gid)
-            os.setuid(identity.uid)
-
     inherited = {"PATH": os.environ.get("PATH", os.defpath), "HOME": "/dev/null"} if launch.server.unit else os.environ
     try:
         result = subprocess.run(  # pylint: disable=ansible-bad-function
             [launch.settings.program, *arguments],
             env={**inherited, **launch.settings.environment, "PYTHONDONTWRITEBYTECODE": "1"},
             cwd=launch.absolute("."),
-            preexec_fn=switch_account,
+            preexec_fn=launch.identity.assume,
             stdin=subprocess.DEVNULL,
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,

@@ -136,7 +136,7 @@ def _check_permissions(launch: Launch, directory: str) -> t.Iterator[Obstacle]:
             if os.path.isdir(path):
                 mode |= os.X_OK
             try:
-                if not permissions.may(identity, path, mode):
+                if not identity.may(path, mode):
                     denied.append(path)
             except FileNotFoundError:  # The server has just deleted it.
                 continue

@@ -21,6 +21,7 @@ from ..._base.address import Endpoint
 from ..._base.errors import NotPossible
 from ..._base.products import HOLDFAST
 from ..._base.results import Obstacle
+from ..account import Identity
 from ..conflicts import listeners
 from ..facts import environment_of_process, start_time, text_of
 from ..location import Installation
@@ -35,16 +36,6 @@ OWN_FILE_SYSTEM = ("RootDirectory", "RootImage", "BindPaths", "BindReadOnlyPaths
 def obstacle(kind: str, cause: str, remedy: str, *commands: str) -> Obstacle:
     """Return a reason why the server would not start."""
     return Obstacle(kind=kind, cause=cause, remedy=remedy, commands=list(commands))
-
-
-class Identity(t.NamedTuple):
-    """The account and the groups of a server."""
-
-    user: str
-    group: str
-    uid: int
-    gid: int
-    groups: list[int]
 
 
 @dataclasses.dataclass
@@ -119,7 +110,7 @@ class Launch:
         groups = [_group_id(name) for name in self.unit.get("SupplementaryGroups", "").split()]
         if self.server.unit:
             groups += os.getgrouplist(user, gid)
-        return Identity(user, group, uid, gid, groups)
+        return Identity(uid, gid, groups, user, group)
 
     @property
     def is_holdfast(self) -> bool:

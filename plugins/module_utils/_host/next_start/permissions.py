@@ -6,7 +6,6 @@
 
 from __future__ import annotations
 
-import contextlib
 import os
 import pathlib
 import shlex
@@ -14,40 +13,15 @@ import stat
 import typing as t
 
 from ..._base.results import Obstacle
+from ..account import Identity
 from ..facts import LOST_AND_FOUND, text_of
 from ..writer import is_read_only
-from .launch import Identity, Launch, obstacle
+from .launch import Launch, obstacle
 
 READ = os.R_OK
 WRITE = os.R_OK | os.W_OK
 HOMES = ("/home/", "/root/", "/run/user/")  # hidden by a unit's ProtectHome
 GRANT = "Give its account access"
-
-
-def may(identity: Identity, path: str, mode: int) -> bool:
-    """Return whether the kernel grants the account `mode` on a file, whatever the directories above it permit."""
-    descriptor = os.open(path, os.O_PATH)
-    try:
-        with _real_ids(identity):
-            return os.access(f"/proc/self/fd/{descriptor}", mode)
-    finally:
-        os.close(descriptor)
-
-
-@contextlib.contextmanager
-def _real_ids(identity: Identity) -> t.Iterator[None]:
-    """Change the real IDs, which `os.access` uses. The effective ones remain."""
-    if os.geteuid() == identity.uid:
-        yield
-        return
-    with contextlib.ExitStack() as undo:
-        undo.callback(os.setgroups, os.getgroups())
-        os.setgroups(identity.groups)
-        undo.callback(os.setresgid, *os.getresgid())
-        os.setresgid(identity.gid, -1, -1)
-        undo.callback(os.setresuid, *os.getresuid())
-        os.setresuid(identity.uid, -1, -1)
-        yield
 
 
 def check_parents(launch: Launch, path: str) -> t.Iterator[Obstacle]:
@@ -58,7 +32,7 @@ def check_parents(launch: Launch, path: str) -> t.Iterator[Obstacle]:
         return
     parents = {*pathlib.PurePath(path).parents, *pathlib.PurePath(target).parents}
     for parent in sorted(map(str, parents)):
-        if os.path.isdir(parent) and not may(launch.identity, parent, os.X_OK):
+        if os.path.isdir(parent) and not launch.identity.may(parent, os.X_OK):
             cause = f"the account {launch.identity.user} may not enter {parent}"
             yield obstacle("host", cause, GRANT, _share(launch.identity, parent, "rx"))
 
@@ -79,7 +53,7 @@ def check_readable(launch: Launch, role: str, path: str) -> t.Iterator[Obstacle]
     yield from check_parents(launch, path)
     if is_missing(path):
         yield obstacle(launch.repair_of(path), f"its {role} {path} is missing", f"Restore {path}")
-    elif not may(launch.identity, path, READ):
+    elif not launch.identity.may(path, READ):
         cause = f"the account {launch.identity.user} may not read its {role} {path}"
         yield obstacle("host", cause, GRANT, _share(launch.identity, path, "rX"))
     elif os.path.isfile(path):
@@ -164,7 +138,7 @@ def _check_output(launch: Launch, role: str, path: str, mode: int) -> t.Iterator
         yield from faults
     elif disk.f_blocks and not (disk.f_bavail if identity.uid else disk.f_bfree):
         yield obstacle("host", f"{cause}, because its disk is full", "Free some space on that disk")
-    elif not may(identity, existing, os.W_OK) or (sets_mode and identity.uid not in (0, status.st_uid)):
+    elif not identity.may(existing, os.W_OK) or (sets_mode and identity.uid not in (0, status.st_uid)):
         commands = _provide(identity, path, existing)
         yield obstacle("host", f"{cause}, for lack of permission on {existing}", GRANT, *commands)
     elif _is_protected(launch, target):

@@ -35,7 +35,7 @@ def check_plugins(launch: Launch) -> t.Iterator[Obstacle]:
     for path, declared in declared_checksums.items():
         if permissions.is_missing(path):
             yield obstacle("host", f"its plugin {path} is missing", f"Restore {path}")
-        elif not permissions.may(launch.identity, path, MODE):
+        elif not launch.identity.may(path, MODE):
             cause = f"the account {launch.identity.user} may not run its plugin {path}"
             yield obstacle("host", cause, "Make it executable", f"chmod a+rx {shlex.quote(path)}")
         elif declared and declared != checksum(path):
@@ -55,4 +55,4 @@ def usable_checksums(launch: Launch) -> list[str]:
     if not directory:
         return []
     executables = PluginSetup(launch.absolute(directory)).executables()
-    return [checksum(path) for path in executables if permissions.may(launch.identity, path, MODE)]
+    return [checksum(path) for path in executables if launch.identity.may(path, MODE)]

@@ -73,7 +73,7 @@ def check_program(launch: Launch) -> t.Iterator[Obstacle]:
         yield _reinstall(launch, home, f"its program {program} is missing")
     elif os.statvfs(program).f_flag & os.ST_NOEXEC:
         yield obstacle("host", f"its program {program} is on a file system with noexec", "Change the mount options")
-    elif not permissions.may(launch.identity, program, os.X_OK | (os.R_OK if launch.is_holdfast else 0)):
+    elif not launch.identity.may(program, os.X_OK | (os.R_OK if launch.is_holdfast else 0)):
         cause = f"the account {launch.identity.user} may not run its program {program}"
         yield obstacle("host", cause, "Make it executable", f"chmod a+rx {shlex.quote(program)}")
     elif not faults and launch.has_changed(program, *_python_files(launch, program, home)):

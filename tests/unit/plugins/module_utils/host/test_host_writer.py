@@ -10,7 +10,8 @@ import tempfile
 import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._host import writer
-from ansible_collections.holdfast.raft.plugins.module_utils._host.writer import Writer, is_read_only
+from ansible_collections.holdfast.raft.plugins.module_utils._host.account import Identity
+from ansible_collections.holdfast.raft.plugins.module_utils._host.writer import is_read_only, write_error
 
 NOBODY = 65534
 MOUNTS = """\
@@ -21,24 +22,24 @@ MOUNTS = """\
 
 
 def test_the_trial_changes_nothing(tmp_path):
-    me, log = Writer.of_process(os.getpid()), tmp_path / "log"
-    assert (me.uid, me.error(str(log)), list(tmp_path.iterdir())) == (os.geteuid(), "", [])
+    me, log = Identity.of_process(os.getpid()), tmp_path / "log"
+    assert (me.uid, write_error(me, str(log), os.getpid()), list(tmp_path.iterdir())) == (os.geteuid(), "", [])
     log.write_text("entry")
     log.chmod(0o640)
-    assert (me.error(str(log)), log.read_text(), log.stat().st_mode & 0o777) == ("", "entry", 0o640)
+    assert (write_error(me, str(log), os.getpid()), log.read_text(), log.stat().st_mode & 0o777) == ("", "entry", 0o640)
 
 
 @pytest.mark.root(reason="only root can write as another account")
 def test_the_trial_has_the_permissions_of_the_account():
-    nobody = Writer(NOBODY, NOBODY, [])
+    nobody = Identity(NOBODY, NOBODY, [])
     with tempfile.TemporaryDirectory(dir="/tmp") as directory:
         log = pathlib.Path(directory, "log")
-        assert nobody.error(str(log)) == "Permission denied"
+        assert write_error(nobody, str(log)) == "Permission denied"
         os.chown(directory, NOBODY, NOBODY)
-        assert nobody.error(str(log)) == ""
+        assert write_error(nobody, str(log)) == ""
         log.touch()
         log.chmod(0o666)
-        assert nobody.error(str(log)) == "Operation not permitted", (
+        assert write_error(nobody, str(log)) == "Operation not permitted", (
             "the server could not set the mode of another account's file"
         )
 
@@ -51,6 +52,6 @@ def test_the_innermost_and_latest_mount_counts(path, read_only):
 
 
 def test_a_read_only_mount_of_the_process_fails_the_trial(monkeypatch, tmp_path):
-    me = Writer.of_process(os.getpid())
+    me = Identity.of_process(os.getpid())
     monkeypatch.setattr(writer, "text_of", lambda _path: MOUNTS)
-    assert me.error(str(tmp_path / "log")) == "Read-only file system"
+    assert write_error(me, str(tmp_path / "log"), os.getpid()) == "Read-only file system"
