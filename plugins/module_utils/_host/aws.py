@@ -10,7 +10,7 @@ import configparser
 import contextlib
 import hashlib
 import hmac
-import http.client
+import http
 import json
 import os
 import time
@@ -19,6 +19,7 @@ from urllib.parse import urlsplit
 
 from .._base.errors import NotPossible
 from .._base.products import KINDS
+from .._http.host_client import CONNECTION_ERRORS, send
 from .facts import text_of
 
 METADATA = "http://169.254.169.254"
@@ -86,14 +87,10 @@ def metadata(path: str, environment: t.Mapping[str, str]) -> str:
         return ""
 
     def ask(method: str, target: str, headers: dict[str, str]) -> str:
-        with contextlib.closing(
-            http.client.HTTPConnection(urlsplit(endpoint).netloc, timeout=METADATA_TIMEOUT_S)
-        ) as connection:
-            connection.request(method, f"/latest/{target}", headers=headers)
-            response = connection.getresponse()
-            return response.read().decode() if response.status == http.HTTPStatus.OK else ""
+        response = send(f"http://{urlsplit(endpoint).netloc}", method, f"/latest/{target}", headers, METADATA_TIMEOUT_S)
+        return response.content.decode() if response.status == http.HTTPStatus.OK else ""
 
-    with contextlib.suppress(OSError, ValueError, http.client.HTTPException):
+    with contextlib.suppress(ValueError, *CONNECTION_ERRORS):
         token = ask("PUT", "api/token", {"X-aws-ec2-metadata-token-ttl-seconds": "60"})
         return ask("GET", f"meta-data/{path}", {"X-aws-ec2-metadata-token": token})
     return ""

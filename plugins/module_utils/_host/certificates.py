@@ -12,14 +12,13 @@ import tempfile
 import typing as t
 
 from .._base.address import covers
-from .._http.tls import PARTIAL_CHAIN
+from .._http.tls import verifying_context
 
 
 def shake_hands(server: ssl.SSLContext, ca_file: str) -> list[str]:
     """Let a client that trusts `ca_file` verify the server's certificate in memory, and return its host names."""
-    client = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    client = verifying_context()
     client.check_hostname = False
-    client.verify_flags |= PARTIAL_CHAIN
     client.load_verify_locations(ca_file)
     requests = ssl.MemoryBIO()
     responses = ssl.MemoryBIO()

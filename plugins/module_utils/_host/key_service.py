@@ -11,10 +11,9 @@ from __future__ import annotations
 
 import base64
 import contextlib
-import http.client
+import http
 import json
 import os
-import socket
 import ssl
 import time
 import typing as t
@@ -22,13 +21,14 @@ from urllib.parse import quote, urlsplit
 
 from .._base.errors import NotPossible, RaftError, Refused
 from .._cluster.seal.blocks import KEY_SERVICES
-from .._http.tls import PARTIAL_CHAIN
+from .._http.bulk.connection import Response
+from .._http.host_client import CONNECTION_ERRORS, UNIX, send
+from .._http.tls import verifying_context
 from . import aws
 from .facts import text_of
 from .settings import Settings
 
 TIMEOUT_S = 10
-UNIX = "unix://"
 # The variables that override a setting of the seal transit, and those that only replace a missing one.
 TRANSIT_OVERRIDES = {name: f"TRANSIT_SEAL_{name.upper()}" for name in ("token", "mount_path", "key_name")}
 TRANSIT_OVERRIDES.update(address="TRANSIT_SEAL_ADDR", namespace="NAMESPACE")
@@ -51,13 +51,6 @@ PROXY_VARIABLES = ("HTTP_PROXY", "HTTPS_PROXY", "PROXY_ADDR")  # the ends of the
 
 class Rejected(RaftError):
     """A key service has answered a request with the server's own credentials and key with an error."""
-
-
-class Response(t.NamedTuple):
-    """A key service's response."""
-
-    status: int
-    body: bytes
 
 
 class KeyService(t.Protocol):
@@ -200,7 +193,9 @@ class AwsKms:
         if action not in KMS_ACTIONS:
             return None
         response = self._send(action, body)
-        is_wrong_key = any(code in response.body for code in (b"InvalidCiphertextException", b"IncorrectKeyException"))
+        is_wrong_key = any(
+            code in response.content for code in (b"InvalidCiphertextException", b"IncorrectKeyException")
+        )
         return response if is_wrong_key else _require(response, self._endpoint)
 
     def _send(self, action: str, body: bytes) -> Response:
@@ -208,7 +203,7 @@ class AwsKms:
         headers = {"host": parts.netloc, "content-type": KMS_TYPE, "x-amz-target": action}
         headers = aws.signed(headers, f"{parts.path.rstrip('/')}/", body, self._region, self._credentials, time.time())
         response = _post(self._endpoint, "/", headers, body, self._tls, self._environment)
-        if self._may_differ and any(code in response.body for code in (b"AccessDenied", b"NotFoundException")):
+        if self._may_differ and any(code in response.content for code in (b"AccessDenied", b"NotFoundException")):
             raise NotPossible("the server may get its AWS credentials from a role or a profile, which is not supported")
         return response
 
@@ -231,7 +226,7 @@ def _require(response: Response, address: str) -> Response:
         raise NotPossible(f"the key service at {address} answered {response.status}, and did not try the key")
     reason = ""
     with contextlib.suppress(ValueError, AttributeError, TypeError):
-        body = json.loads(response.body)
+        body = json.loads(response.content)
         errors = body.get("errors") or [body.get("__type", "")]
         words = " ".join(errors).split()
         reason = " ".join(words)[:200]
@@ -242,7 +237,7 @@ def _require(response: Response, address: str) -> Response:
 def _value(response: Response, *names: str) -> str:
     """Return a nested value of a response's JSON body."""
     try:
-        value = json.loads(response.body)
+        value = json.loads(response.content)
         for name in names:
             value = value[name]
     except (ValueError, KeyError, TypeError):
@@ -261,24 +256,11 @@ def _post(
     """Send one request. `tls` has the settings whose names begin with `tls_`."""
     try:
         parts = urlsplit("http://localhost" if address.startswith(UNIX) else address)
-        host = parts.hostname or ""
-        secure = parts.scheme == "https"
-        default_port = 443 if secure else 80
-        port = parts.port or default_port
-        with contextlib.closing(http.client.HTTPConnection(host, port, timeout=TIMEOUT_S)) as connection:
-            if address.startswith(UNIX):
-                connection.sock = socket.socket(socket.AF_UNIX)
-                connection.sock.settimeout(TIMEOUT_S)
-                connection.sock.connect(address[len(UNIX) :])
-            elif secure:
-                context = _context(tls, environment)
-                connection.connect()
-                server_name = tls.get("tls_server_name") or host
-                connection.sock = context.wrap_socket(connection.sock, server_hostname=server_name)
-            connection.request("POST", parts.path.rstrip("/") + path, body, {"host": parts.netloc, **headers})
-            response = connection.getresponse()
-            return Response(response.status, response.read())
-    except (OSError, http.client.HTTPException) as exc:
+        target = parts.path.rstrip("/") + path
+        headers = {"host": parts.netloc, **headers}
+        server_name = tls.get("tls_server_name", "")
+        return send(address, "POST", target, headers, TIMEOUT_S, body, lambda: _context(tls, environment), server_name)
+    except CONNECTION_ERRORS as exc:
         message = f"the key service at {address} cannot be reached ({exc})"
         if any(name.upper().endswith(PROXY_VARIABLES) for name in environment):
             raise NotPossible(f"{message} without the server's proxy") from None
@@ -292,8 +274,7 @@ def _post(
 
 
 def _context(tls: t.Mapping[str, str], environment: t.Mapping[str, str]) -> ssl.SSLContext:
-    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-    context.verify_flags |= PARTIAL_CHAIN  # As in Go, an intermediate CA is a trust anchor too.
+    context = verifying_context()
     folder = tls.get("tls_ca_path")
     files = []
     if tls.get("tls_ca_cert"):

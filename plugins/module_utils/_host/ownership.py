@@ -6,20 +6,20 @@
 
 from __future__ import annotations
 
-import http.client
 import json
 import time
 import typing as t
 
 from .._base.address import endpoint
+from .._http.host_client import CONNECTION_ERRORS, send
 from .._http.tls import unverified_context
 from .config_file import ConfigFile
+from .served import LOOPBACK_FOR_WILDCARD
 
 ANY = "any"
 CLUSTER = "cluster"
 LEFT = "left"
 REMOVAL_TIMEOUT_S = 20.0  # seconds for a server to learn that it was removed from its cluster
-LOOPBACK_FOR_WILDCARD = {"0.0.0.0": "127.0.0.1", "::": "::1", "": "127.0.0.1"}
 
 
 def reason_to_keep(configuration: str, only: str, cluster: str, running: bool) -> str:
@@ -63,15 +63,10 @@ def _seal_status(configuration: ConfigFile) -> dict[str, t.Any]:
         return {}
     host, port = endpoint(listener.values["address"])
     host = LOOPBACK_FOR_WILDCARD.get(host, host)
-    if not listener.is_true("tls_disable"):
-        context = unverified_context()
-        client: http.client.HTTPConnection = http.client.HTTPSConnection(host, port, timeout=5, context=context)
-    else:
-        client = http.client.HTTPConnection(host, port, timeout=5)
+    scheme = "http" if listener.is_true("tls_disable") else "https"
+    url = f"{scheme}://[{host}]:{port}" if ":" in host else f"{scheme}://{host}:{port}"
     try:
-        client.request("GET", "/v1/sys/seal-status")
-        return dict(json.loads(client.getresponse().read(65536)))
-    except (OSError, http.client.HTTPException, ValueError, TypeError):
+        response = send(url, "GET", "/v1/sys/seal-status", {}, timeout=5, tls_context=unverified_context)
+        return dict(json.loads(response.content))
+    except (*CONNECTION_ERRORS, ValueError, TypeError):
         return {}
-    finally:
-        client.close()

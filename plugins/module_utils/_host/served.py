@@ -14,6 +14,8 @@ import socket
 from .._base.address import endpoint
 from .._http.tls import unverified_context
 
+LOOPBACK_FOR_WILDCARD = {"0.0.0.0": "127.0.0.1", "::": "::1", "": "127.0.0.1"}
+
 
 def served(listen: str) -> str:
     """Return the hash of the certificate that a listener presents, in the format of `certificate_digest`, or "".
@@ -24,7 +26,7 @@ def served(listen: str) -> str:
     host, port = endpoint(listen)
     context = unverified_context()
     try:
-        address = {"0.0.0.0": "127.0.0.1", "::": "::1", "": "127.0.0.1"}.get(host, host)
+        address = LOOPBACK_FOR_WILDCARD.get(host, host)
         with socket.create_connection((address, port), timeout=5) as plain, context.wrap_socket(plain) as stream:
             return hashlib.sha256(base64.b64encode(stream.getpeercert(True) or b"")).hexdigest()
     except (OSError, ValueError):

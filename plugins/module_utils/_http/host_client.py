@@ -11,16 +11,19 @@ import dataclasses
 import http.client
 import json
 import os
+import socket
 import ssl
 import typing as t
 from urllib.parse import urlsplit
 
 from .._base.errors import Unreachable, api_error
-from .bulk.connection import HttpConnection
-from .tls import PARTIAL_CHAIN
+from .bulk.connection import HttpConnection, Response
+from .tls import verifying_context
 
 CHUNK = 1 << 18
 REDIRECT = 307
+UNIX = "unix://"
+CONNECTION_ERRORS = (OSError, http.client.HTTPException)
 T = t.TypeVar("T")
 Body = t.Mapping[str, t.Any]
 
@@ -87,28 +90,62 @@ class Api:
                 raise api_error(request_url, response.status, messages)
 
     def _connect(self) -> http.client.HTTPConnection:
-        parts = urlsplit(self.url)
-        secure = parts.scheme == "https"
-        host = parts.hostname or ""
-        default_port = 443 if secure else 80
-        connection = http.client.HTTPConnection(host, parts.port or default_port, timeout=self.timeout, blocksize=CHUNK)
+        return _connect(self.url, self.timeout, self._tls_context, self.tls_server_name)
+
+    def _tls_context(self) -> ssl.SSLContext:
+        context = verifying_context()
+        if self.ca:
+            context.load_verify_locations(cadata=self.ca)
+        else:
+            context.load_default_certs()
+        return context
+
+
+def send(
+    url: str,
+    method: str,
+    path: str,
+    headers: t.Mapping[str, str],
+    timeout: float,
+    body: bytes | None = None,
+    tls_context: t.Callable[[], ssl.SSLContext] = verifying_context,
+    server_name: str = "",
+) -> Response:
+    """Send one request to any HTTP service, and return its response, whatever the status is.
+
+    Raise one of CONNECTION_ERRORS, or ValueError for an invalid address or header.
+    """
+    with contextlib.closing(_connect(url, timeout, tls_context, server_name)) as connection:
+        connection.request(method, path, body, headers)
+        response = connection.getresponse()
+        return Response(response.status, response.read())
+
+
+def _connect(
+    url: str, timeout: float, tls_context: t.Callable[[], ssl.SSLContext], server_name: str
+) -> http.client.HTTPConnection:
+    parts = urlsplit("http://localhost" if url.startswith(UNIX) else url)
+    host = parts.hostname or ""
+    context = tls_context() if parts.scheme == "https" else None
+    default_port = 443 if context else 80
+    connection = http.client.HTTPConnection(host, parts.port or default_port, timeout=timeout, blocksize=CHUNK)
+    if url.startswith(UNIX):
+        with socket.socket(socket.AF_UNIX) as stream:
+            stream.settimeout(timeout)
+            stream.connect(url[len(UNIX) :])
+            connection.sock = stream.dup()
+    else:
         connection.connect()
-        if secure:
-            context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-            context.verify_flags |= PARTIAL_CHAIN  # As in Go, an intermediate CA is a trust anchor too.
-            if self.ca:
-                context.load_verify_locations(cadata=self.ca)
-            else:
-                context.load_default_certs()
-            connection.sock = context.wrap_socket(connection.sock, server_hostname=self.tls_server_name or host)
-        return connection
+    if context:
+        connection.sock = context.wrap_socket(connection.sock, server_hostname=server_name or host)
+    return connection
 
 
 def _attempt(request_url: str, step: t.Callable[[], T]) -> T:
     """Run one step of the request to `request_url`. Raise Unreachable if the connection fails."""
     try:
         return step()
-    except (OSError, http.client.HTTPException) as exc:
+    except CONNECTION_ERRORS as exc:
         reason = getattr(exc, "strerror", None) or exc
         raise Unreachable(f"the request to {request_url} failed: {reason}") from exc
 

@@ -84,6 +84,13 @@ def identify(context: ssl.SSLContext, certificate: str, key: str | None) -> None
         raise RaftError(reason) from None
 
 
+def verifying_context() -> ssl.SSLContext:
+    """Return a client context that trusts no CA yet. As in Go, an intermediate CA can be a trust anchor too."""
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.verify_flags |= PARTIAL_CHAIN
+    return context
+
+
 def unverified_context() -> ssl.SSLContext:
     """Return a client context that accepts any certificate. Never send a secret through it."""
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)

@@ -22,7 +22,7 @@ from urllib.parse import urlsplit
 from ..._base.errors import Refused
 from ..._http.proxy.connect import connect
 from ..._http.proxy.url import Proxy
-from ..._http.tls import PARTIAL_CHAIN
+from ..._http.tls import verifying_context
 from . import certificate as pki_certificate
 from . import x509 as pki_x509
 from .x509 import issued_by
@@ -246,9 +246,8 @@ def _classify_served_certificate(url: str, trusted: str, proxy: Proxy | None) ->
     parts = urlsplit(url)
     if parts.scheme != "https" or not parts.hostname:
         return NONE
-    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context = verifying_context()
     context.check_hostname = False
-    context.verify_flags |= PARTIAL_CHAIN
     try:
         context.load_verify_locations(cadata=trusted)
     except (ValueError, ssl.SSLError):  # `trusted` has no certificates

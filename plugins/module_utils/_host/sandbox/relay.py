@@ -20,7 +20,8 @@ import threading
 import typing as t
 
 from ..._base.errors import RaftError
-from ..key_service import KMS_TYPE, KeyService, Response
+from ..._http.bulk.connection import Response
+from ..key_service import KMS_TYPE, KeyService
 
 ADDRESS = ("127.0.0.1", 8300)
 URL = f"http://{ADDRESS[0]}:{ADDRESS[1]}"
@@ -77,9 +78,9 @@ class _Handler(http.server.BaseHTTPRequestHandler):
         size = int(self.headers.get("Content-Length") or 0)
         relay = t.cast(Relay, self.server)
         if 0 <= size <= MAX_BODY_BYTES:
-            status, body = relay.respond(self.path, action, self.rfile.read(size))
+            status, body, _retry_after = relay.respond(self.path, action, self.rfile.read(size))
         else:
-            status, body = DENIED
+            status, body, _retry_after = DENIED
         self.send_response(status)
         self.send_header("Content-Type", KMS_TYPE if action else "application/json")
         self.send_header("Content-Length", str(len(body)))
