@@ -219,7 +219,7 @@ def build_archive(cache: pathlib.Path, *extras: str) -> str:
     if str(collections_path()) not in sys.path:
         sys.path.insert(0, str(collections_path()))
     about = importlib.import_module(
-        "ansible_collections.holdfast.raft.plugins.module_utils._host.install_holdfast"
+        "ansible_collections.holdfast.raft.plugins.module_utils._host.installation.install_holdfast"
     ).PROBE_SCRIPT
     probed = json.loads(subprocess.check_output([sys.executable, "-I", "-c", about]))
     command = [sys.executable, str(files / "build_archive.py"), "--target", probed["target"], "--cache", str(cache)]

@@ -61,9 +61,10 @@ from ..module_utils._base.errors import RaftError
 from ..module_utils._features.adopt import unit
 from ..module_utils._features.adopt.old_server import DROP_INS, OldServer
 from ..module_utils._features.adopt.variables import variables_of
-from ..module_utils._host import config, replaced_unit, unit_file
+from ..module_utils._host.configuration import config, unit_file
 from ..module_utils._host.facts import text_of
-from ..module_utils._host.service import Systemd, parse_properties
+from ..module_utils._host.service import replaced_unit
+from ..module_utils._host.service.managers import Systemd, parse_properties
 
 
 def describe(module: AnsibleModule) -> dict[str, t.Any]:

@@ -593,13 +593,14 @@ from ..module_utils._base.results import Inspection, NetworkFacts
 from ..module_utils._features.adopt.node import AdoptingNode, ReturningNode
 from ..module_utils._features.recover_quorum.directory import DataDirectory
 from ..module_utils._features.upgrade.managed import check_types
-from ..module_utils._host import rejection, tls_files, uninstall
-from ..module_utils._host.config import NAMED
-from ..module_utils._host.install_holdfast import NoPython
-from ..module_utils._host.instance import Instance
-from ..module_utils._host.lifecycle import Node
+from ..module_utils._host.configuration import rejection
+from ..module_utils._host.configuration.config import NAMED
+from ..module_utils._host.installation.install_holdfast import NoPython
 from ..module_utils._host.network import rules
-from ..module_utils._host.version import ArchiveNeeded
+from ..module_utils._host.node import tls_files, uninstall
+from ..module_utils._host.node.instance import Instance
+from ..module_utils._host.node.lifecycle import Node
+from ..module_utils._host.node.version import ArchiveNeeded
 
 TEXT = {"type": "str"}
 SWITCH = {"type": "bool", "default": False}

@@ -234,7 +234,8 @@ from ..module_utils._base.errors import RaftError, Refused
 from ..module_utils._features.recover_quorum.directory import DataDirectory, Record
 from ..module_utils._features.recover_quorum.log import Position, RaftLog, Unreadable, Unsupported
 from ..module_utils._features.recover_quorum.server import Server, listening
-from ..module_utils._host import audit, location
+from ..module_utils._host import location
+from ..module_utils._host.checks import audit
 
 Result = t.Dict[str, t.Any]
 NO_LOG = RaftLog(Position(0, 0), ())

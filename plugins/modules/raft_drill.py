@@ -212,7 +212,7 @@ from ansible.module_utils.basic import AnsibleModule
 from ..module_utils._base.errors import RaftError
 from ..module_utils._base.products import HOLDFAST
 from ..module_utils._host import location
-from ..module_utils._host.install_holdfast import Python
+from ..module_utils._host.installation.install_holdfast import Python
 from ..module_utils._host.sandbox import program
 
 SPEC: dict[str, dict[str, t.Any]] = {

@@ -16,7 +16,7 @@ import pytest
 from framework.single_server import Api
 from framework.waiting import until
 
-from ansible_collections.holdfast.raft.plugins.module_utils._host import logrotate
+from ansible_collections.holdfast.raft.plugins.module_utils._host.service import logrotate
 from ansible_collections.holdfast.raft.plugins.modules import holdfast_node
 from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.release.package import SUPERVISOR, Packages
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import run_module

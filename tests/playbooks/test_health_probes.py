@@ -11,7 +11,7 @@ from framework.products import IS_VAULT, LIVE, LIVE_GATE
 from framework.single_server import HOLDFAST, Api, SingleServer, kms_seal, transit_seal
 
 from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_quorum.seal import key_service_error
-from ansible_collections.holdfast.raft.plugins.module_utils._host.settings import Settings
+from ansible_collections.holdfast.raft.plugins.module_utils._host.configuration.settings import Settings
 from ansible_collections.holdfast.raft.plugins.modules import raft_info, raft_snapshot
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 from tools.live_server import release

@@ -14,7 +14,7 @@ import os
 import re
 import time
 
-from . import config
+from .configuration import config
 
 LOST_AND_FOUND = "lost+found"  # exists at the root of many file systems, and is not node data
 

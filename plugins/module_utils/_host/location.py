@@ -15,12 +15,13 @@ import typing as t
 from ansible.module_utils.basic import AnsibleModule
 
 from .._cluster.audit import masked
-from . import audit_blocks, config, replaced_unit
-from .config_file import ConfigFile
+from .configuration import audit_blocks, config
+from .configuration.config_file import ConfigFile
+from .configuration.settings import UNIT_PROPERTIES, Settings, read_environment
 from .facts import text_of
-from .product import product_of_service
-from .service import STATE_PROPERTIES, Process, Service, Systemd
-from .settings import UNIT_PROPERTIES, Settings, read_environment
+from .service import replaced_unit
+from .service.managers import STATE_PROPERTIES, Process, Service, Systemd
+from .service.product import product_of_service
 
 # The defaults of holdfast_node's options that say where a server is.
 DEFAULTS = {**config.NAMED, "instance": "default", "cluster_name": "holdfast", "service_manager": "auto"}

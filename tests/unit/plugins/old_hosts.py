@@ -14,17 +14,12 @@ from framework import layouts
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._features.adopt import needs, old_server
-from ansible_collections.holdfast.raft.plugins.module_utils._host import (
-    access,
-    config,
-    conflicts,
-    facts,
-    hardening,
-    host_setup,
-    logrotate,
-    service,
-    startup,
-)
+from ansible_collections.holdfast.raft.plugins.module_utils._host import facts
+from ansible_collections.holdfast.raft.plugins.module_utils._host.checks import access, conflicts, hardening, startup
+from ansible_collections.holdfast.raft.plugins.module_utils._host.configuration import config
+from ansible_collections.holdfast.raft.plugins.module_utils._host.node import host_setup
+from ansible_collections.holdfast.raft.plugins.module_utils._host.service import logrotate
+from ansible_collections.holdfast.raft.plugins.module_utils._host.service import managers as service
 from ansible_collections.holdfast.raft.plugins.modules import adoption_info, holdfast_node
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import run_module
 

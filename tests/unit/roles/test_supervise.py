@@ -18,7 +18,7 @@ import pytest
 from framework.processes import PORTS
 from framework.waiting import until
 
-from ansible_collections.holdfast.raft.plugins.module_utils._host.unit_file import environment_file
+from ansible_collections.holdfast.raft.plugins.module_utils._host.configuration.unit_file import environment_file
 from tools.local_cluster import reserve_ports
 
 pytestmark = pytest.mark.slow

@@ -26,7 +26,8 @@ from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_qu
     RaftLog,
     Unreadable,
 )
-from ansible_collections.holdfast.raft.plugins.module_utils._host import config, facts
+from ansible_collections.holdfast.raft.plugins.module_utils._host import facts
+from ansible_collections.holdfast.raft.plugins.module_utils._host.configuration import config
 from ansible_collections.holdfast.raft.plugins.modules import raft_data
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 

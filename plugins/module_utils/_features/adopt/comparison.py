@@ -11,7 +11,7 @@ import typing as t
 
 from ..._base import hcl
 from ..._base.results import Difference
-from ..._host.diff import PRIVATE, SECRET_NAME, has_secret
+from ..._host.configuration.diff import PRIVATE, SECRET_NAME, has_secret
 from . import unit
 from .setup import Block, Data, Setup, address_of, cluster_address_of, is_true
 

@@ -9,7 +9,8 @@ from __future__ import annotations
 import os
 import typing as t
 
-from ..._host import access, unit_file
+from ..._host.checks import access
+from ..._host.configuration import unit_file
 from . import unit
 from .comparison import effective
 from .setup import Setup, address_of, cluster_address_of, is_true, port_of

@@ -14,15 +14,19 @@ import typing as t
 from ..._base import hcl
 from ..._base.errors import RaftError, Refused
 from ..._base.results import Adoption, Inspection, Stage
-from ..._host import changes, conflicts, facts, host_setup, replaced_unit, uninstall, unit_file
-from ..._host.install_binary import CopiedProgram
-from ..._host.installer import Server
-from ..._host.instance import Instance
-from ..._host.lifecycle import Node
-from ..._host.service import Start
-from ..._host.settings import read_environment
-from ..._host.switch import Switch
-from ..._host.wanted import Wanted
+from ..._host import changes, facts
+from ..._host.checks import conflicts
+from ..._host.configuration import unit_file
+from ..._host.configuration.settings import read_environment
+from ..._host.installation.install_binary import CopiedProgram
+from ..._host.installation.installer import Server
+from ..._host.node import host_setup, uninstall
+from ..._host.node.instance import Instance
+from ..._host.node.lifecycle import Node
+from ..._host.node.switch import Switch
+from ..._host.node.wanted import Wanted
+from ..._host.service import replaced_unit
+from ..._host.service.managers import Start
 from . import comparison
 from .old_server import DROP_INS, OldServer
 from .setup import Setup

@@ -22,8 +22,8 @@ from ..._base.errors import RaftError
 from ..._base.products import KINDS, Product
 from ..._host import facts
 from ..._host.account import switch_to
+from ..._host.configuration.settings import Settings, read_environment
 from ..._host.next_start.launch import PROGRAM
-from ..._host.settings import Settings, read_environment
 from . import needs, unit
 from .setup import Setup
 

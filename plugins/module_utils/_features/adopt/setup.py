@@ -12,7 +12,7 @@ import typing as t
 from ..._base import hcl
 from ..._base.errors import RaftError
 from ..._base.products import VAULT, Product
-from ..._host import rendering
+from ..._host.configuration import rendering
 
 Data = t.Dict[str, t.Any]
 

@@ -13,7 +13,7 @@ import typing as t
 
 from ..._base import hcl
 from ..._base.errors import RaftError
-from ..._host import unit_file
+from ..._host.configuration import unit_file
 
 Directives = t.Dict[str, t.List[str]]
 

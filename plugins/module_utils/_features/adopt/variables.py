@@ -11,8 +11,8 @@ import typing as t
 from ..._base import address as server_address
 from ..._base import hcl
 from ..._base.errors import RaftError
-from ..._host import rendering
-from ..._host.diff import PRIVATE, has_secret
+from ..._host.configuration import rendering
+from ..._host.configuration.diff import PRIVATE, has_secret
 from .setup import Block, Data, Setup, address_of, cluster_address_of, is_true, port_of
 
 # These have a variable of their own, or our configuration cannot have them. The comparison names the latter.

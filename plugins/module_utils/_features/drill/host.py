@@ -34,10 +34,10 @@ from ..._cluster.backup.names import SnapshotName
 from ..._cluster.backup.schedule import Schedule
 from ..._cluster.snapshot import archive, compatibility
 from ..._cluster.snapshot.metadata import SnapshotContents, read_snapshot
-from ..._host.key_service import KeyService, Rejected, key_service
+from ..._host.configuration.settings import UNIT_PROPERTIES, Settings, read_environment
 from ..._host.sandbox import isolation, memory, relay
 from ..._host.sandbox.order import DRILL, Order
-from ..._host.settings import UNIT_PROPERTIES, Settings, read_environment
+from ..._host.seal.key_service import KeyService, Rejected, key_service
 from ..snapshot.target import CHUNK, Target
 from .report import ARCHIVE_ONLY, FAILED, PASSED, REFUSED, Report
 from .selection import Selection

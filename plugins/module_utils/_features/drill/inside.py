@@ -26,8 +26,8 @@ import typing as t
 from ..._base.errors import NotFound, RaftError, Refused
 from ..._base.products import HOLDFAST
 from ..._cluster.backup import record
-from ..._host import release
-from ..._host.plugins import PluginSetup
+from ..._host.configuration.plugins import PluginSetup
+from ..._host.installation import release
 from ..._host.sandbox import limits, relay
 from ..._host.sandbox.isolation import PLUGINS, SERVER, SNAPSHOT
 from ..._host.sandbox.order import Order

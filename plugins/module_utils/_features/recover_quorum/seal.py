@@ -14,8 +14,8 @@ import time
 from ..._base.errors import NotPossible, RaftError
 from ..._base.protobuf import fields
 from ..._cluster.seal.blob import CIPHERTEXT, KEY_INFO, WRAPPED_KEY
-from ..._host.key_service import key_service
-from ..._host.settings import Settings
+from ..._host.configuration.settings import Settings
+from ..._host.seal.key_service import key_service
 from . import bolt
 from .encoding import MALFORMED
 

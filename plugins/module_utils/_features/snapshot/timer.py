@@ -24,7 +24,7 @@ from ..._cluster.backup import record
 from ..._cluster.backup.names import file_safe
 from ..._cluster.backup.schedule import METRICS_DIR, Schedule
 from ..._host.changes import Changes, Owner
-from ..._host.config import SYSTEMD
+from ..._host.configuration.config import SYSTEMD
 from ..._host.facts import text_of
 from ..._http.host_client import Api
 from . import job

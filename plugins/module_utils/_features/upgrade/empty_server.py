@@ -20,9 +20,9 @@ import typing as t
 
 from ..._base.errors import ApiError, RaftError, Unreachable
 from ..._host.account import switch_to
+from ..._host.configuration.plugins import PluginSetup
+from ..._host.configuration.settings import Settings
 from ..._host.log import errors_in
-from ..._host.plugins import PluginSetup
-from ..._host.settings import Settings
 from ..._http.host_client import Api
 
 WAIT_S = 60

@@ -10,10 +10,10 @@ import dataclasses
 import typing as t
 
 from ..._base import hcl
-from ..._host import rendering, unit_file
-from ..._host.lifecycle import Node
-from ..._host.plugins import PluginSetup
-from ..._host.settings import Settings
+from ..._host.configuration import rendering, unit_file
+from ..._host.configuration.plugins import PluginSetup
+from ..._host.configuration.settings import Settings
+from ..._host.node.lifecycle import Node
 from . import types
 from .mounts import Mount
 

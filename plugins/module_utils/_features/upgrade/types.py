@@ -19,8 +19,8 @@ from ..._base.errors import ApiError, RaftError, Refused
 from ..._base.products import HOLDFAST, VAULT
 from ..._base.text import shortened
 from ..._cluster import plugin_catalog
-from ..._host.plugins import PluginSetup, checksum
-from ..._host.settings import Settings
+from ..._host.configuration.plugins import PluginSetup, checksum
+from ..._host.configuration.settings import Settings
 from ..._http.host_client import Api
 from . import empty_server
 from .mounts import Mount

@@ -11,8 +11,8 @@ import os
 import typing as t
 
 from ..._base.products import OPENBAO, VAULT
+from ..._host.configuration.plugins import PluginSetup
 from ..._host.location import Installation
-from ..._host.plugins import PluginSetup
 from . import types
 from .mounts import Mount
 

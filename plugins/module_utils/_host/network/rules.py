@@ -25,7 +25,7 @@ from ..._base import durable
 from ..._base.address import endpoint
 from ..._base.errors import RaftError
 from ..._base.results import NetworkFacts
-from ..config import Addresses
+from ..configuration.config import Addresses
 from . import ports, routes
 from .backend import Firewall, Rule
 from .firewalld import Firewalld

@@ -17,7 +17,7 @@ from ..._base.address import endpoint, overlap
 from ..._base.errors import NotPossible, RaftError
 from ..._base.products import HOLDFAST
 from ..._base.results import Obstacle
-from ..conflicts import holder_of, is_local, resolved
+from ..checks.conflicts import holder_of, is_local, resolved
 from ..facts import text_of
 from ..log import MAX_QUOTE
 from . import permissions

@@ -17,9 +17,9 @@ import typing as t
 
 from ..._base import hcl
 from ..._base.results import Obstacle
-from .. import audit_blocks
-from ..certificates import shake_hands
+from ..configuration import audit_blocks
 from ..facts import text_of
+from ..pki.verification import shake_hands
 from . import permissions
 from .launch import Launch, obstacle
 

@@ -22,11 +22,11 @@ from ..._base.errors import NotPossible
 from ..._base.products import HOLDFAST
 from ..._base.results import Obstacle
 from ..account import Identity
-from ..conflicts import listeners
+from ..checks.conflicts import listeners
+from ..configuration.settings import Settings, configuration_files
 from ..facts import environment_of_process, start_time, text_of
 from ..location import Installation
-from ..service import parse_properties
-from ..settings import Settings, configuration_files
+from ..service.managers import parse_properties
 
 PROGRAM = re.compile(r"(holdfast|bao|openbao|vault)([-_.]?v?\d[\w.+-]*)?")
 # With these properties, the server sees other files than this module does.

@@ -14,8 +14,8 @@ import typing as t
 
 from ..._base.results import Obstacle
 from ..account import Identity
+from ..checks.writer import is_read_only
 from ..facts import LOST_AND_FOUND, text_of
-from ..writer import is_read_only
 from .launch import Launch, obstacle
 
 READ = os.R_OK

@@ -13,8 +13,8 @@ import shlex
 import typing as t
 
 from ..._base.results import Obstacle
+from ..configuration.plugins import PluginSetup, checksum
 from ..facts import text_of
-from ..plugins import PluginSetup, checksum
 from . import permissions
 from .launch import Launch, obstacle
 

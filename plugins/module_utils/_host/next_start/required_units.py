@@ -11,7 +11,7 @@ import typing as t
 
 from ..._base.errors import NotPossible
 from ..._base.results import Obstacle
-from ..service import Systemd
+from ..service.managers import Systemd
 from .launch import Launch, obstacle
 
 SETTINGS = ("Requires", "BindsTo", "Requisite")

@@ -21,8 +21,8 @@ import typing as t
 
 from ..._base.errors import RaftError, Refused
 from ..._base.products import HOLDFAST
-from ..plugins import PluginSetup
-from ..settings import Settings
+from ..configuration.plugins import PluginSetup
+from ..configuration.settings import Settings
 from . import limits, memory
 from .order import Order
 

@@ -21,7 +21,7 @@ import typing as t
 
 from ..._base.errors import RaftError
 from ..._http.bulk.connection import Response
-from ..key_service import KMS_TYPE, KeyService
+from ..seal.key_service import KMS_TYPE, KeyService
 
 ADDRESS = ("127.0.0.1", 8300)
 URL = f"http://{ADDRESS[0]}:{ADDRESS[1]}"

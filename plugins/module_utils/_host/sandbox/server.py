@@ -21,8 +21,8 @@ import typing as t
 from ..._base.errors import ApiError, Forbidden, RaftError, Refused, Sealed, Unreachable
 from ..._base.products import HOLDFAST, VAULT
 from ..._http.host_client import Api, Body
+from ..configuration.plugins import PluginSetup
 from ..log import errors_in
-from ..plugins import PluginSetup
 from . import limits
 from .order import Order
 

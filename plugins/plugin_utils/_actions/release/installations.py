@@ -14,8 +14,8 @@ from urllib.parse import unquote
 
 from ....module_utils._base.errors import RaftError
 from ....module_utils._base.products import HOLDFAST, KINDS, Product
-from ....module_utils._host.config import NAMED, named
-from ....module_utils._host.release import Release, version_in_name
+from ....module_utils._host.configuration.config import NAMED, named
+from ....module_utils._host.installation.release import Release, version_in_name
 from . import download
 from .package import Package, extras_among
 

@@ -20,7 +20,7 @@ import typing as t
 
 from ....module_utils._base.errors import RaftError
 from ....module_utils._base.lists import UNKNOWN_HOME
-from ....module_utils._host.release import Release, is_release, read
+from ....module_utils._host.installation.release import Release, is_release, read
 
 COLLECTION = pathlib.Path(__file__).resolve().parents[4]
 # Needed for release files. The holdfast archive includes it.

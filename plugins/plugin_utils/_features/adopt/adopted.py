@@ -13,7 +13,7 @@ import typing as t
 import yaml
 
 from ....module_utils._base import address as server_address
-from ....module_utils._host.diff import has_secret
+from ....module_utils._host.configuration.diff import has_secret
 
 Values = t.Dict[str, t.Any]
 

@@ -20,8 +20,8 @@ from ....module_utils._cluster.backup.names import CHECKSUM
 from ....module_utils._cluster.module_base import read_shares
 from ....module_utils._cluster.seal.key_parser import seal_key_in, share_bytes
 from ....module_utils._features.drill.selection import Selection
-from ....module_utils._host import rendering
-from ....module_utils._host.plugins import PluginSetup
+from ....module_utils._host.configuration import rendering
+from ....module_utils._host.configuration.plugins import PluginSetup
 from ..._actions.controller import Values
 from ..._actions.release import download, installations
 from ..._actions.release.checksum import verify

@@ -14,8 +14,8 @@ import subprocess
 import sys
 
 from ....module_utils._base.errors import RaftError
-from ....module_utils._host.install_holdfast import MIN_PYTHON, PROBE_SCRIPT
-from ....module_utils._host.release import is_release
+from ....module_utils._host.installation.install_holdfast import MIN_PYTHON, PROBE_SCRIPT
+from ....module_utils._host.installation.release import is_release
 from ..._actions.release.package import COLLECTION, Packages
 from ..._plan.inventory.cache import DEFAULT_CACHE, prepare_cache
 from ..._plan.inventory.values import RunVariables

@@ -10,7 +10,7 @@ import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft import membership
 from ansible_collections.holdfast.raft.plugins.module_utils._features.servers import preflight
-from ansible_collections.holdfast.raft.plugins.module_utils._host import host_setup
+from ansible_collections.holdfast.raft.plugins.module_utils._host.node import host_setup
 from ansible_collections.holdfast.raft.plugins.module_utils._http import client
 from ansible_collections.holdfast.raft.tests.unit.plugins.building import IDS, Build
 from ansible_collections.holdfast.raft.tests.unit.plugins.direct_requests import open_session

@@ -19,11 +19,12 @@ import typing as t
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils._host import changes, host_setup
-from ansible_collections.holdfast.raft.plugins.module_utils._host import config as files
-from ansible_collections.holdfast.raft.plugins.module_utils._host import instance as host_instance
-from ansible_collections.holdfast.raft.plugins.module_utils._host.served import certificate_digest, served
-from ansible_collections.holdfast.raft.plugins.module_utils._host.service import Process, Systemd
+from ansible_collections.holdfast.raft.plugins.module_utils._host import changes
+from ansible_collections.holdfast.raft.plugins.module_utils._host.configuration import config as files
+from ansible_collections.holdfast.raft.plugins.module_utils._host.node import host_setup
+from ansible_collections.holdfast.raft.plugins.module_utils._host.node import instance as host_instance
+from ansible_collections.holdfast.raft.plugins.module_utils._host.pki.served import certificate_digest, served
+from ansible_collections.holdfast.raft.plugins.module_utils._host.service.managers import Process, Systemd
 from ansible_collections.holdfast.raft.plugins.modules import holdfast_node
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import Lab

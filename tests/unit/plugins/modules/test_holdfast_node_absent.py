@@ -17,7 +17,8 @@ import typing as t
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils._host import instance, removal
+from ansible_collections.holdfast.raft.plugins.module_utils._host import removal
+from ansible_collections.holdfast.raft.plugins.module_utils._host.node import instance
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed
 from ansible_collections.holdfast.raft.tests.unit.plugins.modules.test_holdfast_node import Host
 

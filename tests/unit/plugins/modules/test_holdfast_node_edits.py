@@ -11,8 +11,9 @@ import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base import hcl
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal import blocks
-from ansible_collections.holdfast.raft.plugins.module_utils._host import diff, ownership
-from ansible_collections.holdfast.raft.plugins.module_utils._host.config_file import ConfigFile
+from ansible_collections.holdfast.raft.plugins.module_utils._host.checks import ownership
+from ansible_collections.holdfast.raft.plugins.module_utils._host.configuration import diff
+from ansible_collections.holdfast.raft.plugins.module_utils._host.configuration.config_file import ConfigFile
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed
 from ansible_collections.holdfast.raft.tests.unit.plugins.modules.test_holdfast_node import Host
 

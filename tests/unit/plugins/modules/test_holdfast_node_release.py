@@ -18,10 +18,10 @@ from ansible_collections.holdfast.raft.plugins.module_utils._base.products impor
     VAULT,
     Product,
 )
-from ansible_collections.holdfast.raft.plugins.module_utils._host import config as files
-from ansible_collections.holdfast.raft.plugins.module_utils._host import rendering, unit_file
-from ansible_collections.holdfast.raft.plugins.module_utils._host.product import installed_product
-from ansible_collections.holdfast.raft.plugins.module_utils._host.release import PROCESSORS, read
+from ansible_collections.holdfast.raft.plugins.module_utils._host.configuration import config as files
+from ansible_collections.holdfast.raft.plugins.module_utils._host.configuration import rendering, unit_file
+from ansible_collections.holdfast.raft.plugins.module_utils._host.installation.release import PROCESSORS, read
+from ansible_collections.holdfast.raft.plugins.module_utils._host.service.product import installed_product
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed
 from ansible_collections.holdfast.raft.tests.unit.plugins.module_utils.host.test_host_config import options
 from ansible_collections.holdfast.raft.tests.unit.plugins.modules.test_holdfast_node import GIVEN, SUPERVISE, Host

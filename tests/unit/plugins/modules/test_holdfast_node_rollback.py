@@ -7,7 +7,8 @@ import json
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils._host import instance, logrotate, tls_files
+from ansible_collections.holdfast.raft.plugins.module_utils._host.node import instance, tls_files
+from ansible_collections.holdfast.raft.plugins.module_utils._host.service import logrotate
 from ansible_collections.holdfast.raft.tests.unit.plugins.certificates import issued
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed
 from ansible_collections.holdfast.raft.tests.unit.plugins.modules.test_holdfast_node import GIVEN, Host

@@ -11,7 +11,8 @@ import typing as t
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils._host import config, logrotate
+from ansible_collections.holdfast.raft.plugins.module_utils._host.configuration import config
+from ansible_collections.holdfast.raft.plugins.module_utils._host.service import logrotate
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed
 from ansible_collections.holdfast.raft.tests.unit.plugins.module_utils.host.test_host_config import options
 from ansible_collections.holdfast.raft.tests.unit.plugins.modules.test_holdfast_node import Host

@@ -17,7 +17,7 @@ from ansible.module_utils.parsing.convert_bool import boolean
 
 from .....module_utils._base.address import url
 from .....module_utils._base.errors import RaftError
-from .....module_utils._host.install_holdfast import PYTHON_PACKAGE
+from .....module_utils._host.installation.install_holdfast import PYTHON_PACKAGE
 from ...._actions import forecast
 from ...._actions.controller import Templated, Values
 from ...._actions.host_python import explain_old_python

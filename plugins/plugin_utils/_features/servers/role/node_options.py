@@ -12,7 +12,7 @@ import typing as t
 from .....module_utils._base import hcl
 from .....module_utils._base.errors import RaftError
 from .....module_utils._base.products import HOLDFAST
-from .....module_utils._host import unit_file
+from .....module_utils._host.configuration import unit_file
 from ...._actions.controller import Values
 from ...._actions.release.package import Package
 from . import validation

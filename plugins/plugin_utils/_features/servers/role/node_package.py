@@ -17,7 +17,7 @@ from ansible import constants
 
 from .....module_utils._base.errors import RaftError
 from .....module_utils._base.products import HOLDFAST
-from .....module_utils._host.release import Release
+from .....module_utils._host.installation.release import Release
 from ...._actions.release import checksum, download, installations
 from ...._actions.release.package import Package, Packages
 

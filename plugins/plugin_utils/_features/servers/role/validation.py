@@ -15,9 +15,9 @@ from .....module_utils._base.products import HOLDFAST, KINDS, OPENBAO, VAULT, ve
 from .....module_utils._cluster.audit import Device, devices_in
 from .....module_utils._cluster.raft.auto_join import is_secret, settings_of
 from .....module_utils._cluster.snapshot.libpq import environment_of
-from .....module_utils._host.release import Release
-from .....module_utils._host.rendering import LABELS
-from .....module_utils._host.unit_file import UNIT_NAME
+from .....module_utils._host.configuration.rendering import LABELS
+from .....module_utils._host.configuration.unit_file import UNIT_NAME
+from .....module_utils._host.installation.release import Release
 from .....module_utils._http.client import check_address
 
 # The Python extra that each provider, backend or seal needs. All others need none, or come from third parties.

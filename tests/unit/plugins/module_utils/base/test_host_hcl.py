@@ -11,9 +11,9 @@ import pytest
 from ansible_collections.holdfast.raft.plugins.module_utils._base import hcl
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._base.products import HOLDFAST, OPENBAO, VAULT, Product
-from ansible_collections.holdfast.raft.plugins.module_utils._host import config, rendering, unit_file
-from ansible_collections.holdfast.raft.plugins.module_utils._host.config_file import ConfigFile
-from ansible_collections.holdfast.raft.plugins.module_utils._host.diff import masked_configuration
+from ansible_collections.holdfast.raft.plugins.module_utils._host.configuration import config, rendering, unit_file
+from ansible_collections.holdfast.raft.plugins.module_utils._host.configuration.config_file import ConfigFile
+from ansible_collections.holdfast.raft.plugins.module_utils._host.configuration.diff import masked_configuration
 from ansible_collections.holdfast.raft.tests.unit.plugins.module_utils.host.test_host_config import (
     options,
     read,

@@ -10,7 +10,7 @@ import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import Refused
 from ansible_collections.holdfast.raft.plugins.module_utils._base.products import HOLDFAST, OPENBAO
-from ansible_collections.holdfast.raft.plugins.module_utils._host import hardening
+from ansible_collections.holdfast.raft.plugins.module_utils._host.checks import hardening
 
 EARLY = (
     "allow perm=any uid=0 : dir=/\ndeny perm=any pattern=ld_so : all\ndeny perm=any all : ftype=application/x-bad-elf\n"

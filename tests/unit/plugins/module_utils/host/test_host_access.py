@@ -11,10 +11,10 @@ import typing as t
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils._host import access as reach
-from ansible_collections.holdfast.raft.plugins.module_utils._host.config import InstancePaths
-from ansible_collections.holdfast.raft.plugins.module_utils._host.service import Systemd
-from ansible_collections.holdfast.raft.plugins.module_utils._host.unit_file import UNIT
+from ansible_collections.holdfast.raft.plugins.module_utils._host.checks import access as reach
+from ansible_collections.holdfast.raft.plugins.module_utils._host.configuration.config import InstancePaths
+from ansible_collections.holdfast.raft.plugins.module_utils._host.configuration.unit_file import UNIT
+from ansible_collections.holdfast.raft.plugins.module_utils._host.service.managers import Systemd
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed
 from ansible_collections.holdfast.raft.tests.unit.plugins.module_utils.host.test_host_config import options
 from ansible_collections.holdfast.raft.tests.unit.plugins.modules.test_holdfast_node import Host

@@ -10,7 +10,8 @@ import socket
 import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base.products import OPENBAO
-from ansible_collections.holdfast.raft.plugins.module_utils._host import audit, rendering
+from ansible_collections.holdfast.raft.plugins.module_utils._host.checks import audit
+from ansible_collections.holdfast.raft.plugins.module_utils._host.configuration import rendering
 from ansible_collections.holdfast.raft.tests.unit.plugins.module_utils.host.test_host_config import options
 
 LOG = {"type": "file", "description": "", "options": {"file_path": "/log/a"}}

@@ -17,10 +17,10 @@ from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
 from framework import ROOT
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base.products import OPENBAO, VAULT, Product
-from ansible_collections.holdfast.raft.plugins.module_utils._host import config as files
-from ansible_collections.holdfast.raft.plugins.module_utils._host import rendering, unit_file
-from ansible_collections.holdfast.raft.plugins.module_utils._host.config_file import ConfigFile
-from ansible_collections.holdfast.raft.plugins.module_utils._host.diff import masked_configuration
+from ansible_collections.holdfast.raft.plugins.module_utils._host.configuration import config as files
+from ansible_collections.holdfast.raft.plugins.module_utils._host.configuration import rendering, unit_file
+from ansible_collections.holdfast.raft.plugins.module_utils._host.configuration.config_file import ConfigFile
+from ansible_collections.holdfast.raft.plugins.module_utils._host.configuration.diff import masked_configuration
 from ansible_collections.holdfast.raft.plugins.modules.holdfast_node import SPEC
 
 KEY = "-----BEGIN PRIVATE KEY-----\nTUlJ\n-----END PRIVATE KEY-----\n"

@@ -11,9 +11,9 @@ import typing as t
 import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._host import conflicts as neighbours
-from ansible_collections.holdfast.raft.plugins.module_utils._host.config import InstancePaths
-from ansible_collections.holdfast.raft.plugins.module_utils._host.service import Start, Systemd
+from ansible_collections.holdfast.raft.plugins.module_utils._host.checks import conflicts as neighbours
+from ansible_collections.holdfast.raft.plugins.module_utils._host.configuration.config import InstancePaths
+from ansible_collections.holdfast.raft.plugins.module_utils._host.service.managers import Start, Systemd
 
 PROGRAM = pathlib.Path("/proc/self/comm").read_text().strip()
 

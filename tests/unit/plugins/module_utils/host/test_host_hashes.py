@@ -13,9 +13,9 @@ import typing as t
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils._host.instance import Instance
-from ansible_collections.holdfast.raft.plugins.module_utils._host.lifecycle import Node
-from ansible_collections.holdfast.raft.plugins.module_utils._host.wanted import Wanted
+from ansible_collections.holdfast.raft.plugins.module_utils._host.node.instance import Instance
+from ansible_collections.holdfast.raft.plugins.module_utils._host.node.lifecycle import Node
+from ansible_collections.holdfast.raft.plugins.module_utils._host.node.wanted import Wanted
 from ansible_collections.holdfast.raft.tests.unit.plugins.module_utils.host.test_host_config import options
 
 GIVEN = {"version": "0.1.0-1f2e3d4c", "extras": [], "path": "", "tls": True, "ca": True}

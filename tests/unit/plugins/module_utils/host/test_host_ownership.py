@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils._host import ownership as owner
+from ansible_collections.holdfast.raft.plugins.module_utils._host.checks import ownership as owner
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import Lab
 
 

@@ -9,8 +9,8 @@ import typing as t
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils._host import service
-from ansible_collections.holdfast.raft.plugins.module_utils._host.config import InstancePaths
+from ansible_collections.holdfast.raft.plugins.module_utils._host.configuration.config import InstancePaths
+from ansible_collections.holdfast.raft.plugins.module_utils._host.service import managers as service
 
 PLACES = InstancePaths("/etc/holdfast/default", "/var/lib/holdfast/default", "", "", "holdfast")
 ENVIRONMENT = "Environment=OTHER=1 HOLDFAST_CONFIG_HASH=0a-1b"

@@ -9,9 +9,9 @@ import tempfile
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils._host import writer
 from ansible_collections.holdfast.raft.plugins.module_utils._host.account import Identity
-from ansible_collections.holdfast.raft.plugins.module_utils._host.writer import is_read_only, write_error
+from ansible_collections.holdfast.raft.plugins.module_utils._host.checks import writer
+from ansible_collections.holdfast.raft.plugins.module_utils._host.checks.writer import is_read_only, write_error
 
 NOBODY = 65534
 MOUNTS = """\

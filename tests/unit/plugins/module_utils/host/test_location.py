@@ -8,7 +8,8 @@ import types
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils._host import config, location
+from ansible_collections.holdfast.raft.plugins.module_utils._host import location
+from ansible_collections.holdfast.raft.plugins.module_utils._host.configuration import config
 
 CONFIGURATIONS = {
     "hcl": 'listener "tcp" {\n tls_cert_file = "/tls.pem"\n}\nstorage "raft" {\n  path = "DATA"\n}\n',

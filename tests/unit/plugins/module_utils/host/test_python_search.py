@@ -10,7 +10,7 @@ import types
 import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._host.install_holdfast import NoPython, Python
+from ansible_collections.holdfast.raft.plugins.module_utils._host.installation.install_holdfast import NoPython, Python
 
 OLD, NEW, CANDIDATE = [3, 9, 2, "final"], [3, 12, 1, "final"], [3, 11, 0, "candidate"]
 

@@ -3,7 +3,7 @@
 
 from __future__ import annotations
 
-from ansible_collections.holdfast.raft.plugins.module_utils._host.rejection import TABLES, explain
+from ansible_collections.holdfast.raft.plugins.module_utils._host.configuration.rejection import TABLES, explain
 
 OPTIONS = {**{table: {} for table in TABLES}, "settings": {"ui": "yes", "a": "text", "telemetry": {"b": "Off"}}}
 

@@ -9,7 +9,7 @@ import pathlib
 import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._host.release import is_release, read
+from ansible_collections.holdfast.raft.plugins.module_utils._host.installation.release import is_release, read
 from ansible_collections.holdfast.raft.tests.unit.plugins.releases import AARCH64, packed, program
 
 BAO, VAULT = program(), program("github.com/hashicorp/vault", "2.0.1")

@@ -12,9 +12,9 @@ import pytest
 from framework import ROOT
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base.products import HOLDFAST, OPENBAO
-from ansible_collections.holdfast.raft.plugins.module_utils._host import config
-from ansible_collections.holdfast.raft.plugins.module_utils._host.product import product_of_service
-from ansible_collections.holdfast.raft.plugins.module_utils._host.service import Process
+from ansible_collections.holdfast.raft.plugins.module_utils._host.configuration import config
+from ansible_collections.holdfast.raft.plugins.module_utils._host.service.managers import Process
+from ansible_collections.holdfast.raft.plugins.module_utils._host.service.product import product_of_service
 
 PYTHON = (sys.executable, "-I", "-S")
 SERVER = """

@@ -19,7 +19,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.blocks
     is_set_elsewhere,
     missing_settings,
 )
-from ansible_collections.holdfast.raft.plugins.module_utils._host.rendering import protected
+from ansible_collections.holdfast.raft.plugins.module_utils._host.configuration.rendering import protected
 
 OLD, NEW = "a1" * 32, "b2" * 32
 TRANSIT = {"address": "https://other:8200", "token": "s.secret", "mount_path": "transit", "key_name": "unseal"}

@@ -7,8 +7,8 @@ import os
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils._host import uninstall
 from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import text_of
+from ansible_collections.holdfast.raft.plugins.module_utils._host.node import uninstall
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed
 
 pytestmark = pytest.mark.slow

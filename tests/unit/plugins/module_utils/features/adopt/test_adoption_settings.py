@@ -15,7 +15,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._base.products impor
 from ansible_collections.holdfast.raft.plugins.module_utils._features.adopt import needs
 from ansible_collections.holdfast.raft.plugins.module_utils._features.adopt.old_server import OldServer
 from ansible_collections.holdfast.raft.plugins.module_utils._features.adopt.setup import Setup
-from ansible_collections.holdfast.raft.plugins.module_utils._host.diff import has_secret
+from ansible_collections.holdfast.raft.plugins.module_utils._host.configuration.diff import has_secret
 from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import text_of
 
 SECRET = "s3cr3t-value"

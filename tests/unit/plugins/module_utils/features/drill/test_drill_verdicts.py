@@ -27,11 +27,11 @@ from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup.name
 from ansible_collections.holdfast.raft.plugins.module_utils._features.drill import host, inside
 from ansible_collections.holdfast.raft.plugins.module_utils._features.drill.contents import Reader
 from ansible_collections.holdfast.raft.plugins.module_utils._features.drill.report import Report
-from ansible_collections.holdfast.raft.plugins.module_utils._host.key_service import Rejected
 from ansible_collections.holdfast.raft.plugins.module_utils._host.sandbox import isolation as sandbox
 from ansible_collections.holdfast.raft.plugins.module_utils._host.sandbox import memory, program
 from ansible_collections.holdfast.raft.plugins.module_utils._host.sandbox.order import Order
 from ansible_collections.holdfast.raft.plugins.module_utils._host.sandbox.program import places
+from ansible_collections.holdfast.raft.plugins.module_utils._host.seal.key_service import Rejected
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_state import Seal, archive
 
 SEAL = Seal.make(1, 1)

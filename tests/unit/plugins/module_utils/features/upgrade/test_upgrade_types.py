@@ -16,10 +16,10 @@ from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import 
 from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.check import Check
 from ansible_collections.holdfast.raft.plugins.module_utils._features.upgrade import types, unmanaged
 from ansible_collections.holdfast.raft.plugins.module_utils._features.upgrade.mounts import Mount, MountSurvey
-from ansible_collections.holdfast.raft.plugins.module_utils._host.plugins import PluginSetup
+from ansible_collections.holdfast.raft.plugins.module_utils._host.configuration.plugins import PluginSetup
+from ansible_collections.holdfast.raft.plugins.module_utils._host.configuration.settings import Settings
 from ansible_collections.holdfast.raft.plugins.module_utils._host.sandbox import isolation as sandbox
 from ansible_collections.holdfast.raft.plugins.module_utils._host.sandbox.order import Order
-from ansible_collections.holdfast.raft.plugins.module_utils._host.settings import Settings
 
 LDAP = Mount("staff", "auth", "ldap")
 PINNED = LDAP._replace(version="v1.0.0")

@@ -12,10 +12,10 @@ import threading
 import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import NotPossible, RaftError, Refused
-from ansible_collections.holdfast.raft.plugins.module_utils._host import aws
-from ansible_collections.holdfast.raft.plugins.module_utils._host.key_service import Rejected, key_service
+from ansible_collections.holdfast.raft.plugins.module_utils._host.configuration.settings import Settings
 from ansible_collections.holdfast.raft.plugins.module_utils._host.sandbox import relay
-from ansible_collections.holdfast.raft.plugins.module_utils._host.settings import Settings
+from ansible_collections.holdfast.raft.plugins.module_utils._host.seal import aws
+from ansible_collections.holdfast.raft.plugins.module_utils._host.seal.key_service import Rejected, key_service
 
 ENCRYPTED = '{"data": {"ciphertext": "vault:v1:YQ=="}, "CiphertextBlob": "YQ=="}'
 KEYS = {"access_key": "AKIA1", "secret_key": "s3cret"}

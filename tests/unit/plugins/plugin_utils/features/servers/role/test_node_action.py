@@ -9,7 +9,7 @@ from unittest import mock
 import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._host.release import Release
+from ansible_collections.holdfast.raft.plugins.module_utils._host.installation.release import Release
 from ansible_collections.holdfast.raft.plugins.modules.holdfast_node import SPEC
 from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.release.package import Package
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers.role import (

@@ -11,7 +11,7 @@ import tomllib
 from framework import ROOT
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._host.release import Release
+from ansible_collections.holdfast.raft.plugins.module_utils._host.installation.release import Release
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers.role import validation as configuration
 
 PEM = "-----BEGIN CERTIFICATE-----\nTUlJ\n-----END CERTIFICATE-----\n"

@@ -1,0 +1,72 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""Checks of which cluster a host's server belongs to, before it is removed with its data."""
+
+from __future__ import annotations
+
+import json
+import time
+import typing as t
+
+from ..._base.address import endpoint
+from ..._http.host_client import CONNECTION_ERRORS, send
+from ..._http.tls import unverified_context
+from ..configuration.config_file import ConfigFile
+from ..pki.served import LOOPBACK_FOR_WILDCARD
+
+ANY = "any"
+CLUSTER = "cluster"
+LEFT = "left"
+REMOVAL_TIMEOUT_S = 20.0  # seconds for a server to learn that it was removed from its cluster
+
+
+def reason_to_keep(configuration: str, only: str, cluster: str, running: bool) -> str:
+    """Return the reason why this host's server must not be removed, or "" if it may be.
+
+    - `configuration`: the text of the server's configuration.
+    - `only`: ANY, CLUSTER or LEFT, from the option `remove_only`.
+    - `cluster`: the name of the cluster whose server may be removed.
+    """
+    if only == ANY or not configuration:
+        return ""
+    installed = ConfigFile(configuration)
+    cluster_name = installed.cluster
+    must_have_left = only == LEFT and running
+    if installed.error and (not cluster_name or (must_have_left and not _seal_status(installed))):
+        return (
+            f"the server on this host cannot be identified by its configuration ({installed.error}): it and its data "
+            "stay. Correct that file, and run again"
+        )
+    if cluster_name != cluster:
+        return f"the server on this host belongs to the cluster {cluster_name}, not to {cluster}: it and its data stay"
+    deadline = time.monotonic() + REMOVAL_TIMEOUT_S
+    while must_have_left and _is_member(_seal_status(installed)):
+        if time.monotonic() >= deadline:
+            return "the server on this host says that it is a member of its cluster: it and its data stay"
+        time.sleep(0.5)
+    return ""
+
+
+def _is_member(status: t.Mapping[str, t.Any]) -> bool:
+    return bool(status.get("initialized")) and status.get("removed_from_cluster") is False
+
+
+def _seal_status(configuration: ConfigFile) -> dict[str, t.Any]:
+    """Return the local server's seal status, or nothing if it does not respond.
+
+    Its certificate is not verified, because the request contains no secret.
+    """
+    listener = next((block for block in configuration.listeners if "address" in block.values), None)
+    if listener is None:
+        return {}
+    host, port = endpoint(listener.values["address"])
+    host = LOOPBACK_FOR_WILDCARD.get(host, host)
+    scheme = "http" if listener.is_true("tls_disable") else "https"
+    url = f"{scheme}://[{host}]:{port}" if ":" in host else f"{scheme}://{host}:{port}"
+    try:
+        response = send(url, "GET", "/v1/sys/seal-status", {}, timeout=5, tls_context=unverified_context)
+        return dict(json.loads(response.content))
+    except (*CONNECTION_ERRORS, ValueError, TypeError):
+        return {}

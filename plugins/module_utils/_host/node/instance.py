@@ -1,0 +1,140 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""One server instance on a host: its options, paths, service and account."""
+
+from __future__ import annotations
+
+import grp
+import os
+import pwd
+import typing as t
+
+from ansible.module_utils.basic import AnsibleModule
+
+from ..._base.products import HOLDFAST, KINDS
+from ..._base.results import Inspection
+from .. import facts
+from ..changes import Changes, Owner
+from ..checks.access import access_error
+from ..checks.startup import with_provided_certificate
+from ..configuration import config
+from ..configuration.config_file import ConfigFile
+from ..service import replaced_unit
+from ..service.managers import Process, Service, Systemd
+from ..service.product import installed_product
+
+
+class Instance:
+    """One server instance on a host. With `dry`, changes are only predicted."""
+
+    def __init__(self, module: AnsibleModule, dry: bool) -> None:
+        package = module.params["_given"] or {}
+        self._release: list[str] = package.get("release") or []
+        if self._release:
+            self.kind = KINDS[self._release[0]]
+        elif package:
+            self.kind = HOLDFAST
+        else:
+            self.kind = installed_product(module.params)
+        self.only_inspects = bool(package.get("looks"))
+        self.options = with_provided_certificate(config.named(module.params, self.kind))
+        self.paths = config.InstancePaths.of(self.options, self.kind)
+        self.changes = Changes(module, dry)
+        self.prefix = self.options["prefix"].rstrip("/")
+        self.module = module
+        self.backup_id: str = module.params.get("backup_id") or ""
+        self.process = Process(module, self.paths, self.prefix)
+        manager = self.options["service_manager"]
+        systemd = manager == "systemd" or (manager == "auto" and os.path.isdir("/run/systemd/system"))
+        self.service: Service = Systemd(module, self.paths) if systemd else self.process
+        self.systemd = systemd
+        if self.options["create_user"]:
+            self.account = self.options["user"]
+        else:
+            self.account = pwd.getpwuid(os.getuid()).pw_name
+
+    def installed_configuration(self) -> ConfigFile:
+        """Read the configuration that is on the host now."""
+        return ConfigFile(facts.text_of(self.paths.configuration))
+
+    def inspect(self) -> Inspection:
+        """Return the node's current state for the module's result.
+
+        `has_data` means that it has Raft state, and `ca` and `certificate` are PEM.
+        """
+        configuration = self.installed_configuration()
+        return {
+            "server": " ".join(self._release[:2]) or self.kind.name,
+            "configuration": self.paths.configuration,
+            "running": self.service.running() is not None,
+            "has_data": facts.has_state(self.paths.data),
+            "storage": configuration.storage,
+            "api_addr": configuration.address("api_addr"),
+            "cluster_addr": configuration.address("cluster_addr"),
+            "network_id": facts.network_id(),
+            "ca": facts.certificates(self.paths.ca),
+            "certificate": facts.certificates(self.paths.certificate),
+            "log_command": self.service.log_command,
+        }
+
+    def claimed_unit(self) -> str:
+        """Return the file of the existing unit with this node's name, or "" if that unit may be replaced.
+
+        The removal of an adopted server leaves its old unit behind, stopped, disabled and without data.
+        """
+        is_like_adopted = self.options["unit"] and self.options["storage_path"]
+        if not is_like_adopted or not replaced_unit.is_foreign(self.service.unit):
+            return self.service.unit
+        has_data = facts.has_state(self.paths.data) and not os.path.exists(self.paths.removing)
+        return self.service.unit if self.service.pid or self.service.enabled or has_data else ""
+
+    def access_error(self, home: str, interpreter: t.Sequence[str]) -> str:
+        """Return the reason why the server could not access a path that it needs, or "".
+
+        The check is skipped if the run only inspects the host, or if a drop-in may have changed what the unit can see.
+        """
+        if self.only_inspects or self.service.altered:
+            return ""
+        return access_error(self.options, self.paths, home, interpreter, self.systemd)
+
+    @property
+    def is_system_service(self) -> bool:
+        """Return whether the server is installed for the whole host, and not only for the user who runs the task."""
+        return self.systemd or bool(self.options["create_user"])
+
+    def owner(self, mode: int) -> Owner:
+        """Return the owner, group and mode for a file that the server only reads.
+
+        If the server has its own account, root owns the file.
+        """
+        if not self.options["create_user"]:
+            return Owner(None, None, mode & 0o700)
+        return Owner("root", self.group(), mode)
+
+    def server_owner(self, mode: int) -> Owner:
+        """Return the ownership for a file that belongs to the server's account."""
+        options = self.options
+        if not options["create_user"]:
+            return Owner(None, None, mode)
+        return Owner(options["user"], options["group"] or options["user"], mode)
+
+    def root_owner(self, mode: int) -> Owner:
+        """Return the ownership for a file that the server's account must not access, if it has its own."""
+        if not self.options["create_user"]:
+            return Owner(None, None, mode)
+        return Owner("root", "root", mode)
+
+    def group(self) -> str:
+        """Return the group that the process runs with.
+
+        Under the supervisor, it is always the account's primary group.
+        """
+        wanted = str(self.options["group"] or self.options["user"])
+        if self.systemd:
+            return wanted
+        try:
+            return grp.getgrgid(pwd.getpwnam(self.options["user"]).pw_gid).gr_name
+        except KeyError:  # in a dry run, the account may not exist yet
+            return wanted

@@ -1,0 +1,93 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""The certificate, key and CA of a server on its host."""
+
+from __future__ import annotations
+
+import time
+
+from ..._base.address import covers, host_of
+from ..._base.errors import RaftError, Refused
+from ..._base.results import Inspection
+from .. import facts
+from ..changes import forget
+from ..configuration import config
+from ..pki.served import certificate_digest, served
+from ..pki.verification import Certificate
+from .instance import Instance
+
+RELOAD_TIMEOUT_S = 30
+
+
+def renew(instance: Instance) -> Inspection:
+    """Replace the certificates of an installed node, and let a running one load them.
+
+    Raise RaftError if it does not.
+    """
+    inspection = instance.inspect()
+    if not inspection["certificate"]:
+        raise Refused(f"there is no {instance.paths.certificate} to renew. Install the server first")
+    host = host_of(inspection["api_addr"])
+    if covers(lost_names(instance), host) and not covers(_new_certificate(instance).valid_names(_ca(instance)), host):
+        raise Refused(
+            f"the new certificate lacks {host}, which is the address that the server is configured with. It was "
+            "not installed. To change the address or the certificate's names, run the playbook build"
+        )
+    write_ca(instance)
+    write_certificate(instance)
+    if inspection["running"] and serves_old_certificate(instance):
+        instance.changes.do("reload", instance.service.reload)
+        deadline = time.monotonic() + RELOAD_TIMEOUT_S
+        while not instance.changes.dry and serves_old_certificate(instance):
+            if time.monotonic() > deadline:
+                raise RaftError(
+                    f"the server has not loaded its new certificate. See its log: {instance.service.log_command}"
+                )
+            time.sleep(0.2)
+    return inspection
+
+
+def _ca(instance: Instance) -> str:
+    """Return the CAs that are trusted after this run, in PEM."""
+    return str(instance.options["tls_ca_content"] or facts.text_of(instance.paths.ca))
+
+
+def _new_certificate(instance: Instance) -> Certificate:
+    key = instance.options["tls_key_content"] or facts.text_of(instance.paths.key)
+    return Certificate(instance.options["tls_cert_content"] or "", key)
+
+
+def lost_names(instance: Instance) -> list[str]:
+    """Return the names for which clients accept the installed certificate, but not the new one."""
+    installed = Certificate(facts.text_of(instance.paths.certificate), facts.text_of(instance.paths.key))
+    return installed.lost_names(_new_certificate(instance), _ca(instance))
+
+
+def certificate_texts(instance: Instance) -> dict[str, str]:
+    return {
+        instance.paths.certificate: _new_certificate(instance).chain,
+        instance.paths.key: _new_certificate(instance).key,
+    }
+
+
+def write_ca(instance: Instance) -> None:
+    if instance.options["tls_ca_content"]:
+        instance.changes.file(instance.paths.ca, _ca(instance), instance.owner(0o640))
+
+
+def write_certificate(instance: Instance) -> None:
+    """Install the certificate for good. No rollback may bring back an earlier key, which may have leaked."""
+    if not _new_certificate(instance).chain:
+        return
+    texts = certificate_texts(instance)
+    for path, text in texts.items():
+        if text and instance.changes.file(path, text, instance.owner(0o640)) and not instance.changes.dry:
+            forget(instance.paths.kept, texts)
+
+
+def serves_old_certificate(instance: Instance) -> bool:
+    """Return whether the server presents another certificate than the desired one, as after an interrupted run."""
+    wanted = certificate_digest(instance.options["tls_cert_content"] or "")
+    return bool(wanted) and served(config.Addresses.of(instance.options).listen) not in ("", wanted)

@@ -1,0 +1,90 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""The installation of the wanted version of a server."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import tempfile
+import typing as t
+
+from .. import facts
+from ..checks import hardening
+from ..installation.installer import Server
+from .instance import Instance
+
+
+class ArchiveNeeded(Exception):
+    """A signal that the version is not installed and its archive is not on this host yet.
+
+    `target` is the platform to build it for.
+    """
+
+    def __init__(self, target: str) -> None:
+        super().__init__(target)
+        self.target = target
+
+
+class Version:
+    """The version that `installer` provides. `home` is its directory.
+
+    An `archive` is the file on this host to install from, or "" if the controller has not sent it yet.
+    """
+
+    def __init__(self, instance: Instance, installer: Server) -> None:
+        self._instance = instance
+        self.installer = installer
+        self.name = installer.name
+        self.home = f"{instance.prefix}/{self.name}"
+
+    def is_current(self) -> bool:
+        """Return whether it is installed, and the link `current` points to it."""
+        return facts.Installed.below(self._instance.prefix).current == self.name and self.is_installed()
+
+    def is_installed(self) -> bool:
+        """Return whether it is complete and works. It may be the one before the current one."""
+        return self.name in facts.Installed.below(self._instance.prefix).complete and self._works()
+
+    def _works(self) -> bool:
+        """Return whether the server can run. Its Python interpreter may be gone, or inaccessible to the server."""
+        interpreter = [f"{self.home}/bin/python"]
+        return self.installer.works(self.home) and not self._instance.access_error(self.home, interpreter)
+
+    def install(self, archive: str) -> None:
+        """Make it the current version. May raise ArchiveNeeded."""
+        instance = self._instance
+        if not instance.only_inspects:
+            hardening.check_fapolicyd(instance.module, instance.kind, instance.prefix)
+        if not archive and not instance.changes.dry and not self.is_installed():
+            raise ArchiveNeeded(self.installer.target)
+        instance.changes.do(f"version {self.name}", lambda: self._run_installer(archive))
+
+    def _run_installer(self, archive: str) -> None:
+        """Install the server. A broken installation is first marked incomplete, so that it is rebuilt."""
+        mark = f"{self.home}/.complete"
+        if os.path.exists(mark) and not self._works():
+            with contextlib.suppress(FileNotFoundError):  # another instance of this host was faster
+                os.unlink(mark)
+        os.makedirs(self._instance.prefix, 0o755, exist_ok=True)
+        self.installer.install(archive, self.home)
+
+    @contextlib.contextmanager
+    def program(self, archive: str) -> t.Iterator[str]:
+        """Provide the executable, from a temporary installation if needed. May raise ArchiveNeeded."""
+        executable = f"bin/{self._instance.kind.program}"
+        if self.is_installed():
+            yield f"{self.home}/{executable}"
+            return
+        if not archive:
+            raise ArchiveNeeded(self.installer.target)
+        parent = self._instance.prefix  # /tmp may forbid execution.
+        while not os.path.isdir(parent):
+            parent = os.path.dirname(os.path.abspath(parent))
+        with tempfile.TemporaryDirectory(dir=parent, prefix=".trial-") as prefix:
+            os.chmod(prefix, 0o755)
+            home = f"{prefix}/{self.name}"
+            self.installer.install(archive, home)
+            yield f"{home}/{executable}"

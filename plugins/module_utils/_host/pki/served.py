@@ -1,0 +1,41 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""The certificate that a local listener presents."""
+
+from __future__ import annotations
+
+import base64
+import hashlib
+import re
+import socket
+
+from ..._base.address import endpoint
+from ..._http.tls import unverified_context
+
+LOOPBACK_FOR_WILDCARD = {"0.0.0.0": "127.0.0.1", "::": "::1", "": "127.0.0.1"}
+
+
+def served(listen: str) -> str:
+    """Return the hash of the certificate that a listener presents, in the format of `certificate_digest`, or "".
+
+    The certificate is not verified and no request is sent. This only checks whether the process has loaded the current
+    file.
+    """
+    host, port = endpoint(listen)
+    context = unverified_context()
+    try:
+        address = LOOPBACK_FOR_WILDCARD.get(host, host)
+        with socket.create_connection((address, port), timeout=5) as plain, context.wrap_socket(plain) as stream:
+            return hashlib.sha256(base64.b64encode(stream.getpeercert(True) or b"")).hexdigest()
+    except (OSError, ValueError):
+        return ""
+
+
+def certificate_digest(pem: str) -> str:
+    """Return the hash of the first certificate's base64 text without whitespace, or "" if there is no certificate."""
+    match = re.search(r"-----BEGIN CERTIFICATE-----([^-]+)-----END", pem)
+    if not match:
+        return ""
+    return hashlib.sha256(re.sub(r"\s", "", match[1]).encode()).hexdigest()

@@ -1,0 +1,65 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""Verification of a server's certificate on its host, which may lack the library cryptography."""
+
+from __future__ import annotations
+
+import contextlib
+import ssl
+import tempfile
+import typing as t
+
+from ..._base.address import covers
+from ..._http.tls import verifying_context
+
+
+def shake_hands(server: ssl.SSLContext, ca_file: str) -> list[str]:
+    """Let a client that trusts `ca_file` verify the server's certificate in memory, and return its host names."""
+    client = verifying_context()
+    client.check_hostname = False
+    client.load_verify_locations(ca_file)
+    requests = ssl.MemoryBIO()
+    responses = ssl.MemoryBIO()
+    client_end = client.wrap_bio(responses, requests)
+    server_end = server.wrap_bio(requests, responses, server_side=True)
+    for end in (client_end, server_end) * 3:
+        with contextlib.suppress(ssl.SSLWantReadError):
+            end.do_handshake()
+    fields: dict[str, t.Any] = client_end.getpeercert() or {}
+    return [name.strip() for kind, name in fields.get("subjectAltName", ()) if kind in ("DNS", "IP Address")]
+
+
+class Certificate(t.NamedTuple):
+    """A server's certificate chain and its key, in PEM."""
+
+    chain: str
+    key: str
+
+    def valid_names(self, ca: str) -> list[str]:
+        """Return the names for which a client that trusts `ca` accepts it now. Without `ca`, any issuer will do."""
+        server = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        try:
+            with _unnamed_file(self.chain) as chain_file, _unnamed_file(self.key) as key_file:
+                server.load_cert_chain(chain_file, key_file, password="")
+            with _unnamed_file(ca or self.chain) as ca_file:
+                return shake_hands(server, ca_file)
+        except ssl.SSLError:
+            return []
+
+    def lost_names(self, replacement: Certificate, ca: str) -> list[str]:
+        """Return the names that are valid now, and would not be with `replacement`."""
+        if not self.chain or replacement.chain in ("", self.chain):
+            return []
+        new_names = replacement.valid_names(ca)
+        return [name for name in self.valid_names(ca) if not covers(new_names, name)]
+
+
+@contextlib.contextmanager
+def _unnamed_file(text: str) -> t.Iterator[str]:
+    """Provide a path from which OpenSSL can read `text`. Even a killed process leaves no file behind."""
+    with tempfile.TemporaryFile() as stream:
+        stream.write(text.encode())
+        stream.seek(0)
+        yield f"/dev/fd/{stream.fileno()}"
