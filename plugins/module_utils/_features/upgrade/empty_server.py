@@ -19,6 +19,7 @@ import time
 import typing as t
 
 from ..._base.errors import ApiError, RaftError, Unreachable
+from ..._base.waiter import Waiter
 from ..._host.account import switch_to
 from ..._host.configuration.plugins import PluginSetup
 from ..._host.configuration.settings import Settings
@@ -105,13 +106,12 @@ def _open(api: Api, process: subprocess.Popen[bytes], log: t.IO[bytes]) -> Api:
 
 
 def _wait_for(api: Api, path: str, process: subprocess.Popen[bytes]) -> None:
-    deadline = time.monotonic() + WAIT_S
-    while process.poll() is None:
+    for _round in Waiter(WAIT_S).rounds(0.05):
+        if process.poll() is not None:
+            raise RaftError(f"it ended with status {process.returncode}")
         try:
             api.request("GET", path)
             return
-        except (ApiError, Unreachable):
-            if time.monotonic() > deadline:
-                raise
-        time.sleep(0.05)
-    raise RaftError(f"it ended with status {process.returncode}")
+        except (ApiError, Unreachable) as exc:
+            last_error = exc
+    raise last_error

@@ -7,10 +7,10 @@
 from __future__ import annotations
 
 import json
-import time
 import typing as t
 
 from ..._base.address import endpoint
+from ..._base.waiter import Waiter
 from ..._http.host_client import CONNECTION_ERRORS, send
 from ..._http.tls import unverified_context
 from ..configuration.config_file import ConfigFile
@@ -41,12 +41,10 @@ def reason_to_keep(configuration: str, only: str, cluster: str, running: bool) -
         )
     if cluster_name != cluster:
         return f"the server on this host belongs to the cluster {cluster_name}, not to {cluster}: it and its data stay"
-    deadline = time.monotonic() + REMOVAL_TIMEOUT_S
-    while must_have_left and _is_member(_seal_status(installed)):
-        if time.monotonic() >= deadline:
-            return "the server on this host says that it is a member of its cluster: it and its data stay"
-        time.sleep(0.5)
-    return ""
+    for _round in Waiter(REMOVAL_TIMEOUT_S).rounds(0.5):
+        if not must_have_left or not _is_member(_seal_status(installed)):
+            return ""
+    return "the server on this host says that it is a member of its cluster: it and its data stay"
 
 
 def _is_member(status: t.Mapping[str, t.Any]) -> bool:

@@ -11,10 +11,10 @@ import os
 import select
 import socket
 import threading
-import time
 import typing as t
 
 from ..._base.address import endpoint
+from ..._base.waiter import Waiter
 
 CONNECT_TIMEOUT_S = 5
 LISTENER_LIFETIME_S = 120
@@ -81,7 +81,7 @@ def start_listener(addresses: t.Sequence[str], lifetime: float = LISTENER_LIFETI
             try:
                 os.setsid()
                 if os.fork() == 0:
-                    _serve(control, listeners, time.monotonic() + lifetime)
+                    _serve(control, listeners, Waiter(lifetime))
             finally:
                 os._exit(0)
         os.waitpid(child, 0)
@@ -107,14 +107,14 @@ def _bind(host: str, port: int) -> socket.socket:
     return socket.create_server((host, port), family=socket.AF_INET6 if ":" in host else socket.AF_INET)
 
 
-def _serve(control: socket.socket, listeners: list[socket.socket], deadline: float) -> None:
+def _serve(control: socket.socket, listeners: list[socket.socket], waiter: Waiter) -> None:
     sockets = [*listeners, control]
     inherited = {int(name) for name in os.listdir("/proc/self/fd")}
     needed = {listener.fileno() for listener in sockets}
     for descriptor in inherited - needed:  # SSH would wait for its pipes.
         with contextlib.suppress(OSError):
             os.close(descriptor)
-    while (seconds_left := deadline - time.monotonic()) > 0:
+    while seconds_left := waiter.left():
         ready = select.select(sockets, [], [], seconds_left)[0]
         if control in ready:
             break

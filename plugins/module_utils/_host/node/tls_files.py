@@ -6,11 +6,10 @@
 
 from __future__ import annotations
 
-import time
-
 from ..._base.address import covers, host_of
 from ..._base.errors import RaftError, Refused
 from ..._base.results import Inspection
+from ..._base.waiter import Waiter
 from .. import facts
 from ..changes import forget
 from ..configuration import config
@@ -39,13 +38,10 @@ def renew(instance: Instance) -> Inspection:
     write_certificate(instance)
     if inspection["running"] and serves_old_certificate(instance):
         instance.changes.do("reload", instance.service.reload)
-        deadline = time.monotonic() + RELOAD_TIMEOUT_S
-        while not instance.changes.dry and serves_old_certificate(instance):
-            if time.monotonic() > deadline:
-                raise RaftError(
-                    f"the server has not loaded its new certificate. See its log: {instance.service.log_command}"
-                )
-            time.sleep(0.2)
+        for _round in Waiter(RELOAD_TIMEOUT_S).rounds(0.2):
+            if instance.changes.dry or not serves_old_certificate(instance):
+                return inspection
+        raise RaftError(f"the server has not loaded its new certificate. See its log: {instance.service.log_command}")
     return inspection
 
 

@@ -16,11 +16,11 @@ import pathlib
 import stat
 import subprocess
 import sys
-import time
 import typing as t
 
 from ..._base.errors import RaftError, Refused
 from ..._base.products import HOLDFAST
+from ..._base.waiter import Waiter
 from ..configuration.plugins import PluginSetup
 from ..configuration.settings import Settings
 from . import limits, memory
@@ -151,9 +151,9 @@ def run(order: Order, files: t.Mapping[str, t.BinaryIO]) -> dict[str, t.Any]:
 
 def _wait(process: subprocess.Popen[bytes], order: Order) -> tuple[bytes, bytes]:
     """Send the order, and return the sandbox's output and errors. Raise RaftError if it runs out of time or memory."""
-    deadline = time.monotonic() + order.timeout
+    waiter = Waiter(order.timeout)
     unsent: bytes | None = order.line()
-    while time.monotonic() < deadline:
+    while waiter.left():
         try:
             return process.communicate(unsent, timeout=POLL_S)
         except subprocess.TimeoutExpired:

@@ -20,6 +20,7 @@ import typing as t
 
 from ..._base.errors import ApiError, Forbidden, RaftError, Refused, Sealed, Unreachable
 from ..._base.products import HOLDFAST, VAULT
+from ..._base.waiter import Waiter
 from ..._http.host_client import Api, Body
 from ..configuration.plugins import PluginSetup
 from ..log import errors_in
@@ -201,8 +202,7 @@ class Server:
         )
 
     def _until(self, condition: t.Callable[[], object], goal: str) -> None:
-        deadline = time.monotonic() + self._wait_seconds
-        while time.monotonic() < deadline:
+        for _round in Waiter(self._wait_seconds).rounds(0.1):
             with contextlib.suppress(ApiError, Unreachable):
                 if condition():
                     return
@@ -211,7 +211,6 @@ class Server:
                 raise limits.error_for(
                     f"the server ended with status {status} before it could {goal}. {self._last_error()}", status
                 )
-            time.sleep(0.1)
         raise limits.error_for(f"the server did not {goal} within {self._wait_seconds} s. {self._last_error()}")
 
     def _last_error(self) -> str:
