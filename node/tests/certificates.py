@@ -7,6 +7,7 @@ import contextlib
 import datetime
 import ipaddress
 import ssl
+from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -16,13 +17,15 @@ from cryptography.hazmat.primitives.asymmetric import ec, rsa
 from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat
 from cryptography.x509.oid import NameOID
 
+PrivateKey = ec.EllipticCurvePrivateKey | rsa.RSAPrivateKey
+
 
 @dataclass(frozen=True, slots=True)
 class Issued:
-    """A certificate (for 127.0.0.1, or a CA) and its key, stored in the files `cert` and `key`."""
+    """A certificate and its key, stored in the files `cert` and `key`."""
 
     certificate: x509.Certificate
-    private: ec.EllipticCurvePrivateKey
+    private: PrivateKey
     cert: Path
     key: Path
 
@@ -31,13 +34,29 @@ class Issued:
         return self.cert.read_text()
 
 
-def issue(directory: Path, name: str, issuer: Issued | None = None, *, ca: bool = False, hours: float = 1) -> Issued:
-    """Issue a certificate that expires in `hours`, self-signed if there is no `issuer`.
+def _general_name(host: str) -> x509.GeneralName:
+    try:
+        return x509.IPAddress(ipaddress.ip_address(host))
+    except ValueError:
+        return x509.DNSName(host)
+
+
+def issue(
+    directory: Path,
+    name: str,
+    issuer: Issued | None = None,
+    *,
+    ca: bool = False,
+    hours: float = 1,
+    hosts: Sequence[str] = ("127.0.0.1",),
+    private: PrivateKey | None = None,
+) -> Issued:
+    """Issue a certificate for `hosts` that is a month old and expires in `hours`, self-signed if there is no `issuer`.
 
     `name` names the subject and the files. Like many private certificates, it has no key identifiers, which Python's
     default context requires since 3.13. The server must accept it all the same.
     """
-    private = ec.generate_private_key(ec.SECP256R1())
+    private = private or ec.generate_private_key(ec.SECP256R1())
     subject = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, name)])
     now = datetime.datetime.now(datetime.UTC)
     certificate = (
@@ -46,10 +65,10 @@ def issue(directory: Path, name: str, issuer: Issued | None = None, *, ca: bool 
         .issuer_name(issuer.certificate.subject if issuer else subject)
         .public_key(private.public_key())
         .serial_number(x509.random_serial_number())
-        .not_valid_before(now - datetime.timedelta(hours=9))
+        .not_valid_before(now - datetime.timedelta(days=30))
         .not_valid_after(now + datetime.timedelta(hours=hours))
         .add_extension(x509.BasicConstraints(ca=ca, path_length=None), critical=True)
-        .add_extension(x509.SubjectAlternativeName([x509.IPAddress(ipaddress.ip_address("127.0.0.1"))]), critical=False)
+        .add_extension(x509.SubjectAlternativeName(map(_general_name, hosts)), critical=False)
         .sign(issuer.private if issuer else private, hashes.SHA256())
     )
     found = Issued(certificate, private, directory / f"{name}.crt", directory / f"{name}.key")

@@ -5,23 +5,17 @@ from __future__ import annotations
 
 import asyncio
 import base64
-import datetime
-import ipaddress
 import json
 import ssl
 from collections.abc import Awaitable, Callable
 from pathlib import Path
 from typing import Any
 
-from cryptography import x509
-from cryptography.hazmat.primitives import hashes, serialization
-from cryptography.hazmat.primitives.asymmetric import ec
-from cryptography.x509.oid import NameOID
-
 from holdfast.barrier import shamir
 from holdfast.cluster import binding
 from holdfast.cluster.ca import new_request, public_bytes
 from holdfast.seals.shamir import decrypt
+from tests import certificates
 
 CHALLENGE, ANSWER = "sys/storage/raft/bootstrap/challenge", "sys/storage/raft/bootstrap/answer"
 Answerer = Callable[[str, dict[str, Any]], Awaitable[tuple[int, Any, dict[str, str]]]]
@@ -106,30 +100,5 @@ def reasons(caplog: Any) -> str:
 
 def certificate(tmp_path: Path, name: str = "") -> tuple[str, ssl.SSLContext]:
     """Return the PEM and a server TLS context for a self-signed certificate for `name`, or for 127.0.0.1."""
-    key = ec.generate_private_key(ec.SECP256R1())
-    subject = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, "test")])
-    now = datetime.datetime.now(datetime.UTC)
-    san: x509.GeneralName = x509.DNSName(name) if name else x509.IPAddress(ipaddress.ip_address("127.0.0.1"))
-    signed = (
-        x509.CertificateBuilder()
-        .subject_name(subject)
-        .issuer_name(subject)
-        .public_key(key.public_key())
-        .serial_number(1)
-        .not_valid_before(now - datetime.timedelta(hours=1))
-        .not_valid_after(now + datetime.timedelta(hours=1))
-        .add_extension(x509.BasicConstraints(ca=True, path_length=None), critical=True)
-        .add_extension(x509.SubjectAlternativeName([san]), critical=False)
-        .sign(key, hashes.SHA256())
-    )
-    pem = signed.public_bytes(serialization.Encoding.PEM).decode()
-    path = tmp_path / "pair.pem"
-    path.write_text(
-        pem
-        + key.private_bytes(
-            serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption()
-        ).decode()
-    )
-    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-    context.load_cert_chain(path)
-    return pem, context
+    issued = certificates.issue(tmp_path, "test", ca=True, hosts=[name or "127.0.0.1"])
+    return issued.pem, certificates.serving(issued)

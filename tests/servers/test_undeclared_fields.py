@@ -3,9 +3,7 @@
 
 from __future__ import annotations
 
-import http.server
 import json
-import threading
 
 import pytest
 import requests
@@ -14,6 +12,7 @@ from framework.configurations import PASSWORD, apply, entry, settles
 from framework.single_server import HOLDFAST
 
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed
+from ansible_collections.holdfast.raft.tests.unit.plugins.http_stub import HttpStub
 
 server = configurations.server
 warnings = configurations.warnings
@@ -190,18 +189,12 @@ def provider():
     """Serve one document that is both an OpenID configuration and a key set, and provide its address."""
     key = {"kty": "RSA", "e": "AQAB", "n": "_" * 344}
 
-    class Handler(http.server.BaseHTTPRequestHandler):
-        def do_GET(self):
-            endpoints = dict.fromkeys(("issuer", "jwks_uri", "authorization_endpoint", "token_endpoint"), url)
-            self.send_response(200)
-            self.end_headers()
-            self.wfile.write(json.dumps({**endpoints, "keys": [key]}).encode())
+    def respond(_request):
+        endpoints = dict.fromkeys(("issuer", "jwks_uri", "authorization_endpoint", "token_endpoint"), stub.url)
+        return 200, {**endpoints, "keys": [key]}, {"Connection": "close"}
 
-    with http.server.HTTPServer(("127.0.0.1", 0), Handler) as listener:
-        url = f"http://127.0.0.1:{listener.server_port}"
-        threading.Thread(target=listener.serve_forever, args=(0.01,), daemon=True).start()
-        yield url
-        listener.shutdown()
+    with HttpStub(respond) as stub:
+        yield stub.url
 
 
 def test_a_field_that_excludes_a_declared_one_is_named(server, warnings, provider):

@@ -3,21 +3,15 @@
 
 from __future__ import annotations
 
-import ipaddress
 import json
 import signal
 import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
-from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Any
 
-from cryptography import x509
-from cryptography.hazmat.primitives import hashes, serialization
-from cryptography.hazmat.primitives.asymmetric import ec
-from cryptography.x509.oid import NameOID
-
+from tests.certificates import issue
 from tests.chaos.client import MOUNTS, Load
 from tests.chaos.judge import TOTALS
 from tests.chaos.shim import Shim
@@ -27,27 +21,8 @@ from tests.polling import wait_for, wait_for_server
 
 def certificate(folder: Path, addresses: list[str]) -> tuple[Path, Path]:
     """Write a self-signed API certificate and key for these addresses, valid for a month before and after now."""
-    key = ec.generate_private_key(ec.SECP256R1())
-    name = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, "api")])
-    now = datetime.now(UTC)
-    names = x509.SubjectAlternativeName([x509.IPAddress(ipaddress.ip_address(a)) for a in addresses])
-    made = (
-        x509.CertificateBuilder()
-        .subject_name(name)
-        .issuer_name(name)
-        .public_key(key.public_key())
-        .serial_number(x509.random_serial_number())
-        .not_valid_before(now - timedelta(days=30))
-        .not_valid_after(now + timedelta(days=30))
-        .add_extension(names, critical=False)
-        .add_extension(x509.BasicConstraints(ca=True, path_length=None), critical=True)
-        .sign(key, hashes.SHA256())
-    )
-    paths = folder / "api.crt", folder / "api.key"
-    paths[0].write_bytes(made.public_bytes(serialization.Encoding.PEM))
-    encoding = serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption()
-    paths[1].write_bytes(key.private_bytes(*encoding))
-    return paths
+    issued = issue(folder, "api", ca=True, hours=30 * 24, hosts=addresses)
+    return issued.cert, issued.key
 
 
 def mount_both(cluster: ServerGroup) -> None:

@@ -3,7 +3,6 @@
 
 from __future__ import annotations
 
-import datetime
 import json
 import signal
 import socket
@@ -15,10 +14,10 @@ from typing import Any
 
 import pytest
 from cryptography import x509
-from cryptography.hazmat.primitives import hashes, serialization
-from cryptography.hazmat.primitives.asymmetric import ec, rsa
+from cryptography.hazmat.primitives.asymmetric import rsa
 from cryptography.x509.oid import NameOID
 
+from tests.certificates import issue
 from tests.polling import wait_for
 
 from .conftest import Cli
@@ -29,27 +28,10 @@ PLAIN = 'storage "inmem" {}\nlistener "tcp" {\n  address = "127.0.0.1:0"\n  tls_
 
 
 def certificate(directory: Path, name: str, *, kind: str = "ec") -> tuple[Path, Path]:
-    """Write a self-signed certificate for 127.0.0.1 and its key as PEM files."""
-    key = ec.generate_private_key(ec.SECP256R1()) if kind == "ec" else rsa.generate_private_key(65537, 2048)
-    subject = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, name)])
-    now = datetime.datetime.now(datetime.UTC)
-    cert = (
-        x509.CertificateBuilder()
-        .subject_name(subject)
-        .issuer_name(subject)
-        .public_key(key.public_key())
-        .serial_number(x509.random_serial_number())
-        .not_valid_before(now - datetime.timedelta(hours=1))
-        .not_valid_after(now + datetime.timedelta(hours=1))
-        .add_extension(x509.SubjectAlternativeName([x509.DNSName("localhost")]), critical=False)
-        .sign(key, hashes.SHA256())
-    )
-    cert_file, key_file = directory / "cert.pem", directory / "key.pem"
-    cert_file.write_bytes(cert.public_bytes(serialization.Encoding.PEM))
-    key_file.write_bytes(
-        key.private_bytes(serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption())
-    )
-    return cert_file, key_file
+    """Write a self-signed certificate for localhost to cert.pem, and its key to key.pem."""
+    private = rsa.generate_private_key(65537, 2048) if kind == "rsa" else None
+    issued = issue(directory, name, hosts=["localhost"], private=private)
+    return issued.cert.rename(directory / "cert.pem"), issued.key.rename(directory / "key.pem")
 
 
 def with_tls(cert: Path, key: Path) -> str:

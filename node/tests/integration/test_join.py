@@ -3,7 +3,6 @@
 
 from __future__ import annotations
 
-import ipaddress
 import json
 import re
 import shutil
@@ -13,16 +12,12 @@ import ssl
 import threading
 import time
 from collections.abc import Callable, Iterator
-from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Any
 
 import pytest
-from cryptography import x509
-from cryptography.hazmat.primitives import hashes, serialization
-from cryptography.hazmat.primitives.asymmetric import ec
-from cryptography.x509.oid import NameOID
 
+from tests.certificates import issue
 from tests.integration.harness import SOURCE, Server, ServerGroup
 from tests.polling import wait_for, wait_for_server
 from tests.ports import free_ports
@@ -36,27 +31,9 @@ UNUSABLE = "no usable answer (unreachable, not TLS, or its certificate is not tr
 
 def certificate(folder: Path, days: int) -> tuple[Path, Path]:
     """Write a self-signed certificate and key for an API server at 127.0.0.1."""
-    key = ec.generate_private_key(ec.SECP256R1())
-    name = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, "api")])
-    end = datetime.now(UTC) + timedelta(days=days)
-    signed = (
-        x509.CertificateBuilder()
-        .subject_name(name)
-        .issuer_name(name)
-        .public_key(key.public_key())
-        .serial_number(x509.random_serial_number())
-        .not_valid_before(end - timedelta(days=30))
-        .not_valid_after(end)
-        .add_extension(x509.SubjectAlternativeName([x509.IPAddress(ipaddress.ip_address("127.0.0.1"))]), critical=False)
-        .add_extension(x509.BasicConstraints(ca=True, path_length=None), critical=True)
-        .sign(key, hashes.SHA256())
-    )
     folder.mkdir(exist_ok=True)
-    paths = folder / f"{days}.crt", folder / f"{days}.key"
-    paths[0].write_bytes(signed.public_bytes(serialization.Encoding.PEM))
-    encoding = serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption()
-    paths[1].write_bytes(key.private_bytes(*encoding))
-    return paths
+    issued = issue(folder, f"api{days}", ca=True, hours=24 * days)
+    return issued.cert, issued.key
 
 
 @pytest.fixture

@@ -10,27 +10,21 @@ snapshots. Tests inject faults by setting attributes.
 from __future__ import annotations
 
 import base64
-import contextlib
 import dataclasses
 import datetime
-import functools
 import io
 import json
 import math
 import pathlib
-import socket
-import ssl
-import sys
 import tarfile
-import threading
 import time
 import typing as t
 import uuid
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 from ansible_collections.holdfast.raft.plugins.module_utils._host.pki import certificate as pki_certificate
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_clock import Clock
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_state import Seal, archive
+from ansible_collections.holdfast.raft.tests.unit.plugins.http_stub import HttpStub, Request, server_context
 
 Reply = t.Tuple[int, t.Any]
 RAFT = "sys/storage/raft"
@@ -46,14 +40,6 @@ def make_tls(directory: pathlib.Path) -> pathlib.Path:
         place = pki_certificate.CertificatePaths(str(directory / f"{name}.pem"), str(directory / f"{name}.key"), *ca)
         pki_certificate.issue(place, pki_certificate.CertificateSpec("server", name, names, 30, 1), now)
     return directory
-
-
-class QuietServer(ThreadingHTTPServer):
-    """A server that prints no traceback when a client hangs up or rejects its certificate."""
-
-    def handle_error(self, request, client_address):
-        if not isinstance(sys.exc_info()[1], OSError):
-            super().handle_error(request, client_address)
 
 
 @dataclasses.dataclass
@@ -161,16 +147,11 @@ class FakeNode:
         self.drop_init_answer = False
         self.stuck_at: float = math.inf  # The last log index that it receives.
         self.after_force_unsealable = 0  # How often it rejects the snapshot's keys before accepting them.
-        self.server = QuietServer(("127.0.0.1", 0), _handler(self))
-        self.server.daemon_threads = True
         self.is_direct = certificate == "server" and not mutual  # See direct_requests.py.
-        context = _server_context(lab.tls, certificate, mutual)
-        self.server.socket = context.wrap_socket(self.server.socket, server_side=True, do_handshake_on_connect=False)
-        self.port = self.server.server_address[1]
-        self.url = f"https://127.0.0.1:{self.port}"
+        self.server = HttpStub(self._serve, server_context(lab.tls, certificate, mutual))
+        self.port = self.server.server_port
+        self.url = self.server.url
         self.address = f"127.0.0.1:{self.port + 1}"
-        self.thread = threading.Thread(target=self.server.serve_forever, daemon=True)
-        self.thread.start()
 
     @property
     def initialized(self) -> bool:
@@ -187,12 +168,12 @@ class FakeNode:
 
     def stop(self) -> None:
         self.is_direct = False
-        with contextlib.suppress(OSError):  # It may be stopped already.
-            self.server.socket.shutdown(socket.SHUT_RDWR)  # This wakes the server's thread at once.
-        self.server.shutdown()
-        self.server.server_close()
+        self.server.stop()
 
     # Request handlers
+
+    def _serve(self, request: Request) -> tuple[int, bytes, dict[str, str]]:
+        return self.respond(request.command, request.path.partition("?")[0], request.headers, request.body)
 
     def respond(self, method: str, path: str, headers: t.Any, raw: bytes) -> tuple[int, bytes, dict[str, str]]:
         """Return the status, the body and the headers of the response. The status 0 closes the connection."""
@@ -608,40 +589,3 @@ def _encode(status: int, body: t.Any) -> bytes:
     elif "data" in body:
         body = {"request_id": "r", "lease_id": "", "renewable": False, "lease_duration": 0, **body, "auth": None}
     return json.dumps(body).encode()
-
-
-@functools.lru_cache(maxsize=8)
-def _server_context(tls: pathlib.Path, certificate: str, mutual: bool) -> ssl.SSLContext:
-    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-    context.num_tickets = 0
-    context.load_cert_chain(tls / f"{certificate}.pem", tls / f"{certificate}.key")
-    if mutual:
-        context.load_verify_locations(tls / "ca.pem")
-        context.verify_mode = ssl.CERT_REQUIRED
-    return context
-
-
-def _handler(node: FakeNode) -> type[BaseHTTPRequestHandler]:
-    class Handler(BaseHTTPRequestHandler):
-        protocol_version = "HTTP/1.1"
-        timeout = 10
-        disable_nagle_algorithm = True
-
-        def _serve(self) -> None:
-            raw = self.rfile.read(int(self.headers.get("Content-Length") or 0))
-            status, body, headers = node.respond(self.command, self.path.split("?")[0], self.headers, raw)
-            if not status:
-                self.close_connection = True
-                return
-            self.send_response(status)
-            for name, value in {**headers, "Content-Length": str(len(body))}.items():
-                self.send_header(name, value)
-            self.end_headers()
-            self.wfile.write(body)
-
-        do_GET = do_PUT = do_POST = do_DELETE = _serve
-
-        def log_message(self, *args: t.Any) -> None:
-            """Suppress the request log."""
-
-    return Handler

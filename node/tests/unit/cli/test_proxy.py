@@ -3,14 +3,11 @@
 
 from __future__ import annotations
 
-import threading
-from collections.abc import Iterator
-from http.server import BaseHTTPRequestHandler, HTTPServer
-
 import pytest
 
 from holdfast.cli.client import Client, ClientError, Settings
 from holdfast.cli.proxy import proxy_for
+from tests.threaded_stub import Reply, Request, ThreadedStub
 
 HTTP, HTTPS = "http://vault.example:8200", "https://vault.example:8200"
 
@@ -54,43 +51,21 @@ def test_no_proxy(host: str, exceptions: str, direct: bool) -> None:
     assert proxy_for(f"http://{host}:8200", environ) == ("" if direct else "http://p:1")
 
 
-class Proxy(BaseHTTPRequestHandler):
-    asked: list[tuple[str, str, str | None]] = []  # noqa: RUF012
+def test_requests_go_through_the_proxy(monkeypatch: pytest.MonkeyPatch) -> None:
+    requests = []
 
-    def do_GET(self) -> None:
-        self.asked.append((self.command, self.path, self.headers["Proxy-Authorization"]))
-        self.send_response(200)
-        self.end_headers()
-        self.wfile.write(b'{"sealed": false}')
+    def respond(request: Request) -> Reply:
+        requests.append((request.command, request.path, request.headers["Proxy-Authorization"]))
+        return (502, b"", {}) if request.command == "CONNECT" else (200, b'{"sealed": false}', {})
 
-    def do_CONNECT(self) -> None:
-        self.asked.append((self.command, self.path, self.headers["Proxy-Authorization"]))
-        self.send_error(502)
-
-    def log_message(self, *_: object) -> None:
-        pass
-
-
-@pytest.fixture
-def proxy(monkeypatch: pytest.MonkeyPatch) -> Iterator[str]:
-    Proxy.asked.clear()
-    server = HTTPServer(("127.0.0.1", 0), Proxy)
-    thread = threading.Thread(target=server.serve_forever, args=(0.01,))
-    thread.start()
-    monkeypatch.setenv("VAULT_HTTP_PROXY", f"http://me:pl%40nted@127.0.0.1:{server.server_port}")
-    yield f"http://127.0.0.1:{server.server_port}"
-    server.shutdown()
-    thread.join()
-    server.server_close()
-
-
-def test_requests_go_through_the_proxy(proxy: str) -> None:
-    assert Client(Settings(address=HTTP)).get("sys/seal-status") == {"sealed": False}
-    with pytest.raises(ClientError, match=f"cannot reach {HTTPS} through the proxy {proxy}") as caught:
-        Client(Settings(address=HTTPS)).get("sys/seal-status")
+    with ThreadedStub(respond) as proxy:
+        monkeypatch.setenv("VAULT_HTTP_PROXY", f"http://me:pl%40nted@127.0.0.1:{proxy.server_port}")
+        assert Client(Settings(address=HTTP)).get("sys/seal-status") == {"sealed": False}
+        with pytest.raises(ClientError, match=f"cannot reach {HTTPS} through the proxy {proxy.address}") as caught:
+            Client(Settings(address=HTTPS)).get("sys/seal-status")
     assert "nted" not in str(caught.value)
     credentials = "Basic bWU6cGxAbnRlZA=="
-    assert Proxy.asked == [
+    assert requests == [
         ("GET", f"{HTTP}/v1/sys/seal-status", credentials),
         ("CONNECT", "vault.example:8200", credentials),
     ]

@@ -4,22 +4,15 @@
 from __future__ import annotations
 
 import base64
-import datetime
-import ipaddress
 import json
 import ssl
-import threading
 from dataclasses import dataclass, field
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from typing import Any
 from urllib.parse import parse_qs, urlsplit
 
-from cryptography import x509
-from cryptography.hazmat.primitives import hashes
-from cryptography.hazmat.primitives.asymmetric import ec
-from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat
-from cryptography.x509.oid import NameOID
+from tests.certificates import issue
+from tests.threaded_stub import Reply, Request, ThreadedStub
 
 TOKEN = "planted-token-c0ffee"
 
@@ -73,43 +66,13 @@ class Certificates:
 
     def __init__(self, folder: Path) -> None:
         self.folder = folder
-        self._key = ec.generate_private_key(ec.SECP256R1())
-        self._name = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, "stand-in CA")])
-        self.ca = folder / "ca.crt"
-        self.ca.write_bytes(self._signed(self._name, self._key, [], is_ca=True))
-
-    def _signed(
-        self, name: x509.Name, key: ec.EllipticCurvePrivateKey, sans: list[x509.GeneralName], *, is_ca: bool = False
-    ) -> bytes:
-        now = datetime.datetime.now(datetime.UTC)
-        builder = (
-            x509.CertificateBuilder()
-            .subject_name(name)
-            .issuer_name(self._name)
-            .public_key(key.public_key())
-            .serial_number(x509.random_serial_number())
-            .not_valid_before(now - datetime.timedelta(days=1))
-            .not_valid_after(now + datetime.timedelta(days=1))
-            .add_extension(x509.BasicConstraints(ca=is_ca, path_length=None), critical=True)
-        )
-        if sans:
-            builder = builder.add_extension(x509.SubjectAlternativeName(sans), critical=False)
-        return builder.sign(self._key, hashes.SHA256()).public_bytes(Encoding.PEM)
+        self._issuer = issue(folder, "ca", ca=True)
+        self.ca = self._issuer.cert
 
     def pair(self, name: str, *sans: str) -> tuple[Path, Path]:
         """Return the paths of a new certificate for `sans` (addresses or names) and of its key."""
-        key = ec.generate_private_key(ec.SECP256R1())
-        names: list[x509.GeneralName] = []
-        for san in sans:
-            try:
-                names.append(x509.IPAddress(ipaddress.ip_address(san)))
-            except ValueError:
-                names.append(x509.DNSName(san))
-        subject = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, name)])
-        certificate, private = self.folder / f"{name}.crt", self.folder / f"{name}.key"
-        certificate.write_bytes(self._signed(subject, key, names))
-        private.write_bytes(key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption()))
-        return certificate, private
+        issued = issue(self.folder, name, self._issuer, hosts=sans or [name])
+        return issued.cert, issued.key
 
 
 @dataclass
@@ -127,25 +90,34 @@ class KubeApi:
 
     def start(self, pair: tuple[Path, Path] | None, ca: Path | None = None) -> str:
         """Start the server and return its URL. Without `pair`, it serves plain HTTP."""
-        server = ThreadingHTTPServer(("127.0.0.1", 0), _handler(self))
+        context = None
         if pair is not None:
             context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
             context.load_cert_chain(*pair)
             if ca is not None:
                 context.load_verify_locations(ca)
                 context.verify_mode = ssl.CERT_OPTIONAL
-            server.socket = context.wrap_socket(server.socket, server_side=True)
-        self._server = server
-        self._thread = threading.Thread(target=server.serve_forever, kwargs={"poll_interval": 0.02})
-        self._thread.start()
-        self.url = f"{'https' if pair else 'http'}://127.0.0.1:{server.server_address[1]}"
+        self._server = ThreadedStub(self._respond, context)
+        self.url = self._server.address
         return self.url
 
     def stop(self) -> None:
         """Stop the server."""
-        self._server.shutdown()
-        self._thread.join(20)
-        self._server.server_close()
+        self._server.stop()
+
+    def _respond(self, request: Request) -> Reply:
+        parts = urlsplit(request.path)
+        query = {name: values[0] for name, values in parse_qs(parts.query, strict_parsing=bool(parts.query)).items()}
+        authorization = request.headers.get("Authorization")
+        self.authorizations.append(authorization)
+        headers = {"Content-Type": "application/json"}
+        if self.location:
+            headers["Location"] = self.location
+        if self.answer is not None:
+            return *self.answer, headers
+        certificate = isinstance(request.connection, ssl.SSLSocket) and bool(request.connection.getpeercert())
+        status, document = self.reply(parts.path, query, authorization, certificate)
+        return status, json.dumps(document).encode(), headers
 
     def reply(
         self, path: str, query: dict[str, str], authorization: str | None, has_certificate: bool
@@ -230,34 +202,3 @@ def _term(values: dict[str, str], term: str) -> bool:
     if name.endswith("!"):
         return values.get(name[:-1]) != wanted
     return values.get(name) == wanted.removeprefix("=")
-
-
-def _handler(api: KubeApi) -> type[BaseHTTPRequestHandler]:
-    class Handler(BaseHTTPRequestHandler):
-        protocol_version = "HTTP/1.1"
-
-        def do_GET(self) -> None:
-            parts = urlsplit(self.path)
-            query = {
-                name: values[0] for name, values in parse_qs(parts.query, strict_parsing=bool(parts.query)).items()
-            }
-            authorization = self.headers.get("Authorization")
-            api.authorizations.append(authorization)
-            certificate = isinstance(self.connection, ssl.SSLSocket) and bool(self.connection.getpeercert())
-            if api.answer is not None:
-                status, body = api.answer
-            else:
-                status, document = api.reply(parts.path, query, authorization, certificate)
-                body = json.dumps(document).encode()
-            self.send_response(status)
-            self.send_header("Content-Type", "application/json")
-            self.send_header("Content-Length", str(len(body)))
-            if api.location:
-                self.send_header("Location", api.location)
-            self.end_headers()
-            self.wfile.write(body)
-
-        def log_message(self, *_words: object) -> None:
-            pass
-
-    return Handler

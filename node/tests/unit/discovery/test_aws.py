@@ -4,10 +4,8 @@
 from __future__ import annotations
 
 import functools
-import threading
 import uuid
 from collections.abc import Callable, Iterator
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from typing import Any
 
@@ -18,6 +16,7 @@ import pytest
 from holdfast.discovery import aws, threads
 from holdfast.discovery.registry import provider, search
 from holdfast.discovery.types import DiscoveryError
+from tests.threaded_stub import Reply, Request, ThreadedStub
 
 pytestmark = pytest.mark.slow
 
@@ -181,34 +180,19 @@ def answers() -> Iterator[Answers]:
 
     A callback maps method and path to a response.
     """
-    servers: list[tuple[ThreadingHTTPServer, threading.Thread]] = []
+    servers: list[ThreadedStub] = []
 
     def start(reply: Callable[[str, str], tuple[int, str]]) -> str:
-        class Handler(BaseHTTPRequestHandler):
-            def do_GET(self) -> None:
-                self.rfile.read(int(self.headers.get("Content-Length", "0")))
-                status, text = reply(self.command, self.path)
-                self.send_response(status)
-                self.send_header("Content-Length", str(len(text)))
-                self.end_headers()
-                self.wfile.write(text.encode())
+        def respond(request: Request) -> Reply:
+            status, text = reply(request.command, request.path)
+            return status, text.encode(), {}
 
-            do_POST = do_PUT = do_GET
-
-            def log_message(self, *_words: object) -> None:
-                pass
-
-        server = ThreadingHTTPServer(("127.0.0.1", 0), Handler)
-        thread = threading.Thread(target=server.serve_forever, kwargs={"poll_interval": 0.02})
-        thread.start()
-        servers.append((server, thread))
-        return f"http://127.0.0.1:{server.server_address[1]}"
+        servers.append(ThreadedStub(respond))
+        return servers[-1].address
 
     yield start
-    for server, thread in servers:
-        server.shutdown()
-        thread.join(20)
-        server.server_close()
+    for server in servers:
+        server.stop()
 
 
 async def test_region_and_role_of_the_instance(

@@ -8,7 +8,6 @@ import base64
 import json
 import logging
 from collections.abc import AsyncIterator
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from socketserver import ThreadingUnixStreamServer
 from threading import Thread
@@ -24,16 +23,14 @@ from holdfast.seals.transit import TransitSettings, parse
 from holdfast.seals.types import Seal, SealError, SealUnavailable, WrongSealKey
 from tests import certificates
 from tests.polling import eventually
+from tests.threaded_stub import Reply, Request, ThreadedStub
 
 
-class Other(ThreadingHTTPServer):
+class Other(ThreadedStub):
     """A fake transit server. Its ciphertext is the plaintext plus the key version and the additional data."""
 
-    daemon_threads = True
-
     def __init__(self) -> None:
-        super().__init__(("127.0.0.1", 0), Handler)
-        self.address = f"http://127.0.0.1:{self.server_port}"
+        super().__init__(self._respond)
         self.version = 1
         self.refusal: tuple[int, str] | None = None
         self.failures: list[int] = []  # statuses for the next requests; 0 closes the connection
@@ -41,44 +38,30 @@ class Other(ThreadingHTTPServer):
         self.rsa = False
         self.ttl = 3600
         self.asked: list[tuple[str, str | None]] = []
-        Thread(target=self.serve_forever, args=(0.01,), daemon=True).start()
 
+    def _respond(self, request: Request) -> Reply:
+        self.asked.append((request.path, request.headers["X-Vault-Token"]))
+        status, answer = (self.failures.pop(0), "busy") if self.failures else self.answer(request)
+        return status, json.dumps(answer).encode(), {}
 
-class Handler(BaseHTTPRequestHandler):
-    server: Other
-
-    def do_PUT(self) -> None:
-        body = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
-        self.server.asked.append((self.path, self.headers["X-Vault-Token"]))
-        status, answer = (self.server.failures.pop(0), "busy") if self.server.failures else self.answer(body)
-        if not status:
-            return
-        text = json.dumps(answer).encode()
-        self.send_response(status)
-        self.send_header("Content-Length", str(len(text)))
-        self.end_headers()
-        self.wfile.write(text)
-
-    def answer(self, body: dict[str, str]) -> tuple[int, Any]:
-        if self.server.refusal is not None:
-            return self.server.refusal[0], {"errors": [self.server.refusal[1]]}
-        if self.server.only_token and self.headers["X-Vault-Token"] != self.server.only_token:
+    def answer(self, request: Request) -> tuple[int, Any]:
+        body = json.loads(request.body)
+        if self.refusal is not None:
+            return self.refusal[0], {"errors": [self.refusal[1]]}
+        if self.only_token and request.headers["X-Vault-Token"] != self.only_token:
             return 403, {"errors": ["permission denied"]}
-        if self.path == "/v1/auth/token/renew-self":
-            return 200, {"auth": {"renewable": True, "lease_duration": self.server.ttl}}
+        if request.path == "/v1/auth/token/renew-self":
+            return 200, {"auth": {"renewable": True, "lease_duration": self.ttl}}
         bound = body.get("associated_data", "")
-        if bound and self.server.rsa:
+        if bound and self.rsa:
             return 400, {"errors": ["'[0].associated_data' provided for non-AEAD cipher suite rsa-2048"]}
-        if self.path == "/v1/keys/transit/encrypt/unseal":
+        if request.path == "/v1/keys/transit/encrypt/unseal":
             sealed = base64.b64encode(f"{bound}|{body['plaintext']}".encode()).decode()
-            return 200, {"data": {"ciphertext": f"vault:v{self.server.version}:{sealed}"}}
+            return 200, {"data": {"ciphertext": f"vault:v{self.version}:{sealed}"}}
         made_for, _, plaintext = base64.b64decode(body["ciphertext"].split(":")[2]).decode().partition("|")
         if made_for != bound:
             return 400, {"errors": ["cipher: message authentication failed"]}
         return 200, {"data": {"plaintext": plaintext}}
-
-    def log_message(self, format: str, *args: Any) -> None:
-        """Log nothing. Tests read `asked` instead."""
 
 
 def settings(environ: Any = None, **values: Any) -> TransitSettings:
@@ -93,10 +76,8 @@ def quick(monkeypatch: pytest.MonkeyPatch) -> None:
 
 @pytest.fixture
 def other() -> Any:
-    found = Other()
-    yield found
-    found.shutdown()
-    found.server_close()
+    with Other() as server:
+        yield server
 
 
 @pytest.fixture
@@ -259,7 +240,7 @@ async def test_a_proxy_on_a_unix_socket(other: Other, tmp_path_factory: pytest.T
     seal = await settings(address=f"unix://{path}", token="").open()
     with pytest.raises(SealUnavailable, match="No such file"):
         await seal.wrap(b"x")
-    with ThreadingUnixStreamServer(str(path), lambda request, _, __: Handler(request, ("", 0), other)) as proxy:
+    with ThreadingUnixStreamServer(str(path), lambda request, _, __: Request(request, ("", 0), other)) as proxy:
         Thread(target=proxy.serve_forever, args=(0.01,), daemon=True).start()
         try:
             assert await seal.unwrap(await seal.wrap(b"x")) == b"x"
@@ -283,17 +264,12 @@ async def test_a_directory_of_cas(other: Other, tmp_path: Path) -> None:
     directory.mkdir(parents=True)
     ca = certificates.issue(directory, "ca", ca=True)  # Its private key is in the same directory.
     context = certificates.serving(certificates.issue(tmp_path, "localhost", ca))
-    with ThreadingHTTPServer(("127.0.0.1", 0), lambda request, client, _: Handler(request, client, other)) as secure:
-        secure.socket = context.wrap_socket(secure.socket, server_side=True)
-        Thread(target=secure.serve_forever, args=(0.01,), daemon=True).start()
-        given = {"address": f"https://127.0.0.1:{secure.server_port}", "disable_renewal": True}
-        try:
-            with pytest.raises(SealUnavailable, match="certificate is not accepted"):
-                await (await settings(**given).open()).wrap(b"x")
-            assert await (await settings(tls_ca_path=str(tmp_path / "cas"), **given).open()).wrap(b"x")
-            assert await (await settings({"BAO_CAPATH": str(directory)}, **given).open()).wrap(b"x")
-        finally:
-            secure.shutdown()
+    with ThreadedStub(other.respond, context) as secure:
+        given = {"address": secure.address, "disable_renewal": True}
+        with pytest.raises(SealUnavailable, match="certificate is not accepted"):
+            await (await settings(**given).open()).wrap(b"x")
+        assert await (await settings(tls_ca_path=str(tmp_path / "cas"), **given).open()).wrap(b"x")
+        assert await (await settings({"BAO_CAPATH": str(directory)}, **given).open()).wrap(b"x")
 
 
 @pytest.mark.parametrize(

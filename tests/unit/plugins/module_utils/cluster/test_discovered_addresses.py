@@ -7,11 +7,8 @@ Operations that need no token still work.
 from __future__ import annotations
 
 import dataclasses
-import json
 import pathlib
-import threading
 import typing as t
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 import pytest
 
@@ -21,6 +18,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._http.client import 
 from ansible_collections.holdfast.raft.plugins.modules import raft_gate, raft_info, raft_peer, raft_snapshot
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import FakeNode, Lab
+from ansible_collections.holdfast.raft.tests.unit.plugins.http_stub import HttpStub
 
 
 @dataclasses.dataclass
@@ -35,35 +33,15 @@ class Plain:
 def plain() -> t.Iterator[Plain]:
     heard: list[str] = []
 
-    class Handler(BaseHTTPRequestHandler):
-        def _serve(self) -> None:
-            body = self.rfile.read(int(self.headers.get("Content-Length") or 0)).decode("utf-8", "replace")
-            heard.extend(text for text in (self.headers.get("X-Vault-Token"), body) if text)
-            answer = {
-                "initialized": True,
-                "sealed": False,
-                "ha_enabled": True,
-                "is_self": True,
-                "leader_address": found.url,
-            }
-            answer["raft_applied_index"] = 11  # The same index as the servers behind it.
-            content = json.dumps(answer).encode()
-            self.send_response(200)
-            self.send_header("Content-Length", str(len(content)))
-            self.end_headers()
-            self.wfile.write(content)
+    def respond(request):
+        texts = (request.headers.get("X-Vault-Token"), request.body.decode("utf-8", "replace"))
+        heard.extend(filter(None, texts))
+        status = {"initialized": True, "sealed": False, "ha_enabled": True, "is_self": True, "leader_address": stub.url}
+        status["raft_applied_index"] = 11  # The same index as the servers behind it.
+        return 200, status, {}
 
-        do_GET = do_PUT = do_POST = _serve
-
-        def log_message(self, *args: t.Any) -> None:
-            """Suppress the request log."""
-
-    server = ThreadingHTTPServer(("127.0.0.1", 0), Handler)
-    found = Plain(f"http://127.0.0.1:{server.server_address[1]}", heard)
-    threading.Thread(target=server.serve_forever, kwargs={"poll_interval": 0.02}, daemon=True).start()
-    yield found
-    server.shutdown()
-    server.server_close()
+    with HttpStub(respond) as stub:
+        yield Plain(stub.url, heard)
 
 
 @pytest.fixture

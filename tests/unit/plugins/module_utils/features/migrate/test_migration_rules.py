@@ -4,11 +4,9 @@
 from __future__ import annotations
 
 import contextlib
-import http.server
 import json
 import pathlib
 import ssl
-import threading
 import typing as t
 
 import pytest
@@ -21,6 +19,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.in
 from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.reader import Reader
 from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.record import Hasher, Inventory, Item
 from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client, Settings
+from ansible_collections.holdfast.raft.tests.unit.plugins.http_stub import HttpStub, Request, server_context
 
 HASHER, NOW = Hasher("key"), 1000
 TOKEN = Item("token", "acc", {"policies": "1"}, owner="auth/github/login")
@@ -129,39 +128,24 @@ ANSWERS: dict[str, t.Any] = {
 }
 
 
-class Handler(http.server.BaseHTTPRequestHandler):
+class Server:
     """A server with one secret, which answers the paths in `broken` with their status."""
 
     broken: t.ClassVar[dict[str, int]] = {}
     number = "1"
 
-    def do_GET(self) -> None:
-        self.rfile.read(int(self.headers.get("Content-Length", 0)))
-        path = self.path[len("/v1/") :].partition("?")[0]
+    def respond(self, request: Request) -> tuple[int, bytes, dict[str, str]]:
+        path = request.path[len("/v1/") :].partition("?")[0]
         answer = {"errors": ["a stored value"]} if path in self.broken else {"request_id": "", "data": ANSWERS[path]}
         if path == "sys/seal-status":
             answer = {"sealed": False, "version": "1.21.4"}
-        body = json.dumps(answer).replace('"NUMBER"', self.number).encode()
-        self.send_response(self.broken.get(path, 200))
-        self.send_header("Content-Length", str(len(body)))
-        self.end_headers()
-        self.wfile.write(body)
-
-    do_PUT = do_GET
-
-    def log_message(self, *_arguments: t.Any) -> None:
-        """Log nothing."""
+        return self.broken.get(path, 200), json.dumps(answer).replace('"NUMBER"', self.number).encode(), {}
 
 
-@pytest.fixture(scope="module")
+@pytest.fixture
 def client(tls: pathlib.Path) -> t.Iterator[Client]:
-    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-    context.load_cert_chain(tls / "server.pem", tls / "server.key")
-    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
-        server.socket = context.wrap_socket(server.socket, server_side=True)
-        threading.Thread(target=server.serve_forever, args=[0.01], daemon=True).start()
-        yield Client(f"https://127.0.0.1:{server.server_port}", Settings(token="t", ca_cert=str(tls / "ca.pem")))
-        server.shutdown()
+    with HttpStub(Server().respond, server_context(tls)) as stub:
+        yield Client(stub.url, Settings(token="t", ca_cert=str(tls / "ca.pem")))
 
 
 def surveyed(client: Client) -> tuple[Inventory, dict[str, str]]:
@@ -178,14 +162,14 @@ def surveyed(client: Client) -> tuple[Inventory, dict[str, str]]:
 def test_an_error_is_not_an_empty_answer(
     client: Client, monkeypatch: pytest.MonkeyPatch, path: str, status: int
 ) -> None:
-    monkeypatch.setattr(Handler, "broken", {path: status})
+    monkeypatch.setattr(Server, "broken", {path: status})
     assert surveyed(client)[1] == {path: f"cannot be read (status {status})"}
 
 
 def test_every_digit_of_a_secret_counts(client: Client, monkeypatch: pytest.MonkeyPatch) -> None:
     found = []
     for number in ("0.10000000000000000001", "0.10000000000000000002"):
-        monkeypatch.setattr(Handler, "number", number)
+        monkeypatch.setattr(Server, "number", number)
         found.append(surveyed(client)[0])
     assert [entry["name"] for entry in Comparison(*found, Expected(), NOW).differences] == ["kv/a"]
 

@@ -4,12 +4,9 @@
 from __future__ import annotations
 
 import hashlib
-import http.server
 import json
 import os
-import ssl
 import sys
-import threading
 import types
 
 import pytest
@@ -26,6 +23,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._features.snapshot i
 from ansible_collections.holdfast.raft.plugins.module_utils._host.changes import Changes
 from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import text_of
 from ansible_collections.holdfast.raft.plugins.module_utils._http.host_client import Api
+from ansible_collections.holdfast.raft.tests.unit.plugins.http_stub import HttpStub, server_context
 
 CONTENT = b"a snapshot"
 DIGEST = hashlib.sha256(CONTENT).hexdigest()
@@ -91,37 +89,21 @@ def test_a_transfer_that_hangs_is_ended(store, tmp_path, monkeypatch):
         store("exec sleep 60").upload(str(tmp_path / "local"), "a.snap", DIGEST)
 
 
-class Handler(http.server.BaseHTTPRequestHandler):
-    """A handler that gives each path the status, body and headers in the server's `answers`, and 204 by default."""
-
-    def do_GET(self):
-        self.rfile.read(int(self.headers.get("Content-Length", 0)))
-        path = self.path.removeprefix("/v1/")
-        self.server.requests.append(f"{self.command} {path} {self.headers['X-Vault-Token']}")
-        status, body, headers = self.server.answers.get(path, (204, "", {}))
-        self.send_response(status)
-        for name, value in {"Content-Length": len(body), **headers}.items():
-            self.send_header(name, value)
-        self.end_headers()
-        self.wfile.write(body.encode())
-
-    do_PUT = do_DELETE = do_GET
-
-    def log_message(self, *_arguments):
-        """Log nothing."""
-
-
 @pytest.fixture
 def server(tls):
-    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-    context.load_cert_chain(tls / "server.pem", tls / "server.key")
-    with http.server.HTTPServer(("127.0.0.1", 0), Handler) as found:
-        found.socket = context.wrap_socket(found.socket, server_side=True)
-        found.answers, found.requests = {}, []
-        found.api = Api(f"https://127.0.0.1:{found.server_port}", "token", (tls / "ca.pem").read_text())
-        threading.Thread(target=found.serve_forever, args=[0.01], daemon=True).start()
-        yield found
-        found.shutdown()
+    """Provide a server that gives each path the status, body and headers in its `answers`, and 204 by default."""
+
+    def respond(request):
+        path = request.path.removeprefix("/v1/")
+        stub.requests.append(f"{request.command} {path} {request.headers['X-Vault-Token']}")
+        status, body, headers = stub.answers.get(path, (204, "", {}))
+        return status, body.encode(), {"Connection": "close", **headers}
+
+    with HttpStub(respond, server_context(tls)) as stub:
+        stub.answers = {}
+        stub.requests = []
+        stub.api = Api(stub.url, "token", (tls / "ca.pem").read_text())
+        yield stub
 
 
 def test_the_token_goes_only_to_a_verified_server(server):

@@ -5,9 +5,7 @@ from __future__ import annotations
 
 import contextlib
 import datetime
-import http.server
 import json
-import threading
 
 import pytest
 
@@ -16,6 +14,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._host.configuration.
 from ansible_collections.holdfast.raft.plugins.module_utils._host.sandbox import relay
 from ansible_collections.holdfast.raft.plugins.module_utils._host.seal import aws
 from ansible_collections.holdfast.raft.plugins.module_utils._host.seal.key_service import Rejected, key_service
+from ansible_collections.holdfast.raft.tests.unit.plugins.http_stub import HttpStub
 
 ENCRYPTED = '{"data": {"ciphertext": "vault:v1:YQ=="}, "CiphertextBlob": "YQ=="}'
 KEYS = {"access_key": "AKIA1", "secret_key": "s3cret"}
@@ -33,29 +32,15 @@ def service():
     It gives the `answers` by path, or else `answers[None]`.
     """
 
-    class Handler(http.server.BaseHTTPRequestHandler):
-        def do_POST(self):
-            self.rfile.read(int(self.headers.get("Content-Length") or 0))
-            server.asked.append((self.path, self.headers))
-            status, body = server.answers.get(self.path, server.answers[None])
-            self.send_response(status)
-            self.end_headers()
-            self.wfile.write(body.encode())
+    def respond(request):
+        server.asked.append((request.path, request.headers))
+        status, body = server.answers.get(request.path, server.answers[None])
+        return status, body.encode(), {"Connection": "close"}
 
-        do_GET = do_PUT = do_POST
-
-        def log_message(self, *_words):
-            pass
-
-    with http.server.HTTPServer(("127.0.0.1", 0), Handler) as server:
-        server.url, server.asked, server.answers = (
-            f"http://127.0.0.1:{server.server_port}",
-            [],
-            {None: (200, ENCRYPTED)},
-        )
-        threading.Thread(target=server.serve_forever, args=[0.01], daemon=True).start()
+    with HttpStub(respond) as server:
+        server.asked = []
+        server.answers = {None: (200, ENCRYPTED)}
         yield server
-        server.shutdown()
 
 
 def transit(url, environment=None, **values):
