@@ -186,17 +186,23 @@ test-all: venv ## Run `make test`, then `make test-slow`
 test-node-fast test-node-slow test-collection-fast test-collection-slow: venv
 	@$(PARTS) $(@:test-%=%)
 
+# Shell functions that list the files that differ from origin/main: `touched` with the deleted ones, `changed` without.
+LIST_CHANGES = touched() { git diff --name-only --no-renames $$diff_filter "$$(git merge-base HEAD origin/main 2>/dev/null || echo HEAD)" -- "$$@" && \
+    git ls-files --others --exclude-standard -- "$$@"; }; changed() { diff_filter=--diff-filter=d touched "$$@"; }
+
 .PHONY: quick
-quick: venv ## Lint the files that differ from origin/main and run the fast tests
-	@changed() { git diff --name-only --diff-filter=d "$$(git merge-base HEAD origin/main 2>/dev/null || echo HEAD)" -- "$$@"; \
-	    git ls-files --others --exclude-standard -- "$$@"; }; set -e -o pipefail; \
+quick: venv ## Lint the files that differ from origin/main, and run the fast tests of their side: node/ or the collection
+	@$(LIST_CHANGES); set -e -o pipefail; \
 	  changed '*.py' | xargs -r ruff check; \
 	  changed '*.py' | xargs -r ruff format --check; \
 	  changed '*.yml' | xargs -r yamllint -s; \
 	  changed 'playbooks/*.yml' 'roles/*.yml' 'examples/*.yml' | xargs -r ansible-lint --offline; \
 	  if [ -n "$$(changed 'plugins/*.py')" ]; then ($(TYPES)); fi; \
 	  cd node; changed 'src/*.py' | sed 's|^node/||' | xargs -r mypy
-	@$(PARTS) collection-fast node-fast
+	@$(LIST_CHANGES); suites=; \
+	  [ -z "$$(touched ':!node')" ] || suites=collection-fast; \
+	  [ -z "$$(touched node)" ] || suites="$$suites node-fast"; \
+	  if [ -n "$$suites" ]; then $(PARTS) $$suites; else echo "No file has changed. make test runs all fast tests."; fi
 
 .PHONY: test-node
 test-node: venv ## Run the server's tests

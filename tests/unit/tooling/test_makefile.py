@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests that `make clean` never deletes the data of a running server."""
+"""Tests that `make clean` never deletes the data of a running server, and of the suites that `make quick` runs."""
 
 from __future__ import annotations
 
@@ -69,3 +69,25 @@ def test_nothing_to_stop_needs_no_tools(tmp_path: pathlib.Path) -> None:
     (tmp_path / ".state" / "cache").mkdir(parents=True)
     assert clean(tmp_path).returncode == 0
     assert not (tmp_path / ".state").exists()
+
+
+@pytest.mark.skipif(not shutil.which("git"), reason="git is not installed")
+@pytest.mark.parametrize(
+    ("change", "output"),
+    [
+        ("true", "No file has changed. make test runs all fast tests."),
+        ("touch new", "collection-fast"),
+        ("rm node/old", "node-fast"),
+        ("git mv node/old moved", "collection-fast node-fast"),
+    ],
+)
+def test_quick_tests_the_side_that_has_changed(tmp_path: pathlib.Path, change: str, output: str) -> None:
+    shutil.copy(MAKEFILE, tmp_path)
+    script = f"""
+        mkdir node; echo text | tee node/old > node/other
+        git init -q; git add .; git -c user.name=a -c user.email=a@example.com commit -qm first
+        {change}
+        make --old-file=venv quick PARTS=echo
+    """
+    environment = {"PATH": os.environ["PATH"]}
+    assert subprocess.check_output(["sh", "-ec", script], cwd=tmp_path, env=environment, text=True).strip() == output
