@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import itertools
 import os
 import pathlib
 import re
@@ -17,7 +18,6 @@ SLOW = "slow or root or postgres"
 SLOW_FILE = re.compile(r"^pytestmark = \[?\s*pytest\.mark\.(slow|root|postgres)\b", re.MULTILINE)
 COLLECTION = ("tests/playbooks", "tests/servers", "tests/unit")
 SHARED_FOLDERS = ("tests/unit/", "tests/sim/")  # Their slow tests may share a process.
-GROUP_COUNT = 3
 
 
 class CannotCollect(Exception):
@@ -32,6 +32,7 @@ class Suite(t.NamedTuple):
     markers: str
     is_slow: bool = False
     needs_vault: bool = False
+    shares: tuple[int, ...] = (1, 1, 1)  # The groups' relative numbers of files.
 
     def pytest(self, *arguments: str, **variables: str) -> subprocess.CompletedProcess[str]:
         """Run pytest with further environment variables."""
@@ -55,7 +56,12 @@ class Suite(t.NamedTuple):
         else:
             paths = [path for folder in self.folders for path in sorted((self.directory / folder).rglob("test_*.py"))]
             files = shared = [str(path.relative_to(self.directory)) for path in paths if _may_have_fast_tests(path)]
-        groups = [shared[first::GROUP_COUNT] for first in range(GROUP_COUNT)]
+        groups: list[list[str]] = [[] for _share in self.shares]
+        rotation = []
+        for group, share in zip(groups, self.shares):
+            rotation += [group] * share
+        for file, group in zip(shared, itertools.cycle(rotation)):
+            group.append(file)
         groups += [[file] for file in files if file not in shared]
         return [group for group in groups if group]
 
@@ -78,7 +84,8 @@ def _may_have_fast_tests(path: pathlib.Path) -> bool:
 SUITES = {
     "collection-fast": Suite(ROOT, COLLECTION, f"not (gate or live or {SLOW})"),
     "collection-slow": Suite(ROOT, COLLECTION, f"not (gate or live) and ({SLOW})", is_slow=True),
-    "node-fast": Suite(ROOT / "node", ("tests",), f"not ({SLOW})"),
+    # `make test` ends with this suite. Its groups shrink, so that none runs for long beside an idle core.
+    "node-fast": Suite(ROOT / "node", ("tests",), f"not ({SLOW})", shares=(4, 3, 2, 1)),
     "node-slow": Suite(ROOT / "node", ("tests",), SLOW, is_slow=True),
     "live": Suite(ROOT, ("tests/live", *COLLECTION), "live and not gate", is_slow=True, needs_vault=True),
     "units": Suite(ROOT, ("tests/servers", "tests/unit"), "not gate", is_slow=True),

@@ -174,3 +174,7 @@ def test_each_file_with_fast_tests_is_in_one_fixed_group(tmp_path):
         ["tests/unit/playbooks/test_b.py"],
         ["tests/unit/test_c.py"],
     ]
+    assert Suite(tmp_path, ("tests",), "", shares=(2, 1)).groups() == [
+        ["tests/playbooks/test_a.py", "tests/unit/playbooks/test_b.py", "tests/unit/test_d.py"],
+        ["tests/unit/test_c.py"],
+    ]
