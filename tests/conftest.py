@@ -44,6 +44,7 @@ def _close_unused_connections() -> t.Iterator[None]:
     """Collect garbage after each file. A module leaves its connections to its exit, which never comes in a test."""
     yield
     gc.collect()
+    gc.freeze()  # Otherwise each collection would walk through the reports and caches of all earlier files.
 
 
 def pytest_itemcollected(item: pytest.Item) -> None:

@@ -64,14 +64,18 @@ class ServerProcess:
         self.write_files()
         command = [self.program, "server", f"-config={self.home / 'server.json'}"]
         environment = {"HOME": str(self.home), "AWS_EC2_METADATA_DISABLED": "true"}
-        with (self.home / "log").open("ab") as log:
-            self.process = subprocess.Popen(command, stdout=log, stderr=log, env=environment)
+        self.process = self.launch(command, environment)
         try:
             until(self._responds, self.end_of_log, failure=ServerTimeout)
         except BaseException:
             self.stop()
             raise
         return self
+
+    def launch(self, command: list[str], environment: dict[str, str]) -> subprocess.Popen[bytes]:
+        """Start the process, with its output in the log."""
+        with (self.home / "log").open("ab") as log:
+            return subprocess.Popen(command, stdout=log, stderr=log, env=environment)
 
     def _responds(self) -> bool:
         assert self.process.poll() is None, self.end_of_log()

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import contextlib
 import functools
+import importlib
 import multiprocessing
 import os
 import signal
@@ -19,6 +20,7 @@ from multiprocessing import connection, forkserver
 from pathlib import Path
 from unittest import mock
 
+_PRELOADED = f"{__package__}.preloaded"  # The collection's tests import this package under another name.
 _CONTEXT = multiprocessing.get_context("forkserver")
 _LOCK = threading.Lock()  # An exit status can be read only once, and starting a process polls all others.
 _STARTUP_VARIABLES = ("PYTHON", "LD_", "LC_", "LANG", "TZ")
@@ -31,9 +33,7 @@ def can_fork(environment: dict[str, str], usual_environment: dict[str, str]) -> 
 
 
 def _run(arguments: list[str], environment: dict[str, str], streams: Sequence[Path]) -> None:
-    from tests.integration import preloaded
-
-    preloaded.run(arguments, environment, streams)
+    importlib.import_module(_PRELOADED).run(arguments, environment, streams)
 
 
 class ForkedProcess:
@@ -74,6 +74,6 @@ class ForkedProcess:
 
 @functools.cache
 def _start_fork_server(python_path: str) -> None:
-    _CONTEXT.set_forkserver_preload(["tests.integration.preloaded", __name__])
+    _CONTEXT.set_forkserver_preload([_PRELOADED, __name__])
     with mock.patch.dict(os.environ, PYTHONPATH=python_path):  # Older Pythons do not pass sys.path on.
         forkserver.ensure_running()

@@ -20,7 +20,8 @@ def sources() -> list[pathlib.Path]:
 def test_every_cited_page_and_part_exists() -> None:
     missing = []
     for path in sources():
-        for page, parts in CITED.findall(path.read_text(encoding="utf-8")):
+        lines = path.read_text(encoding="utf-8").splitlines(keepends=True)
+        for page, parts in CITED.findall("".join(line for line in lines if ".md" in line)):
             places = [
                 place / page
                 for place in (ROOT / "docs", ROOT / "docs" / "decisions", ROOT, path.parent)

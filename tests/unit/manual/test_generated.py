@@ -3,8 +3,8 @@
 
 from __future__ import annotations
 
+import importlib
 import runpy
-import subprocess
 import sys
 
 import pytest
@@ -12,15 +12,10 @@ from framework import ROOT
 
 
 @pytest.mark.parametrize("tool", ["role_docs", "server_docs", "cli_docs", "awx_jobs", "behaviour"])
-def test_generated_files_are_up_to_date(tool: str) -> None:
-    done = subprocess.run(
-        [sys.executable, "-m", f"tools.generate.{tool}", "--check"],
-        cwd=ROOT,
-        capture_output=True,
-        text=True,
-        check=False,
-    )
-    assert done.returncode == 0, done.stdout + done.stderr
+def test_generated_files_are_up_to_date(tool: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(sys, "argv", [tool, "--check"])
+    monkeypatch.setattr(sys, "path", list(sys.path))
+    assert importlib.import_module(f"tools.generate.{tool}").main() == 0
 
 
 def test_the_site_lists_every_page_of_the_manual() -> None:

@@ -75,7 +75,8 @@ def test_the_readme_links_to_the_index() -> None:
 
 
 def test_messages_name_existing_sections() -> None:
-    messages = "\n".join(literal for path in (ROOT / "plugins").rglob("*.py") for literal in string_literals(path))
+    paths = [path for path in (ROOT / "plugins").rglob("*.py") if b".md" in path.read_bytes()]
+    messages = "\n".join(literal for path in paths for literal in string_literals(path))
     named = re.findall(r'"([^"\n]+)" in (docs/[\w/-]+\.md)', messages)
     assert ("Recover by hand", "docs/operate/quorum-loss.md") in named
     assert [(title, page) for title, page in named if f"# {title}\n" not in prose(ROOT / page)] == []

@@ -73,10 +73,14 @@ def test_incompatible_templates_are_detected(key: str, text: str, wrong: int) ->
 
 def test_the_oldest_supported_version_is_declared_and_tested() -> None:
     oldest = min(checks.CORES, key=checks.number)
-    assert yaml.safe_load((ROOT / "meta" / "runtime.yml").read_text())["requires_ansible"] == f">={oldest}.0"
+    assert (
+        yaml.load((ROOT / "meta" / "runtime.yml").read_text(), yaml.CSafeLoader)["requires_ansible"] == f">={oldest}.0"
+    )
 
 
 @pytest.mark.parametrize("path", FILES, ids=lambda path: str(path.relative_to(ROOT)))
 def test_all_templates_work_on_old_versions(path: pathlib.Path) -> None:
-    found = [fault for key, text in expressions(yaml.safe_load(path.read_text())) for fault in faults(key, text)]
+    found = [
+        fault for key, text in expressions(yaml.load(path.read_text(), yaml.CSafeLoader)) for fault in faults(key, text)
+    ]
     assert not found

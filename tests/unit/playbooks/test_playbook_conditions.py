@@ -39,7 +39,7 @@ def flattened(items, conditions):
 @functools.cache
 def tasks(playbook):
     """Return the tasks of a file in their order, each with the conditions of its blocks."""
-    return list(flattened(yaml.safe_load((ROOT / "playbooks" / f"{playbook}.yml").read_text()), []))
+    return list(flattened(yaml.load((ROOT / "playbooks" / f"{playbook}.yml").read_text(), yaml.CSafeLoader), []))
 
 
 def task(playbook, name):

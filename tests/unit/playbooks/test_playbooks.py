@@ -19,7 +19,7 @@ HOSTS = re.compile(
 def test_host_patterns_use_no_inventory_variables() -> None:
     """Patterns are evaluated without a host, so holdfast_restart=false in the inventory would be ignored."""
     for path in PLAYBOOKS:
-        for play in yaml.safe_load(path.read_text()):
+        for play in yaml.load(path.read_text(), yaml.CSafeLoader):
             assert "hosts" not in play or HOSTS.fullmatch(play["hosts"]), f"{path.name}: {play['name']}"
 
 

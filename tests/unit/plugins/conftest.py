@@ -3,6 +3,8 @@
 
 from __future__ import annotations
 
+import functools
+import hashlib
 import json
 import pathlib
 import typing as t
@@ -16,6 +18,7 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.fake_clock import Cloc
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import Lab, make_tls
 
 FIXTURES = pathlib.Path(__file__).parent / "fixtures"
+CACHED_SCRYPT = functools.lru_cache(hashlib.scrypt)
 CONNECTION = ("BAO_ADDR", "VAULT_ADDR", "BAO_TOKEN", "VAULT_TOKEN", "BAO_CACERT", "VAULT_CACERT", "BAO_SKIP_VERIFY")
 
 
@@ -60,6 +63,21 @@ def run_module(main: t.Callable[[], None], params: dict[str, t.Any], check: bool
 def no_environment(monkeypatch: pytest.MonkeyPatch) -> None:
     for name in CONNECTION:
         monkeypatch.delenv(name, raising=False)
+
+
+@pytest.fixture(scope="session")
+def system_ca(tmp_path_factory: pytest.TempPathFactory) -> pathlib.Path:
+    return make_tls(tmp_path_factory.mktemp("system")) / "ca.pem"
+
+
+@pytest.fixture(autouse=True)
+def cheap_cryptography(
+    request: pytest.FixtureRequest, system_ca: pathlib.Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Compute each scrypt hash once, and load one CA instead of the system's, which slow tests need for pip."""
+    monkeypatch.setattr(hashlib, "scrypt", CACHED_SCRYPT)
+    if not request.node.get_closest_marker("slow"):
+        monkeypatch.setenv("SSL_CERT_FILE", str(system_ca))
 
 
 @pytest.fixture(scope="session")

@@ -141,6 +141,8 @@ class FakeNode:
         self.holdfast = False
         self.trying = 0  # The number of attempts of a background join, or 0 if there is none.
         self.joins: list[dict[str, t.Any]] = []  # The join requests that it received.
+        self.delay = 0.0  # A direct request with a shorter timeout fails, without a real wait.
+        self.timeouts: list[float] = []  # The timeouts of those requests.
         self.redirect_to = ""
         self.stale = False  # It answers from the state before a restore.
         self.cut_download = False

@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import functools
 import io
 import pathlib
 import random
@@ -25,16 +26,11 @@ def packed(path: pathlib.Path, files: dict[str, bytes]) -> pathlib.Path:
             for name, content in files.items():
                 target.writestr(name, content)
         return path
-    stream = io.BytesIO()
-    with tarfile.open(fileobj=stream, mode="w:xz" if path.suffix == ".deb" else "w:gz") as tar:
-        for name, content in files.items():
-            about = tarfile.TarInfo(name)
-            about.size = len(content)
-            tar.addfile(about, io.BytesIO(content))
+    archive = _tar("xz" if path.suffix == ".deb" else "gz", tuple(files.items()))
     if path.suffix != ".deb":
-        path.write_bytes(stream.getvalue())
+        path.write_bytes(archive)
         return path
-    parts = {"debian-binary": b"2.0\n", "control.tar.gz": b"odd", "data.tar.xz": stream.getvalue()}
+    parts = {"debian-binary": b"2.0\n", "control.tar.gz": b"odd", "data.tar.xz": archive}
     text = b"!<arch>\n"
     for name, content in parts.items():
         text += (
@@ -44,3 +40,14 @@ def packed(path: pathlib.Path, files: dict[str, bytes]) -> pathlib.Path:
         )
     path.write_bytes(text)
     return path
+
+
+@functools.lru_cache(maxsize=8)
+def _tar(compression: str, files: tuple[tuple[str, bytes], ...]) -> bytes:
+    stream = io.BytesIO()
+    with tarfile.open(fileobj=stream, mode=f"w:{compression}") as tar:
+        for name, content in files:
+            about = tarfile.TarInfo(name)
+            about.size = len(content)
+            tar.addfile(about, io.BytesIO(content))
+    return stream.getvalue()

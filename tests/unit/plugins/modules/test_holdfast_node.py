@@ -9,6 +9,7 @@ import json
 import os
 import pathlib
 import pwd
+import re
 import shutil
 import socket
 import stat
@@ -18,8 +19,10 @@ import sysconfig
 import typing as t
 
 import pytest
+from ansible.module_utils.basic import AnsibleModule
 
 from ansible_collections.holdfast.raft.plugins.module_utils._host import changes
+from ansible_collections.holdfast.raft.plugins.module_utils._host.checks import conflicts
 from ansible_collections.holdfast.raft.plugins.module_utils._host.configuration import config as files
 from ansible_collections.holdfast.raft.plugins.module_utils._host.node import host_setup
 from ansible_collections.holdfast.raft.plugins.module_utils._host.node import instance as host_instance
@@ -48,6 +51,21 @@ if verb in ("start", "again"):
 if verb == "stop" and os.path.exists(state): os.unlink(state)
 print('{"changed": true}')
 """
+PYTHON_PROBES: dict[str, tuple[int, str, str]] = {}
+
+
+def probing_python_once(run_command):
+    """Return a `run_command` that remembers what a script has found out about this interpreter."""
+
+    def run(module, command, **options):
+        if command[:-1] != [sys.executable, "-I", "-c"]:
+            return run_command(module, command, **options)
+        script = command[-1]
+        if script not in PYTHON_PROBES:
+            PYTHON_PROBES[script] = run_command(module, command, **options)
+        return PYTHON_PROBES[script]
+
+    return run
 
 
 class Host:
@@ -84,7 +102,11 @@ class Host:
             "instance": instance,
             **given,
         }
-        return run_module(holdfast_node.main, wish, check)
+        with pytest.MonkeyPatch.context() as patch:
+            patch.setattr(AnsibleModule, "run_command", probing_python_once(AnsibleModule.run_command))
+            if not re.search(r":\d", str(given)):  # No port is chosen, and the kernel is slow to list its sockets.
+                patch.setattr(conflicts, "listeners", list)
+            return run_module(holdfast_node.main, wish, check)
 
     def calls(self, instance: str = "a") -> list[str]:
         """Return the commands that supervise.py has received since the last call."""

@@ -2,14 +2,15 @@
 from __future__ import annotations
 
 import json
+import math
 import pathlib
 import socket
 import threading
-import time
 import typing as t
 
 import pytest
 
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster import session
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.session import Cluster
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot import present
 from ansible_collections.holdfast.raft.plugins.module_utils._features.status import info as raft_info_module
@@ -117,8 +118,9 @@ def test_sealed_servers_reduce_the_failure_tolerance(lab: Lab, forgetful: bool) 
     assert run(lab.params(cluster))["failure_tolerance"] == 0
 
 
-def test_a_hung_address_does_not_delay_the_others(lab: Lab) -> None:
+def test_a_hung_address_does_not_delay_the_others(lab: Lab, monkeypatch: pytest.MonkeyPatch) -> None:
     """The server accepts the connection but never responds."""
+    monkeypatch.setattr(session, "HEAD_START", 0.01)
     cluster = lab.cluster("n1", "n2")
     found: list[str] = []
     with socket.socket() as silent:
@@ -322,12 +324,13 @@ def test_of_two_clusters_the_one_that_knows_the_token_is_examined(lab: Lab) -> N
 
 
 def test_a_hanging_server_is_waited_for_only_once(lab: Lab) -> None:
-    """With the long timeout, a second request to it would outlast the test."""
     cluster = lab.cluster("n1", "n2", "n3")
     cluster.leader = ""
-    with socket.create_server(("127.0.0.1", 0)) as silent:
-        urls = [f"https://127.0.0.1:{silent.getsockname()[1]}", *(node.url for node in lab.nodes.values())]
-        result = run(lab.params(cluster, url=urls, timeout=3600, status_timeout=3))
+    hanging = lab.node("n0")
+    hanging.delay = math.inf
+    urls = [lab.nodes[node_id].url for node_id in sorted(lab.nodes)]
+    result = run(lab.params(cluster, url=urls, timeout=3600, status_timeout=30))
+    assert hanging.timeouts == [30]
     assert [finding["rule"] for finding in result["findings"]] == ["not_responding", "no_leader"]
 
 
@@ -341,13 +344,11 @@ def test_given_keys_are_verified_without_a_write(lab: Lab) -> None:
     assert {method for method, _path in cluster.authorized} == {"GET"}
 
 
-def test_a_cluster_that_is_slow_throughout_is_waited_for(lab: Lab, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_cluster_that_is_slow_throughout_is_waited_for(lab: Lab) -> None:
     cluster = lab.cluster("n1")
-    node = lab.nodes["n1"]
-    node.is_direct = False
-    status = node.seal_status
-    monkeypatch.setattr(node, "seal_status", lambda: time.sleep(1.2) or status())
-    assert run(lab.params(cluster, status_timeout=1, timeout=60))["problems"] == []
+    lab.nodes["n1"].delay = 40
+    assert run(lab.params(cluster, status_timeout=30, timeout=60))["problems"] == []
+    assert lab.nodes["n1"].timeouts == [30]
 
 
 def respond(monkeypatch, node, responses):

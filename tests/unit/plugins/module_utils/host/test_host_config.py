@@ -3,6 +3,8 @@
 
 from __future__ import annotations
 
+import dataclasses
+import importlib
 import json
 import os
 import pathlib
@@ -11,6 +13,7 @@ import shutil
 import subprocess
 import sys
 import typing as t
+from unittest import mock
 
 import pytest
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
@@ -25,10 +28,6 @@ from ansible_collections.holdfast.raft.plugins.modules.holdfast_node import SPEC
 
 KEY = "-----BEGIN PRIVATE KEY-----\nTUlJ\n-----END PRIVATE KEY-----\n"
 PEM = "-----BEGIN CERTIFICATE-----\nTUlJ\n-----END CERTIFICATE-----\n"
-LOAD = """import dataclasses, json, pathlib, sys
-from holdfast.config.load import load_config
-config = load_config(pathlib.Path(sys.argv[1]))
-"""
 
 
 def options(**given: t.Any) -> dict[str, t.Any]:
@@ -52,11 +51,12 @@ def written(directory: pathlib.Path, **given: t.Any) -> pathlib.Path:
 
 def read(path: pathlib.Path, expression: str, **environment: str) -> t.Any:
     """Load a configuration with the server's parser, and evaluate `expression` on it."""
-    command = [sys.executable, "-c", f"{LOAD}print(json.dumps({expression}))", str(path)]
-    surroundings = {**os.environ, "PYTHONPATH": str(ROOT / "node" / "src"), **environment}
-    done = subprocess.run(command, env=surroundings, capture_output=True, text=True, check=False)
-    assert done.returncode == 0, done.stderr
-    return json.loads(done.stdout)
+    with mock.patch.object(sys, "path", [str(ROOT / "node" / "src"), *sys.path]), mock.patch.dict(
+        os.environ, environment
+    ):
+        config = importlib.import_module("holdfast.config.load").load_config(path)
+    value = eval(expression, {"config": config, "dataclasses": dataclasses})  # pylint: disable=eval-used
+    return json.loads(json.dumps(value))
 
 
 JOINS = "[config.storage.retry_join_as_non_voter, [dataclasses.asdict(s) for s in config.storage.retry_join]]"

@@ -198,7 +198,7 @@ def test_partial_chains_work_before_python_3_10(monkeypatch: pytest.MonkeyPatch)
     """These versions lack the flag's constant, and Enterprise Linux 9 ships one of them."""
     named = api_tls.PARTIAL_CHAIN
     monkeypatch.delattr(ssl, "VERIFY_X509_PARTIAL_CHAIN")
-    spec = importlib.util.spec_from_file_location("older_tls", api_tls.__file__)
+    spec = importlib.util.spec_from_file_location(api_tls.__name__, api_tls.__file__)
     older = importlib.util.module_from_spec(spec)
     spec.loader.exec_module(older)
     assert named == older.PARTIAL_CHAIN
