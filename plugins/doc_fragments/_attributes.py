@@ -8,32 +8,9 @@ from __future__ import annotations
 
 
 class ModuleDocFragment:
-    """Documentation of check mode, diff mode and idempotence."""
+    """Documentation of check mode, diff mode and idempotence. A module lists only what it does not fully support."""
 
     DOCUMENTATION = r"""
-options: {}
-attributes:
-  check_mode:
-    description: Can run in check_mode and return changed status prediction without modifying the target.
-  diff_mode:
-    description: Will return details on what has changed (or possibly needs changing in check_mode), when in diff mode.
-  idempotent:
-    description:
-      - When run twice in a row outside check mode, with the same arguments, the second invocation indicates no change.
-      - This assumes that the system controlled or queried by the module has not changed in a relevant way.
-"""
-
-    ACTIONGROUP_RAFT = r"""
-options: {}
-attributes:
-  action_group:
-    description: Use C(group/holdfast.raft.raft) in C(module_defaults) to set defaults for this module.
-    support: full
-    membership:
-      - holdfast.raft.raft
-"""
-
-    FULL = r"""
 options: {}
 attributes:
   check_mode:

@@ -11,6 +11,12 @@ class ModuleDocFragment:
     """Documentation of the options that `connection()` and `authentication()` in _cluster/module_base.py define."""
 
     DOCUMENTATION = r"""
+attributes:
+  action_group:
+    description: Use C(group/holdfast.raft.raft) in C(module_defaults) to set defaults for this module.
+    support: full
+    membership:
+      - holdfast.raft.raft
 requirements:
   - requests
 notes:
@@ -94,32 +100,6 @@ options:
         are ignored.
     type: bool
     default: false
-"""
-
-    ONE = r"""
-options:
-  url:
-    description:
-      - The API address of the server, such as C(https://10.0.0.1:8200).
-      - Default is E(BAO_ADDR) or E(VAULT_ADDR).
-    type: str
-    required: true
-"""
-
-    MANY = r"""
-options:
-  url:
-    description:
-      - API addresses of members of one cluster, such as C(https://10.0.0.1:8200). One reachable member is enough to
-        find the leader.
-      - Defaults to E(BAO_ADDR) or E(VAULT_ADDR), split at commas.
-    type: list
-    elements: str
-    required: true
-"""
-
-    TOKEN = r"""
-options:
   token:
     description:
       - The token that authenticates the requests.
@@ -146,4 +126,26 @@ options:
       - In M(holdfast.raft.acl_policy) it defaults to E(BAO_NAMESPACE) or E(VAULT_NAMESPACE). The other modules ignore
         these variables.
     type: str
+"""
+
+    ONE = r"""
+options:
+  url:
+    description:
+      - The API address of the server, such as C(https://10.0.0.1:8200).
+      - Default is E(BAO_ADDR) or E(VAULT_ADDR).
+    type: str
+    required: true
+"""
+
+    MANY = r"""
+options:
+  url:
+    description:
+      - API addresses of members of one cluster, such as C(https://10.0.0.1:8200). One reachable member is enough to
+        find the leader.
+      - Defaults to E(BAO_ADDR) or E(VAULT_ADDR), split at commas.
+    type: list
+    elements: str
+    required: true
 """

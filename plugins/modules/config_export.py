@@ -20,11 +20,9 @@ author:
 requirements:
   - PyYAML
 extends_documentation_fragment:
-  - holdfast.raft._attributes.full
-  - holdfast.raft._attributes.actiongroup_raft
+  - holdfast.raft._attributes
   - holdfast.raft._connection
   - holdfast.raft._connection.many
-  - holdfast.raft._connection.token
 options:
   path:
     description: The file to write, with mode 0600. An existing file is replaced only if it is an export that nobody has

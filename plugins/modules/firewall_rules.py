@@ -17,7 +17,7 @@ description:
 author:
   - The holdfast developers (@holdfast)
 extends_documentation_fragment:
-  - holdfast.raft._attributes.full
+  - holdfast.raft._attributes
 options:
   cluster_name:
     description: The cluster's name.

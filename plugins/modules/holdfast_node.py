@@ -26,7 +26,7 @@ description:
 author:
   - The holdfast developers (@holdfast)
 extends_documentation_fragment:
-  - holdfast.raft._attributes.full
+  - holdfast.raft._attributes
 options:
   state:
     description:

@@ -16,7 +16,7 @@ description:
 author:
   - The holdfast developers (@holdfast)
 extends_documentation_fragment:
-  - holdfast.raft._attributes.full
+  - holdfast.raft._attributes
 requirements:
   - cryptography >= 3.4
 options:

@@ -18,14 +18,10 @@ author:
   - The holdfast developers (@holdfast)
 extends_documentation_fragment:
   - holdfast.raft._attributes
-  - holdfast.raft._attributes.actiongroup_raft
   - holdfast.raft._connection
   - holdfast.raft._connection.many
-  - holdfast.raft._connection.token
   - holdfast.raft._shares
 attributes:
-  check_mode:
-    support: full
   diff_mode:
     support: none
   idempotent:

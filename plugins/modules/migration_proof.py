@@ -36,10 +36,8 @@ author:
   - The holdfast developers (@holdfast)
 extends_documentation_fragment:
   - holdfast.raft._attributes
-  - holdfast.raft._attributes.actiongroup_raft
   - holdfast.raft._connection
   - holdfast.raft._connection.many
-  - holdfast.raft._connection.token
 attributes:
   check_mode:
     support: full

@@ -20,12 +20,8 @@ author:
 extends_documentation_fragment:
   - holdfast.raft._attributes
 attributes:
-  check_mode:
-    support: full
   diff_mode:
     support: none
-  idempotent:
-    support: full
 options:
   step:
     description: The step. They must run in the order of these choices.

@@ -26,7 +26,7 @@ deprecated:
 author:
   - The holdfast developers (@holdfast)
 extends_documentation_fragment:
-  - holdfast.raft._attributes.full
+  - holdfast.raft._attributes
 requirements:
   - cryptography >= 3.4
 options:

@@ -20,7 +20,7 @@ description:
 author:
   - The holdfast developers (@holdfast)
 extends_documentation_fragment:
-  - holdfast.raft._attributes.full
+  - holdfast.raft._attributes
   - holdfast.raft._location
 options:
   state:

@@ -33,8 +33,6 @@ attributes:
     details: It inspects the host, and restores nothing.
   diff_mode:
     support: none
-  idempotent:
-    support: full
 options:
   cluster_name:
     description: The name of the cluster, with which the names of its snapshots begin.

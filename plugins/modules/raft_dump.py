@@ -30,18 +30,14 @@ requirements:
   - cryptography (to try unseal keys)
 extends_documentation_fragment:
   - holdfast.raft._attributes
-  - holdfast.raft._attributes.actiongroup_raft
   - holdfast.raft._connection
   - holdfast.raft._connection.many
-  - holdfast.raft._connection.token
   - holdfast.raft._shares
 attributes:
   check_mode:
     support: partial
     details: Saving and restoring always report a change. The file, the unseal keys, the token and the database
       connection are checked.
-  diff_mode:
-    support: full
   idempotent:
     support: partial
     details: A restore runs every time. Saving leaves an existing file unchanged if it has the same entries.

@@ -24,10 +24,8 @@ author:
   - The holdfast developers (@holdfast)
 extends_documentation_fragment:
   - holdfast.raft._attributes.info_module
-  - holdfast.raft._attributes.actiongroup_raft
   - holdfast.raft._connection
   - holdfast.raft._connection.many
-  - holdfast.raft._connection.token
 options:
   url:
     description: The API addresses to query, in parallel. An unreachable address is reported and does not fail the task.

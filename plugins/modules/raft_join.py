@@ -24,20 +24,14 @@ author:
   - The holdfast developers (@holdfast)
 extends_documentation_fragment:
   - holdfast.raft._attributes
-  - holdfast.raft._attributes.actiongroup_raft
   - holdfast.raft._connection
   - holdfast.raft._connection.one
-  - holdfast.raft._connection.token
   - holdfast.raft._shares
   - holdfast.raft._wait
 attributes:
   check_mode:
     support: full
     details: Check mode cannot predict whether the cluster will accept the server.
-  diff_mode:
-    support: full
-  idempotent:
-    support: full
 options:
   url:
     description:

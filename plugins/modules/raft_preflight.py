@@ -23,10 +23,8 @@ author:
   - The holdfast developers (@holdfast)
 extends_documentation_fragment:
   - holdfast.raft._attributes.info_module
-  - holdfast.raft._attributes.actiongroup_raft
   - holdfast.raft._connection
   - holdfast.raft._connection.many
-  - holdfast.raft._connection.token
   - holdfast.raft._shares
 options:
   url:

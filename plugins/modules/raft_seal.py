@@ -21,11 +21,9 @@ description:
 author:
   - The holdfast developers (@holdfast)
 extends_documentation_fragment:
-  - holdfast.raft._attributes.full
-  - holdfast.raft._attributes.actiongroup_raft
+  - holdfast.raft._attributes
   - holdfast.raft._connection
   - holdfast.raft._connection.many
-  - holdfast.raft._connection.token
 options:
   url:
     description:

@@ -42,9 +42,7 @@ requirements:
   - cryptography (to try unseal keys)
 extends_documentation_fragment:
   - holdfast.raft._attributes
-  - holdfast.raft._attributes.actiongroup_raft
   - holdfast.raft._connection
-  - holdfast.raft._connection.token
   - holdfast.raft._shares
 attributes:
   check_mode:
@@ -53,8 +51,6 @@ attributes:
       - Saving and restoring always report a change, because the states are not compared. The file, the leader, the
         token and the unseal keys are checked. Without unseal keys, only a real restore can detect that the snapshot is
         from another cluster.
-  diff_mode:
-    support: full
   idempotent:
     support: partial
     details: A restore runs every time. Saving leaves an existing file unchanged if it has the same state.

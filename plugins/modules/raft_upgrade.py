@@ -28,11 +28,9 @@ options:
     default: []
     version_added: 0.4.0
 extends_documentation_fragment:
-  - holdfast.raft._attributes.full
-  - holdfast.raft._attributes.actiongroup_raft
+  - holdfast.raft._attributes
   - holdfast.raft._connection
   - holdfast.raft._connection.many
-  - holdfast.raft._connection.token
 seealso:
   - module: holdfast.raft.holdfast_node
 """

@@ -19,12 +19,8 @@ author:
 extends_documentation_fragment:
   - holdfast.raft._attributes
 attributes:
-  check_mode:
-    support: full
   diff_mode:
     support: none
-  idempotent:
-    support: full
 options:
   location:
     description: Where the server is on the task's host, as for M(holdfast.raft.raft_drill).

@@ -25,12 +25,8 @@ author:
 extends_documentation_fragment:
   - holdfast.raft._attributes
 attributes:
-  check_mode:
-    support: full
   diff_mode:
     support: none
-  idempotent:
-    support: full
 options:
   cluster_name:
     description: The name of the cluster that stored the snapshots.

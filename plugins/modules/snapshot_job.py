@@ -22,7 +22,7 @@ description:
 author:
   - The holdfast developers (@holdfast)
 extends_documentation_fragment:
-  - holdfast.raft._attributes.full
+  - holdfast.raft._attributes
 options:
   cluster_name:
     description: The name of the cluster. It is part of the names of the snapshots and of the systemd units.
