@@ -71,7 +71,7 @@ import typing as t
 from ansible.module_utils.basic import AnsibleModule
 
 from ..module_utils._base import durable
-from ..module_utils._base.errors import RaftError, Refused
+from ..module_utils._base.errors import RaftError, Refused, os_error_as
 from ..module_utils._base.text import shortened
 from ..module_utils._cluster import module_base
 from ..module_utils._features.export_config import document
@@ -88,10 +88,8 @@ def _earlier_export(path: str) -> str:
     """
     if not os.path.isdir(os.path.dirname(path)):
         raise RaftError(f"the directory of {path} does not exist; create it, or name another file")
-    try:
+    with os_error_as(RaftError, f"{path} cannot be read"):
         text = pathlib.Path(path).read_text(encoding="utf-8", errors="replace") if os.path.exists(path) else ""
-    except OSError as exc:
-        raise RaftError(f"{path} cannot be read: {exc.strerror}") from None
     if text and not document.is_unedited(text):
         raise Refused(
             f"{path} is no export, or has been edited since, so it is not replaced. Name another file, and compare the "
@@ -107,10 +105,8 @@ def run(module: AnsibleModule) -> dict[str, t.Any]:
         export = Reading(reader).take()
     text = document.render(export)
     if text != before and not module.check_mode:
-        try:
+        with os_error_as(RaftError, f"{path} cannot be written"):
             durable.write(path, text.encode())
-        except OSError as exc:
-            raise RaftError(f"{path} cannot be written: {exc.strerror}") from None
     by_reason = collections.defaultdict(list)
     for name, reason in export.left_out.items():
         by_reason[reason].append(name)

@@ -13,7 +13,7 @@ import tempfile
 import typing as t
 
 from . import progress
-from .errors import KeyStoreError
+from .errors import KeyStoreError, os_error_as
 
 # A directory cannot be synced without read permission, or on some network file systems.
 CANNOT_SYNC = (errno.EACCES, errno.EINVAL, errno.ENOTSUP)
@@ -32,10 +32,8 @@ def write(path: str, content: bytes, mode: int = 0o600, owner: tuple[int, int] |
 
 def write_credential(path: str, content: bytes, mode: int) -> None:
     """Replace a file of keys or certificates. Raises KeyStoreError."""
-    try:
+    with os_error_as(KeyStoreError, f"{path} cannot be written"):
         write(path, content, mode)
-    except OSError as exc:
-        raise KeyStoreError(f"{path} cannot be written: {exc.strerror}") from exc
     progress.record(f"wrote {path}")
 
 

@@ -10,6 +10,7 @@ converts these exceptions to `fail_json`.
 
 from __future__ import annotations
 
+import contextlib
 import typing as t
 
 TOKEN_USED = "the request used the token"  # begins the note that names the source of a denied token
@@ -106,6 +107,15 @@ class KeyStoreError(RaftError):
 
 class ArchiveError(RaftError):
     """A file is not a complete and intact snapshot."""
+
+
+@contextlib.contextmanager
+def os_error_as(error_class: t.Callable[[str], Exception], failure: str) -> t.Iterator[None]:
+    """Raise `error_class` instead of an OSError, with the text `failure` and the system's reason."""
+    try:
+        yield
+    except OSError as exc:
+        raise error_class(f"{failure}: {exc.strerror}") from exc
 
 
 def api_error(url: str, status: int, messages: t.Iterable[object], fallback: str = "no reason given") -> ApiError:

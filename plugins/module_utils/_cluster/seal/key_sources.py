@@ -12,7 +12,7 @@ import subprocess
 import typing as t
 
 from ..._base import secret_files
-from ..._base.errors import KeyStoreError
+from ..._base.errors import KeyStoreError, os_error_as
 from .key_parser import seal_key_in
 
 COMMAND_TIMEOUT = 60  # seconds
@@ -20,10 +20,8 @@ COMMAND_TIMEOUT = 60  # seconds
 
 def from_file(path: str) -> bytes:
     """Return the content of a key file or token file. Raises KeyStoreError if it cannot be read."""
-    try:
+    with os_error_as(KeyStoreError, f"{path} cannot be read"):
         return secret_files.read(path)
-    except OSError as exc:
-        raise KeyStoreError(f"{path} cannot be read: {exc.strerror}") from exc
 
 
 def saved_key_files(directories: t.Iterable[str], ending: str = "keys.json") -> list[str]:

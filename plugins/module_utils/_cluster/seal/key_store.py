@@ -22,7 +22,7 @@ import time
 import typing as t
 
 from ..._base import durable, ephemeral, secret_files
-from ..._base.errors import KeyStoreError
+from ..._base.errors import KeyStoreError, os_error_as
 from ..._base.waiter import Waiter
 from .key_parser import describe_missing, parsed, shares_in
 from .key_sources import call, from_command
@@ -92,12 +92,10 @@ class FileKeyStore:
         if not self._exclusive or set(self.servers()) == set(servers):
             return
         content = "".join(f"{url}\n" for url in servers).encode()
-        try:
+        with os_error_as(KeyStoreError, f"{self.path}.lock cannot be written"):
             os.pwrite(self._lock, content, 0)
             os.ftruncate(self._lock, len(content))
             os.fsync(self._lock)
-        except OSError as exc:
-            raise KeyStoreError(f"{self.path}.lock cannot be written: {exc.strerror}") from exc
 
     def read(self) -> bytes | None:
         """Return the stored `sys/init` response, with the unseal keys and the root token, or None.
@@ -111,13 +109,9 @@ class FileKeyStore:
         if not parsed(pending_response):
             return None
         if self._exclusive:
-            try:
+            with os_error_as(KeyStoreError, f"{self.pending} holds the unseal keys and could not be renamed"):
                 os.replace(self.pending, self.path)
                 _sync_directory(self.path)
-            except OSError as exc:
-                raise KeyStoreError(
-                    f"{self.pending} holds the unseal keys and could not be renamed: {exc.strerror}"
-                ) from exc
         return pending_response
 
     def interrupted(self) -> bool:

@@ -17,7 +17,7 @@ import textwrap
 import typing as t
 
 from ..._base import ephemeral
-from ..._base.errors import KeyStoreError
+from ..._base.errors import KeyStoreError, os_error_as
 
 KEY = "PUBLIC KEY BLOCK"
 MESSAGE = "MESSAGE"
@@ -29,11 +29,8 @@ def public_key(path: str) -> str:
 
     Raises KeyStoreError.
     """
-    try:
-        with open(path, "rb") as stream:
-            content = stream.read()
-    except OSError as exc:
-        raise KeyStoreError(f"the public key {path} cannot be read: {exc.strerror}") from exc
+    with os_error_as(KeyStoreError, f"the public key {path} cannot be read"), open(path, "rb") as stream:
+        content = stream.read()
     binary = _unarmoured(content, KEY) if b"-----BEGIN PGP" in content else content
     if binary and not binary[0] & 0x80:  # every PGP packet starts with the high bit set
         try:

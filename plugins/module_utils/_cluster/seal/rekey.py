@@ -16,7 +16,7 @@ import time
 import typing as t
 
 from ..._base import secret_files
-from ..._base.errors import ApiError, Forbidden, KeyStoreError, RaftError, Refused
+from ..._base.errors import ApiError, Forbidden, KeyStoreError, RaftError, Refused, os_error_as
 from ..._http.client import Client
 from .key_format import check_replaceable, replace_shares
 from .key_parser import share_bytes, shares_in
@@ -73,10 +73,8 @@ class KeyLocation:
 def _rewrite(path: str, content: bytes) -> None:
     """Replace a file, following symbolic links. It keeps its owner, and also its mode unless other users had access."""
     target = os.path.realpath(path)
-    try:
+    with os_error_as(KeyStoreError, f"{path} cannot be written"):
         old_status = os.stat(target)
-    except OSError as exc:
-        raise KeyStoreError(f"{path} cannot be written: {exc.strerror}") from exc
     secret_files.write(target, content)
     with contextlib.suppress(OSError):  # On failure, the file stays private.
         os.chown(target, old_status.st_uid, old_status.st_gid)

@@ -20,7 +20,7 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ..._base.errors import RaftError, Refused
+from ..._base.errors import RaftError, Refused, os_error_as
 from ..._base.products import Product
 from ..._base.text import shortened
 from ..._http.client import Client
@@ -91,7 +91,7 @@ class Converter:
         command += [source, dest] if dest else ["--dry-run", source]
         # An earlier converter ignores the variable, but would reject the option.
         environment = {**os.environ, "HOLDFAST_TO_VERSION": target_version}
-        try:
+        with os_error_as(RaftError, f"the converter {self.program} cannot be started"):
             process = subprocess.run(
                 command,
                 env=environment,
@@ -101,8 +101,6 @@ class Converter:
                 errors="replace",
                 check=False,
             )
-        except OSError as exc:
-            raise RaftError(f"the converter {self.program} cannot be started: {exc.strerror}") from exc
         try:
             report: Report = json.loads(process.stdout)
         except ValueError:

@@ -11,7 +11,7 @@ import os
 import typing as t
 
 from ..._base import durable
-from ..._base.errors import ArchiveError, KeyStoreError, RaftError
+from ..._base.errors import ArchiveError, KeyStoreError, RaftError, os_error_as
 from ..._http.client import Client
 from ..seal.health import seal_errors
 from ..session import RAFT, Cluster, try_node
@@ -25,21 +25,17 @@ def temporary_file_for(path: str) -> t.Iterator[t.IO[bytes]]:
 
     It is deleted afterwards unless `publish` has renamed it.
     """
+    directory = os.path.dirname(os.path.abspath(path))
     with contextlib.ExitStack() as stack:
-        try:
+        with os_error_as(KeyStoreError, f"no file can be created in {directory}"):
             stream = stack.enter_context(durable.temporary_file_for(path, ".snapshot-"))
-        except OSError as exc:
-            directory = os.path.dirname(os.path.abspath(path))
-            raise KeyStoreError(f"no file can be created in {directory}: {exc.strerror}") from exc
         yield stream
 
 
 def publish(partial: str, path: str) -> None:
     """Rename a complete file to `path` durably."""
-    try:
+    with os_error_as(ArchiveError, f"{path} could not be written"):
         durable.publish(partial, path)
-    except OSError as exc:
-        raise ArchiveError(f"{path} could not be written: {exc.strerror}") from exc
 
 
 def save(cluster: Cluster, path: str, force: bool = False) -> tuple[bool, archive.Archive]:
@@ -52,14 +48,12 @@ def save(cluster: Cluster, path: str, force: bool = False) -> tuple[bool, archiv
     new_contents = SnapshotContents(path)
     old = described(path, old_contents)
     with temporary_file_for(path) as partial:
-        try:
+        with os_error_as(ArchiveError, f"{path} could not be written"):
             leader = cluster.leader()
             with _naming_a_failing_seal(leader):
                 with partial:
                     leader.download(f"{RAFT}/snapshot", partial.write)
                 new = archive.check(partial.name, new_contents.glance)
-        except OSError as exc:
-            raise ArchiveError(f"{path} could not be written: {exc.strerror}") from exc
         if old is not None and old.state_sha256 == new.state_sha256:
             return False, old
         if not force:

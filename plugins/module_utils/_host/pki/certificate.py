@@ -19,7 +19,7 @@ import typing as t
 
 from ..._base import secret_files
 from ..._base.durable import write_credential
-from ..._base.errors import KeyStoreError, RaftError
+from ..._base.errors import KeyStoreError, RaftError, os_error_as
 from . import x509 as pki_x509
 from .x509 import issued_by, not_after, not_before
 
@@ -485,12 +485,8 @@ def _exposed(key: str) -> bool:
 
 
 def _restrict_mode(key: str) -> None:
-    try:
+    with os_error_as(KeyStoreError, f"others may read or change the key {key}, and its mode cannot be changed"):
         os.chmod(key, 0o600)
-    except OSError as exc:
-        raise KeyStoreError(
-            f"others may read or change the key {key}, and its mode cannot be changed: {exc.strerror}"
-        ) from exc
 
 
 def _content(path: str) -> bytes | None:

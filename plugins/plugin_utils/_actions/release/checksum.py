@@ -13,7 +13,7 @@ import re
 
 from ansible.module_utils import urls
 
-from ....module_utils._base.errors import RaftError
+from ....module_utils._base.errors import RaftError, os_error_as
 from .retry import retrying
 
 FORMS = (
@@ -48,12 +48,9 @@ def verify(path: str, checksum: str) -> None:
     if expected.startswith(SCHEMES):
         expected = _digits(algorithm, _listed(expected, os.path.basename(path)))
     digest = hashlib.new(algorithm)
-    try:
-        with open(path, "rb") as stream:
-            while piece := stream.read(1 << 20):
-                digest.update(piece)
-    except OSError as exc:
-        raise _error(f"{path} cannot be read: {exc.strerror}") from None
+    with os_error_as(_error, f"{path} cannot be read"), open(path, "rb") as stream:
+        while piece := stream.read(1 << 20):
+            digest.update(piece)
     if digest.hexdigest() != expected:
         raise _error(
             f"the {algorithm} checksum of {path} is {digest.hexdigest()}, not {expected}. Download the file again"

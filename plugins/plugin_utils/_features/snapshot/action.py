@@ -11,7 +11,7 @@ import pathlib
 import re
 import typing as t
 
-from ....module_utils._base.errors import RaftError
+from ....module_utils._base.errors import RaftError, os_error_as
 from ....module_utils._cluster.backup.schedule import Schedule
 from ..._actions.controller import Values
 from ..._actions.host_programs import pack
@@ -58,8 +58,6 @@ def apply_job(
 
 def _certificates(path: str | None) -> str:
     """Return the certificates in a PEM file on the controller, without anything else that the file holds."""
-    try:
+    with os_error_as(RaftError, f"the cluster's CA {path} cannot be read"):
         text = pathlib.Path(path).expanduser().read_text(encoding="utf-8", errors="replace") if path else ""
-    except OSError as exc:
-        raise RaftError(f"the cluster's CA {path} cannot be read: {exc.strerror}") from exc
     return "".join(f"{certificate}\n" for certificate in CERTIFICATE.findall(text))
