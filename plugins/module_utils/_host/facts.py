@@ -80,10 +80,10 @@ def network_id() -> str:
     return hashlib.sha256(f"{boot_id}{namespace}".encode()).hexdigest()[:12]
 
 
-def text_of(path: str) -> str:
-    """Return a file's content with its line endings unchanged, or "" if it cannot be read."""
+def text_of(path: str | os.PathLike[str], newline: str | None = "") -> str:
+    """Return a file's content, or "" if it cannot be read. Only `newline=None` normalises its line endings."""
     try:
-        with open(path, encoding="utf-8", errors="replace", newline="") as stream:
+        with open(path, encoding="utf-8", errors="replace", newline=newline) as stream:
             return stream.read()
     except OSError:
         return ""

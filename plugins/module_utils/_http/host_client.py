@@ -17,6 +17,7 @@ import typing as t
 from urllib.parse import urlsplit
 
 from .._base.errors import Unreachable, api_error
+from .._base.reading import json_or_none
 from .bulk.connection import HttpConnection, Response
 from .tls import verifying_context
 
@@ -151,8 +152,5 @@ def _attempt(request_url: str, step: t.Callable[[], T]) -> T:
 
 
 def _decoded(content: bytes) -> Body:
-    try:
-        body = json.loads(content)
-    except ValueError:
-        return {}
+    body = json_or_none(content)
     return body if isinstance(body, dict) else {}

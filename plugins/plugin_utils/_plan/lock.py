@@ -27,6 +27,7 @@ from ansible.utils.display import Display
 
 from ...module_utils._base.ephemeral import in_execution_environment
 from ...module_utils._base.waiter import Waiter
+from ...module_utils._host.facts import text_of
 
 POLL_INTERVAL_S = 0.5
 LOCK_TIMEOUT_S = 3600.0  # Longer than the longest build or restore.
@@ -138,12 +139,8 @@ def _is_held_by_ancestor(name: str) -> bool:
 
 def _parent_of(pid: int) -> int:
     """Return the ID of a process's parent, or 0 if it cannot be read."""
-    try:
-        with open(f"/proc/{pid}/stat", "rb") as stream:
-            fields_after_name = stream.read().rpartition(b")")[2].split()
-    except OSError:
-        return 0
-    return int(fields_after_name[1])
+    fields_after_name = text_of(f"/proc/{pid}/stat").rpartition(")")[2].split()
+    return int(fields_after_name[1]) if fields_after_name else 0
 
 
 def _try_locks(cluster: str) -> str:

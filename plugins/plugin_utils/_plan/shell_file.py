@@ -16,6 +16,7 @@ import shlex
 import typing as t
 
 from ...module_utils._base.errors import RaftError
+from ...module_utils._host.facts import text_of
 
 HOME = '"$_holdfast_home"'
 FALLBACK_HOME = re.compile(r"^_holdfast_home=.*$", re.MULTILINE)
@@ -74,10 +75,7 @@ def render(home: str, api: t.Mapping[str, t.Any], program: str) -> str:
 
 def is_current(path: str, text: str) -> bool:
     """Return whether the file has this text, apart from the directory in which it was first written."""
-    try:
-        stored = pathlib.Path(path).read_text(encoding="utf-8", errors="replace")
-    except OSError:
-        return False
+    stored = text_of(path, newline=None)
     return FALLBACK_HOME.sub("", stored) == FALLBACK_HOME.sub("", text)
 
 

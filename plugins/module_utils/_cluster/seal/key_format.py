@@ -14,6 +14,7 @@ import re
 import typing as t
 
 from ..._base.errors import KeyStoreError
+from ..._base.reading import json_or_none
 from .key_parser import ESCAPES, RECOVERY_KEY_FIELDS, UNSEAL_KEY_FIELDS, json_span, share_bytes, shares_in, skipped_line
 
 BYTE_ORDER_MARKS = ((codecs.BOM_UTF16_LE, "utf-16-le"), (codecs.BOM_UTF16_BE, "utf-16-be"))
@@ -31,10 +32,7 @@ def replace_shares(content: bytes, shares: t.Sequence[bytes], threshold: int) ->
     whole = content.decode(codec, "surrogateescape")
     text = whole.lstrip("\ufeff")
     span = json_span(text) or slice(0, len(text))
-    try:
-        document = json.loads(text[span])
-    except ValueError:
-        document = None
+    document = json_or_none(text[span])
     if isinstance(document, (dict, list)):
         dumped = _dumped_like(text[span], _in_json(document, shares, threshold))
         new_text = text[: span.start] + dumped + text[span.stop :]

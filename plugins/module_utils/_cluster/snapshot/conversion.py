@@ -22,6 +22,7 @@ from ansible.module_utils.basic import AnsibleModule
 
 from ..._base.errors import RaftError, Refused, os_error_as
 from ..._base.products import Product
+from ..._base.reading import json_or_none
 from ..._base.text import shortened
 from ..._http.client import Client
 from .. import module_base
@@ -101,10 +102,7 @@ class Converter:
                 errors="replace",
                 check=False,
             )
-        try:
-            report: Report = json.loads(process.stdout)
-        except ValueError:
-            report = {}
+        report: Report | None = json_or_none(process.stdout)
         if report and (not process.returncode or report.get("refusals")):
             return report
         error_lines = process.stderr.strip().splitlines()

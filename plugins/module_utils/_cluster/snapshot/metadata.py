@@ -19,6 +19,7 @@ import typing as t
 from ..._base import protobuf
 from ..._base.errors import ArchiveError, Refused
 from ..._base.products import HOLDFAST, OPENBAO, VAULT, Product
+from ..._base.reading import json_or_none
 from ..seal.blob import KEY_ID, KEY_INFO, decrypt_aes_gcm, decrypt_blob
 from ..seal.key_parser import share_bytes
 from ..seal.shamir import combine
@@ -307,10 +308,7 @@ class SnapshotContents:
         return ArchiveError(f"{self.path} is not a snapshot of a secret store: state.bin cannot be read")
 
     def _config(self) -> dict[str, t.Any]:
-        try:
-            config = json.loads(self._values[SEAL_CONFIG])
-        except ValueError:
-            config = None
+        config = json_or_none(self._values[SEAL_CONFIG])
         if not isinstance(config, dict):
             raise ArchiveError(f"{self.path} contains a core/seal-config that cannot be read")
         return config

@@ -17,9 +17,10 @@ import typing as t
 
 from ..._base.errors import ApiError, RaftError, Refused
 from ..._base.products import HOLDFAST, VAULT
+from ..._base.reading import file_digest
 from ..._base.text import shortened
 from ..._cluster import plugin_catalog
-from ..._host.configuration.plugins import PluginSetup, checksum
+from ..._host.configuration.plugins import PluginSetup
 from ..._host.configuration.settings import Settings
 from ..._http.host_client import Api
 from . import empty_server
@@ -78,7 +79,7 @@ def seal_errors(settings: Settings) -> t.Iterator[str]:
             path = plugins.path(plugin)
             if path not in plugins.executables():
                 yield f"the seal {seal}, because its plugin {path} is not an executable file"
-            elif plugin.settings.get("sha256sum", "").lower() not in ("", checksum(path)):
+            elif plugin.settings.get("sha256sum", "").lower() not in ("", file_digest(path)):
                 yield f"the seal {seal}, because its plugin {path} does not have the declared sha256sum"
 
 
@@ -115,7 +116,7 @@ def plugin_error(api: Api, mount: Mount, plugins: PluginSetup, old_plugins: Plug
     was_declared = any(mount.version in (version, "latest") for version in old_versions)
     if mount.sha256 and not (was_declared and old_plugins.auto_register is not False):
         # The registration is in the cluster's data, which the empty server lacks.
-        if mount.sha256 in map(checksum, plugins.executables()):
+        if mount.sha256 in map(file_digest, plugins.executables()):
             return ""
         return "is registered as a plugin, but no executable in this host's plugin_directory has its checksum"
     if mount.kind == "database":

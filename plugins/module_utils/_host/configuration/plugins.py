@@ -7,7 +7,6 @@
 from __future__ import annotations
 
 import dataclasses
-import hashlib
 import os
 import typing as t
 
@@ -98,15 +97,6 @@ class PluginSetup:
                 settings.pop("env", None)
             configuration.setdefault("plugin", []).append({plugin.kind: {plugin.name: settings}})
         return configuration
-
-
-def checksum(path: str) -> str:
-    """Return the SHA-256 of a plugin's file."""
-    digest = hashlib.sha256()
-    with open(path, "rb") as stream:
-        while piece := stream.read(1 << 20):
-            digest.update(piece)
-    return digest.hexdigest()
 
 
 def _declarations(labels: t.Sequence[str], body: t.Sequence[hcl.Item]) -> t.Iterator[Declaration]:

@@ -12,8 +12,9 @@ import os
 import shlex
 import typing as t
 
+from ..._base.reading import file_digest
 from ..._base.results import Obstacle
-from ..configuration.plugins import PluginSetup, checksum
+from ..configuration.plugins import PluginSetup
 from ..facts import text_of
 from . import permissions
 from .launch import Launch, obstacle
@@ -38,7 +39,7 @@ def check_plugins(launch: Launch) -> t.Iterator[Obstacle]:
         elif not launch.identity.may(path, MODE):
             cause = f"the account {launch.identity.user} may not run its plugin {path}"
             yield obstacle("host", cause, "Make it executable", f"chmod a+rx {shlex.quote(path)}")
-        elif declared and declared != checksum(path):
+        elif declared and declared != file_digest(path):
             yield obstacle("host", f"its plugin {path} does not have the declared sha256sum", f"Restore {path}")
 
 
@@ -55,4 +56,4 @@ def usable_checksums(launch: Launch) -> list[str]:
     if not directory:
         return []
     executables = PluginSetup(launch.absolute(directory)).executables()
-    return [checksum(path) for path in executables if launch.identity.may(path, MODE)]
+    return [file_digest(path) for path in executables if launch.identity.may(path, MODE)]

@@ -23,6 +23,7 @@ from ..._base.errors import Refused
 from ..._http.proxy.connect import connect
 from ..._http.proxy.url import Proxy
 from ..._http.tls import verifying_context
+from ..facts import text_of
 from . import certificate as pki_certificate
 from . import x509 as pki_x509
 from .x509 import issued_by
@@ -82,7 +83,7 @@ def check(ca: ControllerCa, hosts: t.Sequence[HostCertificates], proxy: Proxy | 
     """
     pki_x509.require_library()
     unknown_urls = [evidence.url for evidence in hosts if not evidence.ca and not evidence.certificate]
-    served = dict(zip(unknown_urls, _classify_served_certificates(unknown_urls, _read(ca.cert), proxy)))
+    served = dict(zip(unknown_urls, _classify_served_certificates(unknown_urls, text_of(ca.cert, newline=None), proxy)))
     built_hosts = []
     for evidence in hosts:
         serves_tls = served.get(evidence.url, NONE) != NONE
@@ -112,11 +113,11 @@ def check_newest(ca_cert: str, hosts: t.Sequence[HostCertificates], remade: t.Co
     otherwise keep the keys that this controller has.
     """
     pki_x509.require_library()
-    trusted = _readable_certificates(_read(ca_cert))
+    trusted = _readable_certificates(text_of(ca_cert, newline=None))
     older = []
     for evidence in hosts:
         host_chain = _readable_certificates(evidence.certificate)
-        controller_chain = _readable_certificates(_read(evidence.own)) if evidence.own else []
+        controller_chain = _readable_certificates(text_of(evidence.own, newline=None)) if evidence.own else []
         key_holder: object = None
         if controller_chain:
             key_holder = controller_chain[0]
@@ -166,7 +167,7 @@ def check_switched(ca_cert: str, servers: t.Sequence[t.Mapping[str, t.Any]]) -> 
     Only the first CA remains after a rotation, so any other server would become unreachable. Each of `servers` has
     `host` and `url`.
     """
-    trusted = pki_certificate.certificates_in(_read(ca_cert).encode())
+    trusted = pki_certificate.certificates_in(text_of(ca_cert, newline=None).encode())
     if len(trusted) < 2:
         return
     pem = pki_certificate.pem_of(trusted[:1]).decode()
@@ -209,14 +210,14 @@ def _missing(ca: ControllerCa) -> str:
     """Return a message if the controller lacks its CA's key or certificate, or ""."""
     if ca.key and pki_certificate.load_key(ca.key) is None:
         return f"there is no {ca.key}"
-    if not _readable_certificates(_read(ca.cert)):
+    if not _readable_certificates(text_of(ca.cert, newline=None)):
         return f"there is no certificate in {ca.cert}"
     return ""
 
 
 def _difference(ca: ControllerCa, evidence: HostCertificates) -> str:
     """Return an error message if the host's CA or certificate does not match the controller's CA, or ""."""
-    authorities = _readable_certificates(_read(ca.cert))
+    authorities = _readable_certificates(text_of(ca.cert, newline=None))
     trusted = {_fingerprint(authority): authority for authority in authorities}
     if ca.key:  # the run signs with the key, whatever the certificate file says
         key = pki_certificate.load_key(ca.key)
@@ -281,11 +282,3 @@ def _fingerprint(holder: t.Any) -> str:
 
 def _described(certificate: x509.Certificate) -> str:
     return f"{certificate.subject.rfc4514_string()} with the key {_fingerprint(certificate)[:16]}"
-
-
-def _read(path: str) -> str:
-    try:
-        with open(path, encoding="utf-8", errors="replace") as stream:
-            return stream.read()
-    except OSError:
-        return ""

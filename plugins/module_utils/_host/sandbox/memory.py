@@ -12,6 +12,7 @@ import re
 import typing as t
 
 from ..._base.errors import Refused
+from ..facts import text_of
 
 MIB = 1 << 20
 BASE = 384 * MIB  # For a server with little data.
@@ -58,7 +59,7 @@ def check(state: int, package: int, taken: int = 0) -> None:
 
 
 def _free_in_groups(root: pathlib.Path) -> t.Iterator[int]:
-    for line in _text(root / "proc/self/cgroup").splitlines():
+    for line in text_of(root / "proc/self/cgroup").splitlines():
         _number, controller, group = line.split(":", 2)
         if controller not in GROUP_FILES:
             continue
@@ -70,15 +71,8 @@ def _free_in_groups(root: pathlib.Path) -> t.Iterator[int]:
             cache = sum(counts.get(f"total_{name}", counts.get(name, 0)) for name in ("active_file", "inactive_file"))
             for limit in limits:
                 with contextlib.suppress(ValueError):  # The file is missing, or says `max`.
-                    yield int(_text(directory / limit)) - int(_text(directory / usage)) + cache
+                    yield int(text_of(directory / limit)) - int(text_of(directory / usage)) + cache
 
 
 def _numbers(path: pathlib.Path) -> dict[str, int]:
-    return {name: int(value) for name, value in re.findall(r"(?m)^(\w+):? +(\d+)", _text(path))}
-
-
-def _text(path: pathlib.Path) -> str:
-    try:
-        return path.read_text(encoding="utf-8", errors="replace")
-    except OSError:
-        return ""
+    return {name: int(value) for name, value in re.findall(r"(?m)^(\w+):? +(\d+)", text_of(path))}

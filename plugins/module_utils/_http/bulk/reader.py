@@ -20,6 +20,7 @@ import weakref
 
 from ..._base import kv
 from ..._base.errors import ApiError, RaftError, Unreachable, Untrusted, api_error
+from ..._base.reading import json_or_none
 from .connection import Connection, Response
 from .meter import Meter
 from .read_ahead import ReadAhead
@@ -235,10 +236,7 @@ class BulkReader(abc.ABC):
 
 def _error(url: str, response: Response) -> ApiError:
     """Return the error in a response. That of another program, such as a load balancer, always has a message."""
-    try:
-        body = json.loads(response.content)
-    except ValueError:
-        body = None
+    body = json_or_none(response.content)
     if isinstance(body, dict) and ("errors" in body or "data" in body):
         return api_error(url, response.status, body.get("errors") or ())
     return api_error(url, response.status, [FOREIGN_RESPONSE])

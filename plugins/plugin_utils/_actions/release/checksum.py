@@ -14,6 +14,7 @@ import re
 from ansible.module_utils import urls
 
 from ....module_utils._base.errors import RaftError, os_error_as
+from ....module_utils._base.reading import file_digest
 from .retry import retrying
 
 FORMS = (
@@ -47,14 +48,10 @@ def verify(path: str, checksum: str) -> None:
     algorithm, expected = parse(checksum)
     if expected.startswith(SCHEMES):
         expected = _digits(algorithm, _listed(expected, os.path.basename(path)))
-    digest = hashlib.new(algorithm)
-    with os_error_as(_error, f"{path} cannot be read"), open(path, "rb") as stream:
-        while piece := stream.read(1 << 20):
-            digest.update(piece)
-    if digest.hexdigest() != expected:
-        raise _error(
-            f"the {algorithm} checksum of {path} is {digest.hexdigest()}, not {expected}. Download the file again"
-        )
+    with os_error_as(_error, f"{path} cannot be read"):
+        actual = file_digest(path, algorithm)
+    if actual != expected:
+        raise _error(f"the {algorithm} checksum of {path} is {actual}, not {expected}. Download the file again")
 
 
 def _listed(url: str, name: str) -> str:

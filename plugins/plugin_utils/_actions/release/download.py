@@ -24,6 +24,7 @@ from ansible.utils.display import Display
 from ....module_utils._base import durable
 from ....module_utils._base.errors import RaftError, Refused
 from ....module_utils._base.lists import UNKNOWN_HOME
+from ....module_utils._base.reading import file_digest
 from ....module_utils._host.facts import text_of
 from . import checksum, signature
 from .publishers import PUBLISHERS, Publisher, Version
@@ -98,14 +99,14 @@ def fetch(source: Source, processor: str, cache: str) -> str:
         with open(directory / "verified", "a+", encoding="utf-8") as record:
             fcntl.flock(record, fcntl.LOCK_EX)  # The workers of all hosts come here at once.
             record.seek(0)
-            if not (directory / name).is_file() or record.read() != _digest(directory / name):
+            if not (directory / name).is_file() or record.read() != file_digest(directory / name):
                 with _sharing_failure(directory / "failure", earlier_failure):
                     expected = ""
                     if signed_version:
                         expected = _signed_checksum(url, name, signed_version, source, own_key, cache)
                     _download(url, directory / name, expected, source.checksum)
                 record.truncate(0)
-                record.write(_digest(directory / name))
+                record.write(file_digest(directory / name))
         return str(directory / name)
 
 
@@ -154,14 +155,6 @@ def _url(source: Source, version: Version | None, processor: str) -> str:
             "holdfast_release_mirror must be a URL, such as https://mirror.example/openbao or file:///srv/openbao"
         )
     return f"{base.rstrip('/')}/{version.directory}/{version.archive(processor)}"
-
-
-def _digest(path: pathlib.Path) -> str:
-    digest = hashlib.sha256()
-    with path.open("rb") as stream:
-        while piece := stream.read(MIB):
-            digest.update(piece)
-    return digest.hexdigest()
 
 
 def _signed_checksum(url: str, name: str, version: Version, source: Source, own_key: bytes | None, cache: str) -> str:
