@@ -63,7 +63,6 @@ summary:
   sample: ["config.yml: 12 entries", "left out: transit/keys/app: keys cannot be exported"]
 """
 
-import collections
 import os
 import pathlib
 import typing as t
@@ -72,7 +71,7 @@ from ansible.module_utils.basic import AnsibleModule
 
 from ..module_utils._base import durable
 from ..module_utils._base.errors import RaftError, Refused, os_error_as
-from ..module_utils._base.text import shortened
+from ..module_utils._base.text import grouped, shortened
 from ..module_utils._cluster import module_base
 from ..module_utils._features.export_config import document
 from ..module_utils._features.export_config.reading import Reading
@@ -107,11 +106,8 @@ def run(module: AnsibleModule) -> dict[str, t.Any]:
     if text != before and not module.check_mode:
         with os_error_as(RaftError, f"{path} cannot be written"):
             durable.write(path, text.encode())
-    by_reason = collections.defaultdict(list)
-    for name, reason in export.left_out.items():
-        by_reason[reason].append(name)
     summary = [f"{path}: {len(export.entries)} entries"]
-    for reason, names in by_reason.items():
+    for reason, names in grouped(export.left_out.items()).items():
         summary.append(f"left out: {shortened(names, MAX_LISTED_PATHS)}: {reason}")
     result = {
         "changed": text != before,

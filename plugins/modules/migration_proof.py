@@ -148,7 +148,7 @@ import typing as t
 from ansible.module_utils.basic import AnsibleModule
 
 from ..module_utils._base.errors import ApiError, RaftError, Refused
-from ..module_utils._base.text import shortened
+from ..module_utils._base.text import counted, shortened
 from ..module_utils._cluster import module_base
 from ..module_utils._features.migrate import record
 from ..module_utils._features.migrate.canaries import Canaries, derive
@@ -172,9 +172,10 @@ def conclude(differences: list[dict[str, str]], problem: str, advice: str, **res
     if not differences:
         return {**result, "differences": []}
     counts = collections.Counter(entry["kind"] for entry in differences)
-    kinds = ", ".join(f"{kind}: {count}" for kind, count in counts.items())
     names = shortened([" ".join(entry.values()) for entry in differences], MAX_IN_MESSAGE, separator="; ", last="; ")
-    raise RaftError(f"{problem} ({kinds}): {names}. {advice}", **result, differences=differences[:MAX_RETURNED])
+    raise RaftError(
+        f"{problem} ({counted(counts)}): {names}. {advice}", **result, differences=differences[:MAX_RETURNED]
+    )
 
 
 def revoke(reader: Reader, accessor: str) -> None:

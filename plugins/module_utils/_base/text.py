@@ -21,3 +21,16 @@ def shortened(items: t.Sequence[str], limit: int, separator: str = ", ", last: s
     if len(items) > limit:
         text += f"{last}and {len(items) - limit} more"
     return text
+
+
+def counted(counts: t.Mapping[str, int]) -> str:
+    """Return a list such as `policy: 2, secret: 5`."""
+    return ", ".join(f"{name}: {count}" for name, count in counts.items())
+
+
+def grouped(pairs: t.Iterable[tuple[str, str]]) -> dict[str, list[str]]:
+    """Return the names of (name, reason) pairs by their reason, so that a message states each reason once."""
+    names_by_reason: dict[str, list[str]] = {}
+    for name, reason in pairs:
+        names_by_reason.setdefault(reason, []).append(name)
+    return names_by_reason

@@ -20,7 +20,7 @@ from ansible.parsing.dataloader import DataLoader
 from ansible.parsing.splitter import parse_kv
 
 from .inventory.invocation import read_invocation
-from .inventory.values import absolute
+from .inventory.values import RunVariables, absolute
 from .inventory.variables import LOCATION_VARIABLES
 
 # The Makefile sets this variable when its targets work on the local cluster. Another Makefile has other targets.
@@ -48,6 +48,12 @@ def command(words: str, playbooks: str, sources: t.Sequence[str]) -> str:
         playbook_argument = shlex.quote(os.path.relpath(os.path.join(playbooks, f"{name}.yml")))
     sources = [min(source, os.path.relpath(source), key=len) for source in sources]
     return f"{program('ansible-playbook')}{options(sources)} {playbook_argument}{space}{extra_options}"
+
+
+def for_this_inventory(words: str, variables: RunVariables) -> str:
+    """Return the `command` for a playbook with the inventory of this run."""
+    sources = list(map(str, variables.value("ansible_inventory_sources") or ()))
+    return command(words, variables.text("playbook_dir"), sources)
 
 
 def program(name: str) -> str:

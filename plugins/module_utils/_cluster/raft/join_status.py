@@ -10,6 +10,7 @@ import dataclasses
 import typing as t
 
 from ..._base.errors import ApiError, Unreachable
+from ..._base.text import grouped
 from ..._http.client import Client
 from ..session import RAFT
 
@@ -42,12 +43,9 @@ class JoinStatus:
     def __str__(self) -> str:
         if not self.pending:
             return "no join is under way"
-        kinds: dict[str, list[str]] = {}
-        for address, kind in self.candidates:
-            kinds.setdefault(kind, []).append(address)
         noun = "attempt" if self.attempts == 1 else "attempts"
         parts = [f"{self.attempts} {noun} failed since {self.since or 'its start'}"]
-        for kind, addresses in kinds.items():
+        for kind, addresses in grouped(self.candidates).items():
             parts.append(f"{', '.join(addresses)}: {CLASSES.get(kind, kind)}")
         return "; ".join(parts)
 

@@ -17,6 +17,7 @@ import typing as t
 from ..._base import progress
 from ..._base.errors import ApiError, Forbidden, RaftError, Unreachable
 from ..._base.products import OPENBAO
+from ..._base.text import grouped
 from ..._base.waiter import Waiter
 from ..._http.client import Client
 from .. import capabilities
@@ -223,7 +224,4 @@ def wait_until_serving(cluster: Cluster, url: str, waiter: Waiter) -> None:
 
 def describe(obstacles: t.Mapping[str, str]) -> str:
     """Describe the reasons for several servers, and state each reason once."""
-    names_by_reason: dict[str, list[str]] = {}
-    for name, reason in obstacles.items():
-        names_by_reason.setdefault(reason, []).append(name)
-    return "; ".join(f"{', '.join(names)} ({reason})" for reason, names in names_by_reason.items())
+    return "; ".join(f"{', '.join(names)} ({reason})" for reason, names in grouped(obstacles.items()).items())

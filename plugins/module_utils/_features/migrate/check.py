@@ -11,20 +11,18 @@ import typing as t
 
 from ..._base import hcl, kv
 from ..._base.errors import Forbidden
-from ..._base.text import shortened
 from ..._cluster import capabilities, plugin_catalog
 from ..._cluster.audit import masked
 from ..._cluster.behaviour import rows
 from ..._cluster.behaviour.model import Server
 from . import findings, openbao_fields, tables, templates
-from .differences import Differences
+from .differences import Differences, listed
 from .inventory import POLICIES, Survey, mounts_of, policy_names
 from .reader import Reader
 from .record import Hasher, Item
 from .source import Json, Unreadable
 
 DEFAULT_TTL_S = 768 * 3600
-MAX_LISTED = 10
 NEEDS = {
     "auth/token/accessors/": ("list", "sudo"),
     "auth/token/create": ("update", "sudo"),
@@ -46,11 +44,6 @@ def unknown_to_openbao(policy: str) -> list[tuple[int, str]]:
                 if token.text in tables.OPENBAO_UNKNOWN_CAPABILITIES:
                     occurrences.append((item.span.start + token.start, token.text))
     return [(hcl.line_of(policy, offset), word) for offset, word in occurrences]
-
-
-def _listed(names: t.Sequence[str]) -> str:
-    """Return the first few names, and the number of the others."""
-    return shortened(sorted(names), MAX_LISTED)
 
 
 def token_refusal(reader: Reader) -> str:
@@ -212,7 +205,7 @@ class Check:
         if names := [name for name, text in texts.items() if templates.used_in(text)]:
             self._refusals.append(
                 f"holdfast {self._reader.version} ignores rules with identity templates, and the new cluster would "
-                f"apply them. Remove them from these policies until after the move: {_listed(names)}."
+                f"apply them. Remove them from these policies until after the move: {listed(names)}."
             )
 
     def _differences(

@@ -98,7 +98,7 @@ class Differences:
             for row, (characters, setting) in POLICY_TEMPLATES.items():
                 if policy.get(setting) or not self._differs(row, rows.TEMPLATE_ERRORS):
                     continue
-                owners = _listed(self._values.containing(template, characters))
+                owners = listed(self._values.containing(template, characters))
                 if not owners:
                     continue
                 if denies and row.is_inward(self._source, self._target):
@@ -113,7 +113,7 @@ class Differences:
             # For other rules, the finding that the field is dropped asks for consent.
             if denies and self._differs(rows.ALIAS_METADATA) and (logins := self._values.set_at_login(template)):
                 self.refusals.append(
-                    f"A deny rule of the policy {name} needs the alias_metadata of {_listed(logins)}, which "
+                    f"A deny rule of the policy {name} needs the alias_metadata of {listed(logins)}, which "
                     f"{self._target} ignores. Change the policy, or remove that setting."
                 )
 
@@ -213,5 +213,5 @@ class Differences:
             return False
 
 
-def _listed(names: t.Sequence[str]) -> str:
+def listed(names: t.Sequence[str]) -> str:
     return shortened(sorted(names), MAX_LISTED)

@@ -14,6 +14,7 @@ import typing as t
 from ....module_utils._base.errors import RaftError
 from ....module_utils._base.products import version_numbers
 from ....module_utils._base.results import Adoption, ClusterInfo, Difference
+from ....module_utils._base.text import grouped
 from ....module_utils._cluster import audit
 from ....module_utils._features.status.rules import diagnose
 from ..._plan import command_line
@@ -60,7 +61,7 @@ def adopt(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
         notes += [(host, note) for note in host_notes]
         if report["outdated"] and not is_finished:
             errors.append((host, "it was adopted with other settings. Restore the inventory, or undo the adoption"))
-    reasons = _grouped(errors)
+    reasons = _lines_by_message(errors)
     if direction == "adopt" and not is_finished:
         reasons += _cluster_errors(plan, run_module, info, has_begun)
     if reasons:
@@ -70,7 +71,7 @@ def adopt(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
     if build_plan["waiting"]:
         raise RaftError("An adoption restarts the servers, and holdfast_restart is false. Nothing was changed")
     build_plan["dead_mounts"] = restarts.dead_mounts(info)
-    warnings = [*build_plan["warnings"], *_grouped(notes)]
+    warnings = [*build_plan["warnings"], *_lines_by_message(notes)]
     if switching and sum(member["voter"] for member in info["members"]) < QUORUM_WITHOUT_PAUSE:
         warnings.append("The cluster has fewer than three voters, so it serves no requests during a restart")
     if direction == "undo":
@@ -115,12 +116,9 @@ def _describe(difference: Difference) -> str:
     return f"{difference['name']} would change from {difference['old']} to {difference['new']}"
 
 
-def _grouped(messages: t.Iterable[tuple[str, str]]) -> list[str]:
+def _lines_by_message(messages: t.Iterable[tuple[str, str]]) -> list[str]:
     """Return one line for each message, with all the hosts that it applies to."""
-    hosts_by_message: dict[str, list[str]] = {}
-    for host, message in messages:
-        hosts_by_message.setdefault(message, []).append(host)
-    return [f"{', '.join(hosts)}: {message}" for message, hosts in hosts_by_message.items()]
+    return [f"{', '.join(hosts)}: {message}" for message, hosts in grouped(messages).items()]
 
 
 def _cluster_errors(plan: Plan, run_module: RunModule, info: ClusterInfo, has_begun: bool) -> list[str]:
@@ -158,7 +156,7 @@ def _audit_errors(plan: Plan, enabled_devices: audit.Table) -> list[str]:
             elif device.directory and device.directory not in directories:
                 entry = audit.entry(path, listing, declare=False)
                 errors.append((host, f"holdfast_audit lacks the audit device {path}. Add {entry}"))
-    return _grouped(errors)
+    return _lines_by_message(errors)
 
 
 def _key_errors(plan: Plan, run_module: RunModule) -> list[str]:
@@ -210,9 +208,8 @@ def report_adoption(plan: Plan, _run_module: RunModule, earlier: PlanResult) -> 
     if plan.check_mode:
         has_differences = any(plan.registered(host).inspection["adoption"]["differences"] for host in plan.wanted)
         verdict = "only the accepted settings change" if has_differences else "no setting changes"
-        sources = list(map(str, plan.variables.value("ansible_inventory_sources") or ()))
         words = f"adopt -e holdfast_confirm={plan.name}"
-        command = command_line.command(words, plan.variables.text("playbook_dir"), sources)
+        command = command_line.for_this_inventory(words, plan.variables)
         return {"summary": [f"would adopt {hosts}: {verdict}", "next:", command]}
     return {
         "summary": [

@@ -22,6 +22,7 @@ from ....module_utils._base.duration import unix_time
 from ....module_utils._base.errors import RaftError
 from ....module_utils._base.products import HOLDFAST
 from ....module_utils._base.results import NodeStatus
+from ....module_utils._base.text import counted
 from ....module_utils._base.waiter import Waiter
 from ....module_utils._cluster.seal.unseal import SHAMIR
 from ....module_utils._cluster.snapshot import conversion
@@ -383,7 +384,6 @@ class Migration:
     def _next_steps(self) -> list[str]:
         old = self._old
         new = self._new
-        sources = list(map(str, new.variables.value("ansible_inventory_sources") or ()))
         back = f"migrate -e holdfast_migrate_from={old.group} -e holdfast_confirm={old.name} -e holdfast_back=true"
         report: conversion.Report = {**self._record.report, "moves": None}  # The proof has printed the final counts.
         return [
@@ -393,8 +393,7 @@ class Migration:
             "write a few themselves",
             f"point the clients to {', '.join(new.api()['url'])}, with the CA "
             f"{new.paths.certificates.trusted or 'of the system'}",
-            "to go back, without the writes since now: "
-            f"{command_line.command(back, new.variables.text('playbook_dir'), sources)}",
+            f"to go back, without the writes since now: {command_line.for_this_inventory(back, new.variables)}",
         ]
 
     def plays(self) -> PlanResult:
@@ -456,16 +455,12 @@ class Migration:
 
 def describe_proof(proof: ModuleResult) -> list[str]:
     """Return the lines that say what migration_proof has found equal, and what it has not compared."""
-    lines = [f"equal in both clusters ({_describe_counts(proof['counts'])})"]
+    lines = [f"equal in both clusters ({counted(proof['counts'])})"]
     if proof["not_compared"]:
-        lines.append(f"not compared ({_describe_counts(proof['not_compared'])})")
+        lines.append(f"not compared ({counted(proof['not_compared'])})")
     if proof["settings_only"]:
         lines.append(f"not compared, so test them yourself: the contents of {', '.join(proof['settings_only'])}")
     return lines
-
-
-def _describe_counts(counts: t.Mapping[str, int]) -> str:
-    return ", ".join(f"{name}: {count}" for name, count in counts.items())
 
 
 def _refuse(error: str) -> None:

@@ -14,6 +14,7 @@ import time
 import typing as t
 
 from ....module_utils._base.errors import Refused
+from ....module_utils._base.text import counted
 from ....module_utils._cluster.snapshot.conversion import Report
 from ....module_utils._features.migrate import findings, record, tables
 from ....module_utils._features.migrate.comparison import Comparison, Expected
@@ -79,8 +80,7 @@ class Trial:
         name = tables.NAMES[self._target]
         for path, reason in sorted(broken.items()):
             differences.append(Finding("path", path, findings.UNUSABLE, f"In {name}, it {reason}."))
-        counts = ", ".join(f"{kind}: {count}" for kind, count in comparison.counts.items())
-        return differences, f"equal in a copy that {name} has opened in a sandbox ({counts})"
+        return differences, f"equal in a copy that {name} has opened in a sandbox ({counted(comparison.counts)})"
 
     def _compare_declarations(self, expected: Expected, obstacle: str) -> tuple[list[Finding], str]:
         note = f"note: no copy was compared, because {obstacle.rstrip('.')}."

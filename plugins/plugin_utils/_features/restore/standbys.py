@@ -152,5 +152,4 @@ def _rolling_restart_command(plan: Plan, hosts: t.Sequence[str]) -> str:
         words += " -e holdfast_service=openbao"
     if plan.leave_sealed:
         words += " -e holdfast_leave_sealed=true"
-    sources = list(map(str, plan.variables.value("ansible_inventory_sources") or ()))
-    return command_line.command(words, plan.variables.text("playbook_dir"), sources)
+    return command_line.for_this_inventory(words, plan.variables)

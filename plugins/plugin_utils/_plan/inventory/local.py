@@ -16,6 +16,7 @@ from ansible.errors import AnsibleFilterError
 from jinja2 import Undefined
 
 from ....module_utils._base.address import endpoint, url
+from ....module_utils._http.proxy.stream import authority
 from .templates import role_defaults
 from .values import Variables, absolute
 
@@ -55,9 +56,9 @@ def local_defaults(host: str, values: Variables) -> dict[str, t.Any]:
         "holdfast_home": directory,
         **{f"holdfast_node_{name}": f"{directory}/{subdirectory}" for name, subdirectory in SUBDIRECTORIES.items()},
         "holdfast_node_instance": host,
-        "holdfast_node_api_addr": f"https://{_authority(address, port)}",
-        "holdfast_node_listen_address": _authority(address, port),
-        "holdfast_node_cluster_listen_address": _authority(*cluster_endpoint),
+        "holdfast_node_api_addr": f"https://{authority(address, port)}",
+        "holdfast_node_listen_address": authority(address, port),
+        "holdfast_node_cluster_listen_address": authority(*cluster_endpoint),
         "holdfast_node_python": sys.executable,
         "holdfast_node_service_manager": "process",
         "holdfast_node_become": False,
@@ -137,7 +138,3 @@ def _is_set(value: t.Any) -> bool:
     One that cannot be templated counts as set, so that its own error is reported.
     """
     return isinstance(value, Undefined) or value not in ("", None)
-
-
-def _authority(address: str, port: int) -> str:
-    return f"[{address}]:{port}" if ":" in address else f"{address}:{port}"
