@@ -10,11 +10,10 @@ import os
 import typing as t
 
 from ansible.errors import AnsibleError
-from ansible.plugins.action import ActionBase
 
 from ..module_utils._base.errors import RaftError
 from ..modules.cluster_plan import SPEC
-from ..plugin_utils._actions.controller import Templated, Values, run_module, use_controller, with_api_defaults
+from ..plugin_utils._actions.controller import Action, Templated, Values, run_module, use_controller, with_api_defaults
 from ..plugin_utils._actions.proxy.action import uses_proxy
 from ..plugin_utils._ansible.forked import preload
 from ..plugin_utils._plan import installed
@@ -33,44 +32,36 @@ from ..plugin_utils._playbooks.runner import is_first_step, returns_plan, run_st
 preload("raft_gate", "raft_info", "raft_join", "raft_unseal")
 
 
-class ActionModule(ActionBase):  # type: ignore[misc]
+class ActionModule(Action):
     """Runs one planning step on the controller."""
 
     spec: t.ClassVar[Values] = SPEC
 
-    @uses_proxy
-    def run(self, tmp: str | None = None, task_vars: Values | None = None) -> Values:
-        result: Values = super().run(tmp, task_vars)
-        values = task_vars or {}
+    run = uses_proxy(Action.run)
+
+    def _run(self, task_vars: Values) -> Values:
         _result, options = self.validate_argument_spec(argument_spec=self.spec)
-        templated = Templated(without_role_defaults(values), self._templar.template)
-        variables = WithLocalDefaults(values["inventory_hostname"], templated)
+        templated = Templated(without_role_defaults(task_vars), self._templar.template)
+        variables = WithLocalDefaults(task_vars["inventory_hostname"], templated)
         earlier = t.cast(PlanResult, variables.get("holdfast_plan") or {})
         if not options.get("playbook") and not earlier:
-            return {
-                **result,
-                "failed": True,
-                "msg": "there is no plan of this cluster: run the playbook from its beginning",
-            }
-        try:
-            playbook = find_playbook(options.get("playbook") or earlier["playbook"])
-        except RaftError as exc:
-            return {**result, "failed": True, "msg": str(exc)}
+            raise RaftError("there is no plan of this cluster: run the playbook from its beginning")
+        playbook = find_playbook(options.get("playbook") or earlier["playbook"])
         # A rebuild replaces some variables, even those of the command line.
-        replaced = variables["_hf_replaced"] if "_hf_replaced" in values else {}
+        replaced = variables["_hf_replaced"] if "_hf_replaced" in task_vars else {}
         plan = Plan(
             playbook=playbook,
             variables=RunVariables(variables).overridden(**replaced),
-            groups=values["groups"],
-            hostvars=HostsWithLocalDefaults(values["hostvars"]),
-            play_hosts=values["ansible_play_hosts"],
-            initial_hosts=values["ansible_play_hosts_all"],
+            groups=task_vars["groups"],
+            hostvars=HostsWithLocalDefaults(task_vars["hostvars"]),
+            play_hosts=task_vars["ansible_play_hosts"],
+            initial_hosts=task_vars["ansible_play_hosts_all"],
             environment=os.environ,
             check_mode=bool(self._task.check_mode),
             result=options.get("result", {}),
         )
         import_variables = self._task.get_play().get_vars()
-        self._variables = TaskVariables(values, import_variables, self._loader, self._templar, self._display.warning)
+        self._variables = TaskVariables(task_vars, import_variables, self._loader, self._templar, self._display.warning)
         self._generated = GeneratedFiles()
         try:
             if is_first_step(plan.playbook, options["step"], earlier):
@@ -79,17 +70,13 @@ class ActionModule(ActionBase):  # type: ignore[misc]
                     take_lock(plan)
                 if warning := installed.warning(plan, self._generated.paths()):
                     self._display.warning(warning, formatted=True)  # Older versions would wrap the command in it.
-            controller_values = use_controller(self, values)
+            controller_values = use_controller(self, task_vars)
             step_result = self._run_step(plan, options["step"], earlier, controller_values)
-            return {**result, "changed": False, **with_released_keys(step_result)}
+            return {"changed": False, **with_released_keys(step_result)}
         except (AnsibleError, RaftError) as exc:
-            return {**result, "failed": True, "msg": with_needed_policies(str(exc), plan.playbook)}
+            raise RaftError(with_needed_policies(str(exc), plan.playbook)) from None
         except OSError as exc:
-            return {
-                **result,
-                "failed": True,
-                "msg": f"{exc.filename} cannot be used: {exc.strerror}. Remove the cause, and run again",
-            }
+            raise RaftError(f"{exc.filename} cannot be used: {exc.strerror}. Remove the cause, and run again") from None
         finally:
             installed.discard_generated(self._generated.by_password_lookup())
 

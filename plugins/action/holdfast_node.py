@@ -8,11 +8,9 @@ from __future__ import annotations
 
 import copy
 
-from ansible.plugins.action import ActionBase
-
 from ..module_utils._base.errors import RaftError
 from ..modules.holdfast_node import SPEC
-from ..plugin_utils._actions.controller import Values, is_controller, run_module, use_controller
+from ..plugin_utils._actions.controller import Action, Values, is_controller, run_module, use_controller
 from ..plugin_utils._actions.packages import check_offered, install_package, package_offered
 from ..plugin_utils._actions.proxy.action import serving_routes
 from ..plugin_utils._actions.release import installations
@@ -23,20 +21,12 @@ from ..plugin_utils._features.servers.role.node import NodeTask
 MODULE = "holdfast.raft.holdfast_node"
 
 
-class ActionModule(ActionBase):  # type: ignore[misc]
+class ActionModule(Action):
     """The host of a NodeTask."""
 
-    def run(self, tmp: str | None = None, task_vars: Values | None = None) -> Values:
-        result: Values = super().run(tmp, task_vars)
-        task_vars = task_vars or {}
+    def _run(self, task_vars: Values) -> Values:
         if is_controller(self, task_vars):
             fork_modules(self)
-        try:
-            return {**result, **self._run(task_vars)}
-        except RaftError as exc:
-            return {**result, "failed": True, "msg": str(exc)}
-
-    def _run(self, task_vars: Values) -> Values:
         _result, options = self.validate_argument_spec(argument_spec=SPEC)
         self._task_vars = task_vars
         task = NodeTask(

@@ -26,10 +26,10 @@ class ActionModule(PlanAction):
 
     spec: t.ClassVar[Values] = SPEC
 
-    def run(self, tmp: str | None = None, task_vars: Values | None = None) -> Values:
+    def _run(self, task_vars: Values) -> Values:
         # The steps move this action to the controller. Its copy keeps the connection to the task's host.
-        self._open_copy = functools.partial(_open_copy, copy.copy(self), task_vars or {})
-        return super().run(tmp, task_vars)
+        self._open_copy = functools.partial(_open_copy, copy.copy(self), task_vars)
+        return super()._run(task_vars)
 
     def _run_step(self, plan: Plan, name: str, earlier: PlanResult, values: Values) -> Values:
         def run(module: str, tolerate: bool = False, **options: t.Any) -> Values:

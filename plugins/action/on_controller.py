@@ -6,11 +6,9 @@
 
 from __future__ import annotations
 
-from ansible.plugins.action import ActionBase
-
 from ..module_utils._base.errors import KeyStoreError
 from ..modules.on_controller import SPEC
-from ..plugin_utils._actions.controller import Values, use_controller
+from ..plugin_utils._actions.controller import Action, Values, use_controller
 from ..plugin_utils._actions.key_files import KEY_OPERATIONS
 from ..plugin_utils._actions.proxy.action import uses_proxy
 from ..plugin_utils._ansible import internals
@@ -20,23 +18,23 @@ from ..plugin_utils._ansible.vault_files import serve_cipher
 MODULES = {"command": "ansible.builtin.command", "file": "ansible.builtin.file", "pki": "holdfast.raft.holdfast_pki"}
 
 
-class ActionModule(ActionBase):  # type: ignore[misc]
+class ActionModule(Action):
     """Runs the module that the task's only option names."""
 
-    @uses_proxy
-    def run(self, tmp: str | None = None, task_vars: Values | None = None) -> Values:
-        result: Values = super().run(tmp, task_vars)
+    run = uses_proxy(Action.run)
+
+    def _run(self, task_vars: Values) -> Values:
         self.validate_argument_spec(argument_spec=SPEC, mutually_exclusive=[list(SPEC)], required_one_of=[list(SPEC)])
         ((name, arguments),) = self._task.args.items()
-        variables = use_controller(self, task_vars or {})
+        variables = use_controller(self, task_vars)
         if name in MODULES:
             with serve_cipher(self):
-                return {**result, **self._execute_module(MODULES[name], dict(arguments), task_vars=variables)}
+                return dict(self._execute_module(MODULES[name], dict(arguments), task_vars=variables))
         if name in KEY_OPERATIONS:
             try:
-                return {**result, "changed": KEY_OPERATIONS[name](self._task.check_mode, **arguments)}
+                return {"changed": KEY_OPERATIONS[name](self._task.check_mode, **arguments)}
             except (OSError, KeyStoreError) as exc:
-                return {**result, "failed": True, "msg": f"{exc}. Remove the cause, and run again"}
+                return {"failed": True, "msg": f"{exc}. Remove the cause, and run again"}
         copy = internals.other_action(self, "ansible.builtin.copy", arguments)
         fork_modules(copy)
-        return {**result, **copy.run(task_vars=variables)}
+        return dict(copy.run(task_vars=variables))

@@ -8,27 +8,23 @@ from __future__ import annotations
 
 import functools
 
-from ansible.plugins.action import ActionBase
-
 from ..modules.raft_drill import SPEC
-from ..plugin_utils._actions.controller import Templated, Values
+from ..plugin_utils._actions.controller import Action, Templated, Values
 from ..plugin_utils._features.drill.action import run_drill
 from ..plugin_utils._features.drill.sandbox_host import SandboxHost
 from ..plugin_utils._plan.inventory.values import RunVariables
 
 
-class ActionModule(ActionBase):  # type: ignore[misc]
+class ActionModule(Action):
     """Runs a drill on the task's host. Every failure comes with a report."""
 
-    def run(self, tmp: str | None = None, task_vars: Values | None = None) -> Values:
-        result: Values = super().run(tmp, task_vars)
-        values = task_vars or {}
+    def _run(self, task_vars: Values) -> Values:
         sources = [["path", "schedule"]]
         _result, options = self.validate_argument_spec(
             argument_spec=SPEC, required_one_of=sources, mutually_exclusive=sources
         )
         host_options = {name: options[name] for name in ("location", "python", "package")}
-        connect = functools.partial(SandboxHost, self, values, **host_options)
-        variables = RunVariables(Templated(values, self._templar.template))
-        name = values["inventory_hostname"]
-        return {**result, **run_drill(options, name, connect, variables, self._loader, self._task.check_mode)}
+        connect = functools.partial(SandboxHost, self, task_vars, **host_options)
+        variables = RunVariables(Templated(task_vars, self._templar.template))
+        name = task_vars["inventory_hostname"]
+        return run_drill(options, name, connect, variables, self._loader, self._task.check_mode)

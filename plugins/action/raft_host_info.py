@@ -7,23 +7,21 @@
 from __future__ import annotations
 
 from ansible.errors import AnsibleError
-from ansible.plugins.action import ActionBase
 
-from ..plugin_utils._actions.controller import Values, is_controller
+from ..plugin_utils._actions.controller import Action, Values, is_controller
 from ..plugin_utils._actions.host_python import explain_old_python
 from ..plugin_utils._ansible.forked import fork_modules
 from ..plugin_utils._features.status.host_info import without_failure
 
 
-class ActionModule(ActionBase):  # type: ignore[misc]
+class ActionModule(Action):
     """Runs the module, and turns a failed login, `become` or module run into the return value `error`."""
 
-    def run(self, tmp: str | None = None, task_vars: Values | None = None) -> Values:
-        result: Values = super().run(tmp, task_vars)
-        if is_controller(self, task_vars or {}):
+    def _run(self, task_vars: Values) -> Values:
+        if is_controller(self, task_vars):
             fork_modules(self)
         try:
             inspection = explain_old_python(self._execute_module("holdfast.raft.raft_host_info", task_vars=task_vars))
         except AnsibleError as exc:
             inspection = {"failed": True, "msg": str(exc)}
-        return {**result, **without_failure(inspection)}
+        return without_failure(inspection)

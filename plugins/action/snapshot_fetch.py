@@ -10,35 +10,26 @@ import functools
 import json
 import time
 
-from ansible.plugins.action import ActionBase
-
-from ..module_utils._base.errors import RaftError
 from ..module_utils._cluster.backup.schedule import Schedule
 from ..modules.snapshot_fetch import SPEC
-from ..plugin_utils._actions.controller import Values
+from ..plugin_utils._actions.controller import Action, Values
 from ..plugin_utils._actions.host_python import explain_old_python
 from ..plugin_utils._actions.packages import install_package
 from ..plugin_utils._ansible import internals
 from ..plugin_utils._features.restore.snapshot_fetch import fetch_snapshot
 
 
-class ActionModule(ActionBase):  # type: ignore[misc]
+class ActionModule(Action):
     """Transfers the file as the login user. With `become`, Ansible's own fetch would read all of it into memory."""
 
-    def run(self, tmp: str | None = None, task_vars: Values | None = None) -> Values:
-        result: Values = super().run(tmp, task_vars)
+    def _run(self, task_vars: Values) -> Values:
         _result, options = self.validate_argument_spec(argument_spec=SPEC)
-        try:
-            return {**result, **self._run(options, task_vars or {})}
-        except RaftError as exc:
-            return {**result, "failed": True, "msg": str(exc)}
-        finally:
-            internals.remove_temporary_directory(self, force=True)
-
-    def _run(self, options: Values, task_vars: Values) -> Values:
         download = functools.partial(self._download, options, task_vars)
         install = functools.partial(install_package, self, task_vars)
-        return fetch_snapshot(download, install, self._connection.fetch_file, self._task.check_mode)
+        try:
+            return fetch_snapshot(download, install, self._connection.fetch_file, self._task.check_mode)
+        finally:
+            internals.remove_temporary_directory(self, force=True)
 
     def _download(self, options: Values, task_vars: Values) -> Values:
         controller_inputs = {

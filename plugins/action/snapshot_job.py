@@ -11,11 +11,8 @@ import json
 import pathlib
 import typing as t
 
-from ansible.plugins.action import ActionBase
-
-from ..module_utils._base.errors import RaftError
 from ..modules.snapshot_job import SPEC
-from ..plugin_utils._actions.controller import Values, run_module, use_controller, with_api_defaults
+from ..plugin_utils._actions.controller import Action, Values, run_module, use_controller, with_api_defaults
 from ..plugin_utils._actions.host_python import explain_old_python
 from ..plugin_utils._actions.packages import install_package
 from ..plugin_utils._actions.proxy.action import uses_proxy
@@ -25,18 +22,12 @@ from ..plugin_utils._features.snapshot.action import apply_job
 POLICY = pathlib.Path(__file__).resolve().parents[2] / "playbooks" / "files" / "policies" / "snapshot.hcl"
 
 
-class ActionModule(ActionBase):  # type: ignore[misc]
+class ActionModule(Action):
     """Runs the module on the host, again after each thing that it says it needs."""
 
     _connection: t.Any
 
-    @uses_proxy
-    def run(self, tmp: str | None = None, task_vars: Values | None = None) -> Values:
-        result: Values = super().run(tmp, task_vars)
-        try:
-            return {**result, **self._run(task_vars or {})}
-        except RaftError as exc:
-            return {**result, "failed": True, "msg": str(exc)}
+    run = uses_proxy(Action.run)
 
     def _run(self, task_vars: Values) -> Values:
         _result, options = self.validate_argument_spec(

@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import abc
 import os
 import sys
 import typing as t
@@ -58,6 +59,21 @@ class Templated(t.Mapping[str, t.Any]):
 
     def __len__(self) -> int:
         return len(self._values)
+
+
+class Action(ActionBase):  # type: ignore[misc]
+    """An action plugin whose task fails with the message of any RaftError."""
+
+    def run(self, tmp: str | None = None, task_vars: Values | None = None) -> Values:
+        result: Values = super().run(tmp, task_vars)
+        try:
+            return {**result, **self._run(task_vars or {})}
+        except RaftError as exc:
+            return {**result, "failed": True, "msg": str(exc)}
+
+    @abc.abstractmethod
+    def _run(self, task_vars: Values) -> Values:
+        """Do the task's work, and return its result."""
 
 
 def with_api_defaults(module: str, arguments: t.Mapping[str, t.Any], api: t.Mapping[str, t.Any]) -> Values:

@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import dataclasses
 import typing as t
 
 from ....module_utils._base.errors import Forbidden
@@ -25,38 +26,32 @@ from .snapshot_search import Snapshot
 MAX_FAILED_NAMES = 10
 
 
+@dataclasses.dataclass
 class RecoveryTask:
     """One run.
 
     `search` takes the items and a time limit. `display` is Ansible's.
     """
 
-    def __init__(
-        self,
-        variables: RunVariables,
-        check_mode: bool,
-        search: t.Callable[[list[str], int], dict[str, Snapshot]],
-        display: t.Any,
-    ) -> None:
-        self._variables = variables
-        self._check_mode = check_mode
-        self._search = search
-        self._display = display
-        self._has_written = False
+    variables: RunVariables
+    check_mode: bool
+    search: t.Callable[[list[str], int], dict[str, Snapshot]]
+    display: t.Any
+    _has_written: bool = False
 
     def recover(self, live: LiveCluster) -> Values:
         """Recover holdfast_items, and return the task's result."""
-        variables = self._variables
+        variables = self.variables
         wanted = Wanted.parse(variables.value("holdfast_items"), variables.text("holdfast_items_to"))
         overwrite = variables.flag("holdfast_items_overwrite")
         journal = Journal(variables.value("holdfast_plan")["home"], wanted)
         read_table(live.leader)  # A wrong token fails here, before the long search.
         before = parse_time(variables.text("holdfast_items_before"))
         if journal.before and not before:
-            self._display.display(
+            self.display.display(
                 f"Snapshots after that of an interrupted run are not searched. To start again, delete {journal.path}"
             )
-        chosen = self._search(list(wanted.targets), before or journal.before)
+        chosen = self.search(list(wanted.targets), before or journal.before)
         recovery = Recovery(live, wanted, overwrite)
         recovery.compare({item: snapshot.items[item] for item, snapshot in chosen.items()}, journal.unfinished)
         lines = ["This continues an interrupted run"] if journal.before else []
@@ -65,10 +60,10 @@ class RecoveryTask:
         try:
             recovery.check_permissions()
         except Forbidden as exc:
-            if not self._check_mode:
+            if not self.check_mode:
                 raise
-            self._display.warning(f"a run without --check would fail: {exc}")
-        if not self._check_mode:
+            self.display.warning(f"a run without --check would fail: {exc}")
+        if not self.check_mode:
             self._write(recovery, journal, max(snapshot.made for snapshot in chosen.values()) + 1)
         objects = []
         for item, snapshot in chosen.items():
@@ -91,7 +86,7 @@ class RecoveryTask:
             try:
                 journal.begin(before, [entry.name for entry in due if entry.state in (MISSING, DELETED)])
             except OSError as exc:
-                self._display.warning(
+                self.display.warning(
                     f"holdfast_home cannot be written ({exc.strerror}). If this run is interrupted, repeat it with the "
                     "same snapshot"
                 )
