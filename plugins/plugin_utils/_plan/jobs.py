@@ -13,7 +13,7 @@ import typing as t
 from ...module_utils._base import durable, ephemeral
 from ...module_utils._base.errors import RaftError
 from ...module_utils._base.results import NodeStatus
-from .modules import ANONYMOUS, RunModule, raft_info
+from .modules import ANONYMOUS, RunModule, cluster_id_of, raft_info
 from .plan import Plan
 from .playbook import Home
 from .result import PlanResult
@@ -90,7 +90,7 @@ def mark_home(plan: Plan, run_module: RunModule) -> None:
         return
     if os.access(plan.paths.home, os.W_OK):
         urls = plan.api()["url"]
-        mark = Mark(plan.name, _cluster_id(_nodes(urls, run_module)), urls)
+        mark = Mark(plan.name, cluster_id_of(_nodes(urls, run_module)), urls)
         durable.write(plan.paths.mark, json.dumps(mark._asdict()).encode(), 0o600)
 
 
@@ -161,10 +161,6 @@ def _nodes(urls: list[str], run_module: RunModule) -> list[NodeStatus]:
     return list(raft_info(run_module, url=urls, probe=False, timeout=5, **ANONYMOUS)["nodes"])
 
 
-def _cluster_id(nodes: list[NodeStatus]) -> str:
-    return next((node["cluster_id"] for node in nodes if node["cluster_id"]), "")
-
-
 def _is_initialized(nodes: list[NodeStatus]) -> bool:
     return any(node["initialized"] for node in nodes)
 
@@ -178,8 +174,8 @@ def _is_another_cluster(mark: Mark, plan: Plan, run_module: RunModule) -> bool:
         return False
     inventory_nodes = _nodes(plan.api()["url"], run_module)
     marked_nodes = _nodes(mark.servers, run_module)
-    inventory_id = _cluster_id(inventory_nodes)
-    marked_id = mark.cluster_id or _cluster_id(marked_nodes)
+    inventory_id = cluster_id_of(inventory_nodes)
+    marked_id = mark.cluster_id or cluster_id_of(marked_nodes)
     if inventory_id and marked_id:
         return inventory_id != marked_id
     if mark.name != plan.name:

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import typing as t
 
-from ...module_utils._base.results import ClusterInfo, Preflight
+from ...module_utils._base.results import ClusterInfo, NodeStatus, Preflight
 from .result import Options
 
 # Runs a module on the controller with the given options, and returns its result. It raises RaftError if the module
@@ -27,3 +27,8 @@ def raft_info(run_module: RunModule, **options: t.Any) -> ClusterInfo:
 def raft_preflight(run_module: RunModule, **options: t.Any) -> Preflight:
     """Run the module raft_preflight."""
     return t.cast(Preflight, run_module("raft_preflight", **options))
+
+
+def cluster_id_of(nodes: t.Iterable[NodeStatus]) -> str:
+    """Return the first cluster ID that one of the servers reports, or an empty string."""
+    return next((node["cluster_id"] for node in nodes if node["cluster_id"]), "")

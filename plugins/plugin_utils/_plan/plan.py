@@ -226,6 +226,11 @@ class Plan:
         return self.variables.text("holdfast_storage", "raft") != "raft"
 
     @property
+    def wait_timeout(self) -> int:
+        """Return the seconds that each wait may take."""
+        return self.variables.number("holdfast_wait_timeout", 120)
+
+    @property
     def applies_config(self) -> bool:
         """Return whether the playbook applies holdfast_config. Those that only share the plays of build do not."""
         if self.variables.text("_hf_part_of"):  # A user's copy of 0.4.0's upgrade.yml sets this for its build.

@@ -26,6 +26,7 @@ from ....module_utils._base.errors import RaftError, Refused
 from ....module_utils._base.lists import UNKNOWN_HOME
 from ....module_utils._base.reading import file_digest
 from ....module_utils._host.facts import text_of
+from ..._plan.inventory.values import RunVariables
 from . import checksum, signature
 from .publishers import PUBLISHERS, Publisher, Version
 from .retry import retrying
@@ -45,6 +46,11 @@ class Source(t.NamedTuple):
     checksum: str = ""
     mirror: str = ""
     key: str = ""
+
+    def with_mirror(self, variables: RunVariables) -> Source:
+        """Add the inventory's mirror and key, which only a download needs."""
+        mirror = variables.text("holdfast_release_mirror")
+        return self._replace(mirror=mirror, key=variables.text("holdfast_release_key"))
 
 
 def version_in(release: str) -> Version | None:

@@ -108,12 +108,7 @@ def new_version(options: Values, server: Values, variables: RunVariables) -> tup
             return "", []  # The routine drill needs no download.
     cache = prepare_cache(variables, options["archive_cache"])
     if download.is_download(path):
-        source = download.Source(
-            release=path,
-            checksum=options["package_checksum"],
-            mirror=variables.text("holdfast_release_mirror"),
-            key=variables.text("holdfast_release_key"),
-        )
+        source = download.Source(path, options["package_checksum"]).with_mirror(variables)
         path = download.fetch(source, server["processor"], cache)
     packages = Packages(path, options["extras"], cache)
     wanted = packages.described()

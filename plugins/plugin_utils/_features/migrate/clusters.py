@@ -94,7 +94,7 @@ class Clusters:
 
     def unseal(self, plan: Plan, **options: t.Any) -> ModuleResult:
         """Unseal a cluster, by default with the old cluster's keys."""
-        timeout = plan.variables.number("holdfast_wait_timeout", 120)
+        timeout = plan.wait_timeout
         return self._run(plan, "raft_unseal", **{"shares_file": self.keys, "wait_timeout": timeout, **options})
 
     def check(self, target: str, types: t.Mapping[str, list[str]], known_secrets: Options | None) -> ModuleResult:

@@ -446,8 +446,7 @@ class Migration:
 
     def _wait(self, plan: Plan, what: str, reached: t.Callable[[t.Iterable[NodeStatus]], bool]) -> None:
         """Wait until the status of a cluster's servers satisfies `reached`, or raise RaftError."""
-        waiter = Waiter(plan.variables.number("holdfast_wait_timeout", 120))
-        for _round in waiter.rounds(POLL_INTERVAL_S):
+        for _round in Waiter(plan.wait_timeout).rounds(POLL_INTERVAL_S):
             if reached(self._clusters.nodes(plan).values()):
                 return
         raise RaftError(f"timed out waiting for the servers of the cluster {plan.name} {what}; see their logs")

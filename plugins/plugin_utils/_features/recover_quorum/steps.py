@@ -83,12 +83,7 @@ def plan_joins(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanRe
             f"playbook holdfast.raft.unseal with --limit {','.join(sealed)}, holdfast_partial=true and their key in "
             "holdfast_shares_file. Then run this playbook again"
         )
-    run_module(
-        "raft_peer",
-        url=urls,
-        node_ids=[],
-        wait_timeout=plan.variables.number("holdfast_wait_timeout", 120),
-    )
+    run_module("raft_peer", url=urls, node_ids=[], wait_timeout=plan.wait_timeout)
     info = raft_info(run_module, url=urls, probe=False)
     addresses = {member["node_id"]: member["address"] for member in info["members"]}
     ids = {host: _current_id(plan, member, addresses) for host, member in members.items()}

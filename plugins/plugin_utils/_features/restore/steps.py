@@ -17,7 +17,7 @@ from ....module_utils._base.secret_files import same_content
 from ....module_utils._cluster.backup.choice import LATEST
 from ....module_utils._cluster.models import NON_VOTER, VOTER
 from ..._plan.inventory.registered import Registered
-from ..._plan.modules import RunModule, raft_info
+from ..._plan.modules import RunModule, cluster_id_of, raft_info
 from ..._plan.plan import Plan
 from ..._plan.result import ModuleResult, Options, PlanResult, SnapshotSource
 from ..._plan.validation import snapshot_given
@@ -148,7 +148,7 @@ def _source(plan: Plan, run_module: RunModule, info: ClusterInfo, token: Options
     rebuilt = False
     if snapshot == LATEST and snapshot_keys:
         rebuilt = _rejects_keys(plan, run_module, snapshot_keys, token)
-    cluster_id = next((node["cluster_id"] for node in reversed(nodes) if node["cluster_id"]), "")
+    cluster_id = cluster_id_of(reversed(nodes))
     return {"snapshot": snapshot, "host": [*hosts, *plan.play_hosts][0], "cluster_id": cluster_id, "rebuilt": rebuilt}
 
 

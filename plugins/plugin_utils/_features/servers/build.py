@@ -298,7 +298,7 @@ def _restart_entries(plan: Plan, preflight: Preflight) -> PlanResult:
             "description": _describe_run(plan),
             "seconds": seconds,
             # Another run's lock expires by then.
-            "timeout": max(plan.variables.number("holdfast_wait_timeout", 120), seconds + 10),
+            "timeout": max(plan.wait_timeout, seconds + 10),
         },
     }
     if "info" in preflight:

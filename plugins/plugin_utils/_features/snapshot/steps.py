@@ -14,7 +14,7 @@ import time
 from ....module_utils._base.errors import RaftError
 from ....module_utils._cluster.backup.names import CLOCK_TOLERANCE_S, ID_LENGTH, TIME_FORMAT
 from ....module_utils._cluster.snapshot.overwriting import is_among
-from ..._plan.modules import RunModule, raft_info
+from ..._plan.modules import RunModule, cluster_id_of, raft_info
 from ..._plan.plan import Plan
 from ..._plan.result import ModuleResult, PlanResult, Retention
 from ..._plan.validation import snapshot_given
@@ -59,10 +59,7 @@ def rollback_path(plan: Plan, run_module: RunModule, occasion: str = "upgrade") 
 
 def _cluster_id(run_module: RunModule) -> str:
     """Return the cluster's ID, or an empty string. A database can be dumped while its servers are down."""
-    for node in raft_info(run_module, probe=False, tolerate=True, timeout=5).get("nodes", ()):
-        if node["cluster_id"]:
-            return node["cluster_id"]
-    return ""
+    return cluster_id_of(raft_info(run_module, probe=False, tolerate=True, timeout=5).get("nodes", ()))
 
 
 def _new_path(plan: Plan, cluster_id: str) -> str:

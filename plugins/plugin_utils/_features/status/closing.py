@@ -59,7 +59,7 @@ def check_result(plan: Plan, run_module: RunModule, earlier: PlanResult) -> Modu
 
     waiter = Waiter(0)
     if plan.registered(plan.play_hosts[0]).summary.get("timed_out_at", 0) < earlier["made"]:
-        waiter = Waiter(plan.variables.number("holdfast_wait_timeout", 120))
+        waiter = Waiter(plan.wait_timeout)
     sends_token = plan.playbook.closes_with_token
     if plan.old_group and plan.variables.flag("holdfast_back"):
         plan = old_plan(plan)

@@ -27,7 +27,7 @@ from ....module_utils._http.proxy.connect import has_routes
 from ..._actions.controller import with_api_defaults
 from ..._plan import changes, command_line, shell_file
 from ..._plan.inventory.values import flag
-from ..._plan.modules import NO_TOKEN, RunModule, raft_info
+from ..._plan.modules import ANONYMOUS, RunModule, raft_info
 from ..._plan.plan import Plan
 from ..._plan.result import ModuleResult, Options, PlanResult
 from . import key_summary, summary
@@ -103,8 +103,7 @@ def _serving(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ClusterI
 
     If it never does, the closing check reports that. Raise RaftError if other work comes first, which needs a leader.
     """
-    waiter = Waiter(plan.variables.number("holdfast_wait_timeout", 120))
-    for _round in waiter.rounds(POLL_INTERVAL_S):
+    for _round in Waiter(plan.wait_timeout).rounds(POLL_INTERVAL_S):
         info = read_cluster(plan, run_module, read_metrics=False)
         cause = "" if plan.check_mode else outage(gather(plan, info, earlier))
         if not cause:
@@ -172,7 +171,7 @@ def read_cluster(plan: Plan, run_module: RunModule, **options: t.Any) -> Cluster
     """Read the cluster's state. Without the CA the servers cannot be verified, so no token is sent."""
     if plan.paths.certificates.known:
         return raft_info(run_module, **options)
-    return raft_info(run_module, ca_cert="", validate_certs=False, **{**options, **NO_TOKEN})
+    return raft_info(run_module, **{**options, **ANONYMOUS})
 
 
 def run_facts(plan: Plan, earlier: PlanResult, has_shell: bool) -> summary.Run:

@@ -12,6 +12,18 @@ import typing as t
 from ....module_utils._base.results import HostInfo, Inspection
 from .values import Variables
 
+T = t.TypeVar("T")
+
+
+@dataclasses.dataclass
+class _Result(t.Generic[T]):
+    """An attribute of Registered that reads the variable `name` only when it is used."""
+
+    name: str
+
+    def __get__(self, registered: Registered, _owner: type) -> T:
+        return t.cast(T, registered.result(self.name) if registered else self)
+
 
 @dataclasses.dataclass(frozen=True)
 class Registered:
@@ -19,60 +31,20 @@ class Registered:
 
     hostvars: Variables
 
-    @property
-    def inspection(self) -> Inspection:
-        """Return the last result of holdfast_node."""
-        return t.cast(Inspection, self._result("_holdfast_node_seen"))
-
-    @property
-    def host_info(self) -> HostInfo:
-        """Return the result of raft_host_info."""
-        return t.cast(HostInfo, self._result("_hf_host"))
-
-    @property
-    def unit(self) -> Variables:
-        """Return the state of an unmanaged server's systemd unit."""
-        return self._result("_hf_unit")
-
-    @property
-    def old_server(self) -> Variables:
-        """Return the result of adoption_info, which has secrets."""
-        return self._result("_hf_old_server")
-
-    @property
-    def data(self) -> Variables:
-        """Return the result of raft_data before the first change."""
-        return self._result("_hf_data")
-
-    @property
-    def data_after_stop(self) -> Variables:
-        """Return the result of raft_data after the server was stopped."""
-        return self._result("_hf_stopped")
-
-    @property
-    def data_after_start(self) -> Variables:
-        """Return the result of raft_data after the server was started."""
-        return self._result("_hf_started")
-
-    @property
-    def firewall(self) -> Variables:
-        """Return the result of firewall_rules."""
-        return self._result("_hf_firewall")
-
-    @property
-    def connections(self) -> Variables:
-        """Return the result of port_check's connections to the other hosts."""
-        return self._result("_hf_connected")
-
-    @property
-    def listener(self) -> Variables:
-        """Return the result of port_check's temporary listener."""
-        return self._result("_hf_listened")
-
-    @property
-    def removed_schedule(self) -> Variables:
-        """Return the result of removing the snapshot job."""
-        return self._result("_hf_unscheduled")
+    inspection = _Result[Inspection]("_holdfast_node_seen")  # the last result of holdfast_node
+    host_info = _Result[HostInfo]("_hf_host")  # the result of raft_host_info
+    unit = _Result[Variables]("_hf_unit")  # the state of an unmanaged server's systemd unit
+    old_server = _Result[Variables]("_hf_old_server")  # the result of adoption_info, which has secrets
+    data = _Result[Variables]("_hf_data")  # the result of raft_data before the first change
+    data_after_stop = _Result[Variables]("_hf_stopped")  # the result of raft_data after the server was stopped
+    data_after_start = _Result[Variables]("_hf_started")  # the result of raft_data after the server was started
+    firewall = _Result[Variables]("_hf_firewall")  # the result of firewall_rules
+    connections = _Result[Variables]("_hf_connected")  # the result of port_check's connections to the other hosts
+    listener = _Result[Variables]("_hf_listened")  # the result of port_check's temporary listener
+    removed_schedule = _Result[Variables]("_hf_unscheduled")  # the result of removing the snapshot job
+    outcome = _Result[Variables]("_hf_outcome")  # the result of the step that reports a snapshot or a restore
+    summary = _Result[Variables]("_hf_summary")  # the result of the step show
+    failure = _Result[Variables]("ansible_failed_result")  # the result of the task that is being rescued
 
     @property
     def has_other_changes(self) -> bool:
@@ -81,22 +53,7 @@ class Registered:
 
     def has_changed(self, *names: str) -> bool:
         """Return whether one of the results with these names reports a change."""
-        return any(self._result(name).get("changed") for name in names)
+        return any(self.result(name).get("changed") for name in names)
 
-    @property
-    def outcome(self) -> Variables:
-        """Return the result of the step that reports a snapshot or a restore."""
-        return self._result("_hf_outcome")
-
-    @property
-    def summary(self) -> Variables:
-        """Return the result of the step show."""
-        return self._result("_hf_summary")
-
-    @property
-    def failure(self) -> Variables:
-        """Return the result of the task that is being rescued."""
-        return self._result("ansible_failed_result")
-
-    def _result(self, name: str) -> Variables:
+    def result(self, name: str) -> Variables:
         return self.hostvars.get(name) or {}

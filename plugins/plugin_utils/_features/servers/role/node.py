@@ -134,8 +134,7 @@ class NodeTask:
         variables = RunVariables(Templated(self.task_vars, self.templar.template))
         source = download.Source(options["archive"], str(self._variable("holdfast_release_checksum") or ""))
         if download.is_download(source.release):
-            mirror = variables.text("holdfast_release_mirror")
-            source = source._replace(mirror=mirror, key=variables.text("holdfast_release_key"))
+            source = source.with_mirror(variables)
         plan = self.task_vars.get("holdfast_plan") or {}
         playbook = self._variable("_hf_playbook") or plan.get("playbook")
         return HostPackage(
