@@ -93,14 +93,18 @@ class ClusterView:
         return len(self.voters) // 2 + 1
 
     @property
+    def healthy_voters(self) -> int:
+        return sum(1 for server in self.voters if server.healthy)
+
+    @property
     def has_quorum(self) -> bool:
         """Return whether the voters that are known to be healthy form a quorum."""
-        return sum(1 for server in self.voters if server.healthy) >= self.majority
+        return self.healthy_voters >= self.majority
 
     @property
     def spare_voters(self) -> int:
         """Return the number of healthy voters beyond a quorum."""
-        return max(0, sum(1 for server in self.voters if server.healthy) - self.majority)
+        return max(0, self.healthy_voters - self.majority)
 
     @property
     def has_hidden_fault(self) -> bool:

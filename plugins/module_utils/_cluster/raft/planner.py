@@ -227,14 +227,14 @@ def _check(view: ClusterView, step: Step, wanted: Wanted, force: bool) -> None:
         raise _unknown_health_error(view)
     if not view.has_quorum:
         raise Refused(
-            f"only {_healthy(view)} of {len(view.voters)} voters are known to be healthy{reason}, which is not a "
+            f"only {view.healthy_voters} of {len(view.voters)} voters are known to be healthy{reason}, which is not a "
             "quorum: no change of membership can be committed; bring servers back first, or recover the quorum"
         )
     if not rest.has_quorum:
         raise Refused(
-            f"after {step.action} of {step.node_id} only {_healthy(rest)} of {len(rest.voters)} voters would be known "
-            f"to be healthy{reason}, which is not a quorum; bring servers back or remove the dead ones first, or use "
-            "force"
+            f"after {step.action} of {step.node_id} only {rest.healthy_voters} of {len(rest.voters)} voters would be "
+            f"known to be healthy{reason}, which is not a quorum; bring servers back or remove the dead ones first, "
+            "or use force"
         )
 
 
@@ -254,7 +254,3 @@ def _unknown_health_error(view: ClusterView) -> Refused:
         f"no further change of the membership is known to be safe, since {unknown} cannot be known to be healthy: "
         f"{view.silence}"
     )
-
-
-def _healthy(view: ClusterView) -> int:
-    return sum(1 for server in view.voters if server.healthy)

@@ -38,6 +38,16 @@ def mounts_of(reader: Source) -> dict[str, Json]:
     return mounts
 
 
+def look_up(reader: Source, path: str, body: Json) -> Json | None:
+    """Return the answer about an accessor, or None if its token or secret ID no longer exists."""
+    try:
+        return reader.ask(path, body)
+    except Unreadable as exc:
+        if not exc.says(*GONE):
+            raise
+        return None
+
+
 def policy_names(reader: Source) -> list[str]:
     """Return the names of all policies that can be written."""
     return [name for name in reader.walk(POLICIES, reader.keys) if name not in tables.INTERNAL_POLICIES]
@@ -355,13 +365,13 @@ class Survey:
 
     def _secret_id(self, name: str) -> None:
         role, _separator, accessor = name.rpartition("/secret-id/")
-        if values := self._look_up(f"{role}/secret-id-accessor/lookup", {"secret_id_accessor": accessor}):
+        if values := look_up(self._reader, f"{role}/secret-id-accessor/lookup", {"secret_id_accessor": accessor}):
             self._add("secret ID", name, values, expires=_expiry(values.get("expiration_time")))
             if values.get("secret_id_num_uses") and role not in self._inventory.limited_roles:
                 self._inventory.limited_roles.append(role)
 
     def _token(self, accessor: str) -> None:
-        values = self._look_up("auth/token/lookup-accessor", {"accessor": accessor})
+        values = look_up(self._reader, "auth/token/lookup-accessor", {"accessor": accessor})
         if not values or values.get("path", "").startswith(f"auth/{tables.CANARY_PREFIX}"):  # The proof's own logins.
             return
         entity = values.get("entity_id", "")
@@ -403,20 +413,11 @@ class Survey:
         capabilities: dict[str, t.Any] = {}
         for first in range(0, len(paths), PATHS_PER_REQUEST):
             body = {"accessor": accessor, "paths": paths[first : first + PATHS_PER_REQUEST]}
-            batch = self._look_up("sys/capabilities-accessor", body)
+            batch = look_up(self._reader, "sys/capabilities-accessor", body)
             if batch is None:
                 return None
             capabilities.update(batch)
         return capabilities
-
-    def _look_up(self, path: str, body: Json) -> Json | None:
-        """Return the answer about an accessor, or None if its token or secret ID no longer exists."""
-        try:
-            return self._reader.ask(path, body)
-        except Unreadable as exc:
-            if not exc.says(*GONE):
-                raise
-            return None
 
     def _audit_devices(self, table: str) -> None:
         for path, device in self._reader.get(table).items():

@@ -42,11 +42,11 @@ def mark(inventory: Inventory, earlier: Inventory) -> None:
     entities = {item.name for item in (*earlier.items, *inventory.items) if item.kind == "entity"}
     inventory.recent += sorted({member for item in inventory.items for member in item.members} - entities)
     tokens = {item.name: item for item in (*earlier.items, *inventory.items) if item.kind == "token"}
-    expired = [token for token in tokens.values() if _is_expired(token, inventory.ended)]
+    expired = [token for token in tokens.values() if is_expired(token, inventory.ended)]
     inventory.lapsed = sorted(_possible_children(expired, earlier.items))
 
 
-def _is_expired(token: Item, now: float) -> bool:
+def is_expired(token: Item, now: float) -> bool:
     return WHOLE in token.expires and token.expires[WHOLE] <= now + CLOCK_TOLERANCE_S
 
 
@@ -83,7 +83,7 @@ class Logins:
         """Return the tokens that the new cluster may lack because their parents have expired there."""
         lost_renewals = self._renewed - {item.name for item in new.items}
         items = self._inventory.items
-        expired = [item for item in items if _is_expired(item, now) or item.name in lost_renewals]
+        expired = [item for item in items if is_expired(item, now) or item.name in lost_renewals]
         return (_possible_children(expired, items) | self._lapsed) - self._recent
 
     def consent_for(self, old: Item | None, new: Item | None, fields: set[str]) -> str:

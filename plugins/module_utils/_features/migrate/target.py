@@ -12,9 +12,9 @@ import typing as t
 from ..._base.errors import ApiError, Forbidden, NotFound
 from ..._cluster import plugin_catalog
 from . import schema
-from .inventory import GONE, mounts_of
+from .inventory import look_up, mounts_of
 from .reader import Reader
-from .source import Json, Unreadable
+from .source import Json
 
 PROBE = "holdfast-probe"  # The path of a temporary mount.
 BUILT_IN_MOUNTS = (
@@ -106,12 +106,7 @@ def snapshot_tokens(reader: Reader, hosts: t.Iterable[str]) -> list[str]:
     names = {_letters(f"token-snapshot-{host}") for host in hosts}
 
     def is_of_a_job(accessor: str) -> bool:
-        try:
-            token = reader.ask("auth/token/lookup-accessor", {"accessor": accessor})
-        except Unreadable as exc:
-            if exc.says(*GONE):
-                return False
-            raise
+        token = look_up(reader, "auth/token/lookup-accessor", {"accessor": accessor}) or {}
         return token.get("policies") == [SNAPSHOT_POLICY] and _letters(token["display_name"]) in names
 
     if not reader.find(f"sys/policies/acl/{SNAPSHOT_POLICY}"):

@@ -14,8 +14,8 @@ from ....module_utils._base.text import shortened
 from ....module_utils._cluster.snapshot import conversion
 from ....module_utils._features.migrate import findings
 from ....module_utils._features.migrate.comparison import Comparison, Expected
-from ....module_utils._features.migrate.logins import CLOCK_TOLERANCE_S
-from ....module_utils._features.migrate.record import WHOLE, Inventory, Item
+from ....module_utils._features.migrate.logins import is_expired
+from ....module_utils._features.migrate.record import Inventory, Item
 
 MAX_NAMES = 10
 RECENT_MINUTES = 10
@@ -93,11 +93,7 @@ def _moving(inventory: Inventory, report: conversion.Report) -> Inventory:
 def _without_expired(earlier: Inventory, later: Inventory) -> Inventory:
     """Return the earlier inventory without the objects that have expired since."""
     remaining = {item.name for item in later.items}
-    items = []
-    for item in earlier.items:
-        is_due = WHOLE in item.expires and item.expires[WHOLE] <= later.ended + CLOCK_TOLERANCE_S
-        if item.name in remaining or not is_due:
-            items.append(item)
+    items = [item for item in earlier.items if item.name in remaining or not is_expired(item, later.ended)]
     return dataclasses.replace(earlier, items=items)
 
 
