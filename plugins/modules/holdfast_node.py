@@ -512,12 +512,14 @@ has_data:
   type: bool
   sample: true
 storage:
-  description: The storage backend in the configuration that the host had.
+  description: The storage backend in the configuration that the host had. It is V(unknown) if that file has a syntax
+    error and no legible storage block.
   returned: success
   type: str
   sample: raft
 seal:
   description: The host's existing and desired seal blocks, without their secrets, for M(holdfast.raft.raft_preflight).
+    If the host's file has a syntax error, C(configured) has the legible blocks and a disabled one named V(unknown).
   returned: O(state) is V(present), V(planned) or V(restarted)
   type: dict
   sample: {configured: {}, wanted: {transit: {disabled: false, fingerprints: {}, key_name: unseal}},
@@ -669,7 +671,7 @@ SPEC = {
     "service_manager": text("auto", "auto", "systemd", "process"),
     # Set by the action plugin: {version, extras, path, release, supervisor, tls, ca, looks}.
     # - path: missing until the archive is on this host.
-    # - release: the result of _host.release.read, or null for holdfast.
+    # - release: the result of _host.installation.release.read, or null for holdfast.
     # - tls, ca: whether these files will exist. A dry run may not be able to read them yet.
     # - looks: the run only inspects the host, so no new server can conflict with other software.
     # - gets_python: in a dry run, the real run would install a Python first.

@@ -318,6 +318,21 @@ def blocks(items: t.Iterable[Item], *names: str) -> list[Block]:
     return typed_blocks
 
 
+def named_blocks(item: Item, second_label: str, outer: tuple[str, ...] = ()) -> t.Iterator[tuple[str, str, Body]]:
+    """Yield the type, name and body of each block with two labels, such as `audit "file" "main"`.
+
+    They may also be the names of nested blocks, or the settings `type` and `second_label`.
+    """
+    labels = (*outer, *item.labels)
+    for body in item.bodies:
+        if len(labels) < 2 and not value_of(body, second_label):
+            for inner in body:
+                yield from named_blocks(inner, second_label, (*labels, inner.key))
+        else:
+            kind, name, *_others = *labels, "", ""
+            yield value_of(body, "type") or kind, value_of(body, second_label) or name, body
+
+
 def walk(items: t.Iterable[Item]) -> t.Iterator[Item]:
     """Yield the items at every depth."""
     for item in items:

@@ -16,7 +16,7 @@ def tokens(policy: str) -> tuple[tuple[str, str], ...]:
     Raise RaftError for an unterminated string. The server decides whether anything else is valid.
     """
     significant = []
-    for kind, text, start, _end in hcl.tokens(policy):
+    for kind, text, start, end in hcl.tokens(policy):
         if (kind, text) == ("other", '"'):
             raise RaftError(
                 f"the policy cannot be read in line {hcl.line_of(policy, start)}: an unterminated string, or a "
@@ -24,6 +24,8 @@ def tokens(policy: str) -> tuple[tuple[str, str], ...]:
             )
         if kind == "word" and text not in ("true", "false", "null"):
             significant.append(("string", text))
+        elif kind == "heredoc":  # Its value also depends on the indentation of its end marker.
+            significant.append((kind, policy[start:end]))
         elif kind not in ("comment", ","):
             significant.append((kind, text))
     return tuple(significant)

@@ -169,7 +169,7 @@ class Inspection(TaskResult, total=False):
     ca: str
     certificate: str
     log_command: str
-    seal: t.Mapping[str, t.Any]  # See `_seal.blocks.HostSeal`.
+    seal: t.Mapping[str, t.Any]  # See `_cluster.seal.blocks.HostSeal`.
     audit_blocks: dict[str, list[str]]
     archive_for: str
     restart: bool

@@ -18,6 +18,7 @@ from ansible.module_utils.basic import AnsibleModule
 
 from .._base import durable, progress
 from .._base.errors import RaftError
+from .configuration.diff import masked_unit
 from .facts import text_of
 
 LIST = "files.json"
@@ -91,6 +92,10 @@ class Changes:
             )
         self.do(f"file {path}", lambda: self._write(path, content, owner))
         return before != content
+
+    def system_file(self, path: str, content: str, owner: Owner) -> bool:
+        """Write a unit or a similar file like `file`. The diff hides what someone has added to it."""
+        return self.file(path, content, owner, for_diff=lambda text: masked_unit(text, content))
 
     def no_file(self, path: str) -> None:
         if os.path.lexists(path):

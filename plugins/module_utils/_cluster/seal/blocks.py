@@ -103,11 +103,11 @@ def _seals(configuration: str) -> dict[str, hcl.Block]:
     return {seal.kind: seal for seal in hcl.blocks(items, "seal")}
 
 
-def settings_in(configuration: str, environment: str) -> list[object]:
-    """Return the parts of a configuration and of an environment file that affect the seal. They include secrets."""
+def settings_in(configuration: str, environment: t.Mapping[str, str]) -> list[object]:
+    """Return the parts of a configuration and of an environment that affect the seal. They include secrets."""
     seals = {kind: seal.values for kind, seal in _seals(configuration).items()}
-    variables = [line for line in environment.splitlines() if VARIABLE_NAMES.search(line.partition("=")[0])]
-    return [seals, *variables]
+    variables = {name: value for name, value in environment.items() if VARIABLE_NAMES.search(name)}
+    return [seals, variables]
 
 
 def for_rollback(old: str, new: str) -> str:

@@ -89,7 +89,7 @@ class _TransferredNode(Node):
 
     def _setup(self, configuration: str, environment: t.Mapping[str, str]) -> Setup:
         """Return the settings of a server that our unit runs."""
-        setup = Setup.of(self.instance.kind, hcl.parse(configuration), environment)
+        setup = Setup.of(self.instance.kind, hcl.read(configuration), environment)
         setup.unit = {name: " ".join(values) for name, values in unit_file.unit_settings(self.instance.options).items()}
         setup.unit.update(User=self.instance.account, Group=self.instance.group())
         return setup

@@ -127,7 +127,7 @@ class Timer:
         link = self._metrics_link(schedule)
         if os.path.isdir(os.path.dirname(link)) and not os.path.islink(link):
             changes.do(f"link {link}", lambda: os.symlink(f"{self.state}/{job.METRICS}", link))
-        edited = [changes.file(path, text, PUBLIC_FILE, for_diff=str) for path, text in self._units(schedule).items()]
+        edited = [changes.system_file(path, text, PUBLIC_FILE) for path, text in self._units(schedule).items()]
         if any(edited) or not self._is_enabled():
             changes.do(f"timer {self.unit}.timer", self._enable)
         if not installed:

@@ -25,22 +25,15 @@ def declared(configuration: str) -> dict[str, dict[str, t.Any]]:
     devices: dict[str, dict[str, t.Any]] = {}
     for item in items:
         if item.name == "audit":
-            devices.update(_blocks(item.labels, item.body))
+            for kind, path, body in hcl.named_blocks(item, "path"):
+                device = Device(kind, path.strip("/"), hcl.value_of(body, "description"), _options(body))
+                devices[f"{device.path}/"] = {**device.request(), "local": hcl.is_true(body, "local")}
     return devices
 
 
-def _blocks(labels: tuple[str, ...], body: t.Sequence[hcl.Item]) -> t.Iterator[tuple[str, dict[str, t.Any]]]:
-    """Yield the path and the device of each block. The type and the path are labels, nested blocks or settings."""
-    if len(labels) < 2 and not hcl.value_of(body, "path"):
-        for item in body:
-            yield from _blocks((*labels, item.key, *item.labels), item.body)
-        return
-    padded_labels = (*labels, "", "")
-    kind = hcl.value_of(body, "type") or padded_labels[0]
-    path = hcl.value_of(body, "path") or padded_labels[1]
+def _options(body: hcl.Body) -> dict[str, str]:
     options = {}
     for item in body:
         if item.name == "options":
             options.update({option.name: "".join(option.values) for option in item.body})
-    device = Device(kind, path.strip("/"), hcl.value_of(body, "description"), options)
-    yield f"{device.path}/", {**device.request(), "local": hcl.is_true(body, "local")}
+    return options

@@ -24,9 +24,12 @@ JOIN_SETTINGS = ("retry_join", "retry_join_as_non_voter")
 PRIVATE = ("audit", "environment", "initialize", "plugin", "seal", "service_registration")
 SECRET_NAME = re.compile(r"token|secret|password|passphrase|credential|key$|key_id$|pin$|submission_url", re.IGNORECASE)
 SECRET_TEXT = re.compile(
-    r"://[^/]*@|(token|secret|passw|credential|(api|access|private)_?key)\w*\s*=|PRIVATE KEY", re.IGNORECASE
+    r'://[^/]*(:\S*)?@|(token|secret|passw|credential|(api|access|private)_?key)\w*"?\s*=|PRIVATE KEY', re.IGNORECASE
 )
-
+# These directives of a unit may hold a secret in any form.
+PRIVATE_DIRECTIVES = ("Environment=", "SetCredential", "StandardInput")
+# The lines of a unit or a logrotate file that often change, and cannot hold a secret.
+PUBLIC_LINE = re.compile(r"Environment=HOLDFAST_CONFIG_HASH=[\w-]*|ExecStart=/\S+( server -config=\S+)?| +rotate -?\d+")
 
 # The name and the labels of a setting or block, and its value.
 Entry = t.Tuple[t.Tuple[str, ...], t.Any]
@@ -115,14 +118,15 @@ def _lines(entries: list[Entry], wanted: list[Entry], indent: str) -> t.Iterator
 
 
 def masked_unit(text: str, wanted: str) -> str:
-    """Return a systemd unit that is safe to show."""
+    """Return a systemd unit or a similar file that is safe to show. Of an edited command, only the name is shown."""
     wanted_lines = wanted.splitlines()
-    public_names = {line.partition("=")[0] for line in wanted_lines if "=" in line} - {"Environment", "SetCredential"}
+    public_names = {line.partition("=")[0] for line in wanted_lines if re.match(r"(?!Exec)\w+=", line)}
     lines = []
     for line in text.splitlines():
         name = line.partition("=")[0]
-        is_hash = re.fullmatch(r"Environment=HOLDFAST_CONFIG_HASH=[\w-]*", line)
-        if line in wanted_lines or is_hash or (name in public_names and not has_secret(line)):
+        is_expected = line in wanted_lines or name in public_names
+        is_private = line.startswith(PRIVATE_DIRECTIVES) or has_secret(line)
+        if PUBLIC_LINE.fullmatch(line) or (is_expected and not is_private):
             lines.append(line)
         elif re.match(r"([A-Z][a-z]+)+=", line):
             lines.append(f"{name}=…")

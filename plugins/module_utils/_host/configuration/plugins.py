@@ -52,7 +52,8 @@ class PluginSetup:
         declarations: list[Declaration] = []
         for item in items:
             if item.name == "plugin":
-                declarations += _declarations(item.labels, item.body)
+                for kind, name, body in hcl.named_blocks(item, "name"):
+                    declarations.append(Declaration(kind, name, _settings(body)))
         auto_register = None
         if hcl.value_of(items, "plugin_auto_register"):
             auto_register = hcl.is_true(items, "plugin_auto_register")
@@ -99,16 +100,9 @@ class PluginSetup:
         return configuration
 
 
-def _declarations(labels: t.Sequence[str], body: t.Sequence[hcl.Item]) -> t.Iterator[Declaration]:
-    """Yield the plugins in a block. Kind and name are labels, settings, or the names of nested blocks."""
-    if any(item.body for item in body):
-        for item in body:
-            yield from _declarations([*labels, item.key, *item.labels], item.body)
-        return
+def _settings(body: hcl.Body) -> dict[str, t.Any]:
     settings: dict[str, t.Any] = {}
     for item in body:
-        if item.values:
+        if item.values and item.name not in ("type", "name"):
             settings[item.name] = list(item.values) if item.name in LIST_SETTINGS else item.values[0]
-    all_labels = [*labels, *(settings.pop(key) for key in ("type", "name") if key in settings)]
-    if len(all_labels) > 1:
-        yield Declaration(all_labels[0], all_labels[1], settings)
+    return settings

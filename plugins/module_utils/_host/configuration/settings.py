@@ -131,11 +131,18 @@ def read_environment(files: t.Iterable[str]) -> dict[str, str]:
     """Return the variables in environment files, as systemd reads them."""
     environment = {}
     for file in files:
-        for assignment in _ASSIGNMENT.finditer(hcl.normalized(text_of(file))):
-            name = assignment["name"].rstrip()
-            if name.isidentifier():
-                quoted = "".join(map(_unquoted, _QUOTED.finditer(assignment["quoted"])))
-                environment[name] = quoted + re.sub(r"\\\n|\\(.)|[ \t]+\Z", r"\1", assignment["plain"])
+        environment.update(parse_environment(text_of(file)))
+    return environment
+
+
+def parse_environment(text: str) -> dict[str, str]:
+    """Return the variables in the text of an environment file."""
+    environment = {}
+    for assignment in _ASSIGNMENT.finditer(hcl.normalized(text)):
+        name = assignment["name"].rstrip()
+        if name.isidentifier():
+            quoted = "".join(map(_unquoted, _QUOTED.finditer(assignment["quoted"])))
+            environment[name] = quoted + re.sub(r"\\\n|\\(.)|[ \t]+\Z", r"\1", assignment["plain"])
     return environment
 
 

@@ -92,7 +92,7 @@ def _configure_needrestart(instance: Instance) -> None:
         if not os.path.isdir(directory):
             instance.changes.directory(directory, Owner("root", "root", 0o755))
     text = NEEDRESTART_CONFIG.replace("WORD", instance.paths.unit_stem)
-    instance.changes.file(needrestart_file(instance), text, Owner("root", "root", 0o644), for_diff=str)
+    instance.changes.system_file(needrestart_file(instance), text, Owner("root", "root", 0o644))
 
 
 def needrestart_file(instance: Instance) -> str:
@@ -138,7 +138,7 @@ def configure_logrotate(instance: Instance) -> None:
         instance.changes.directory(logrotate.DIRECTORY, Owner(None, None, 0o755))
     group = instance.group() if options["create_user"] else instance.account
     text = logrotate.render(files, options, instance.paths, (instance.account, group), instance.systemd)
-    written = instance.changes.file(path, text, Owner(None, None, 0o644), for_diff=str)
+    written = instance.changes.system_file(path, text, Owner(None, None, 0o644))
     if written and not instance.changes.dry and not instance.module.get_bin_path("logrotate"):
         instance.module.warn(
             "logrotate is not installed, so the audit log grows until its disk is full: install the package logrotate"

@@ -18,6 +18,7 @@ from .. import facts
 from ..changes import kept_text
 from ..configuration import diff, unit_file
 from ..configuration.config_file import ConfigFile
+from ..configuration.settings import parse_environment
 from ..service import replaced_unit
 from .instance import Instance
 from .wanted import sha256
@@ -84,7 +85,7 @@ def describe_seal(instance: Instance, old_texts: t.Mapping[str, str], texts: t.M
     configured = blocks.describe(old_configuration)
     if list(configured) == [blocks.UNKNOWN]:  # A change would exempt the seal from its test before a restart.
         old_configuration = configuration
-    old_settings = blocks.settings_in(old_configuration, old_texts[instance.paths.environment])
-    changes = old_settings != blocks.settings_in(configuration, texts[instance.paths.environment])
+    old_settings = blocks.settings_in(old_configuration, parse_environment(old_texts[instance.paths.environment]))
+    changes = old_settings != blocks.settings_in(configuration, parse_environment(texts[instance.paths.environment]))
     wanted = None if elsewhere else blocks.describe(configuration)
     return blocks.HostSeal(configured=configured, wanted=wanted, missing=missing, changes=changes)

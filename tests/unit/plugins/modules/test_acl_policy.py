@@ -35,6 +35,11 @@ def test_different_policies_compare_unequal(text: str) -> None:
     assert tokens(text) != tokens(POLICY)
 
 
+def test_the_indentation_of_a_heredoc_counts() -> None:
+    policy = 'path "a" { allowed_parameters = { b = [<<-END\n  text\n  END\n] } }'
+    assert tokens(policy) != tokens(policy.replace("text", " text"))
+
+
 def test_an_unparsable_policy_is_refused() -> None:
     with pytest.raises(RaftError, match="cannot be read in line 2"):
         tokens('path "a" {}\npath "b')

@@ -11,9 +11,11 @@ import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base import hcl
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal import blocks
+from ansible_collections.holdfast.raft.plugins.module_utils._host.changes import Changes, Owner
 from ansible_collections.holdfast.raft.plugins.module_utils._host.checks import ownership
-from ansible_collections.holdfast.raft.plugins.module_utils._host.configuration import diff
+from ansible_collections.holdfast.raft.plugins.module_utils._host.configuration import audit_blocks, diff
 from ansible_collections.holdfast.raft.plugins.module_utils._host.configuration.config_file import ConfigFile
+from ansible_collections.holdfast.raft.plugins.module_utils._host.configuration.plugins import PluginSetup
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed
 from ansible_collections.holdfast.raft.tests.unit.plugins.modules.test_holdfast_node import Host
 
@@ -84,7 +86,9 @@ def test_a_diff_shows_no_secret_that_was_added_on_the_host(tmp_path):
         ('"first"', "<<END\n}\nplanted\nEND"),
         ("{\n", '{\nunheard_of = "planted"\nmap { planted = 1 }\n'),
         ("provider=mdns", "provider=mdns secret_access_key=planted"),
+        ("provider=mdns", r"provider=mdns \"api_token\"=planted"),
         ("https://", "https://user:planted@"),
+        ("https://", "https://user:a/planted@"),
         ("log_level", 'kms "planted" { a = "planted" }\nnote = ["planted"]\nlog_level'),
     ):
         for spell in (str, as_json):
@@ -96,7 +100,16 @@ def test_a_diff_shows_no_secret_that_was_added_on_the_host(tmp_path):
 
 
 @pytest.mark.parametrize(
-    "line", ["Environment=A=planted", "# planted", "ExecStartPre=/bin/a \\\nplanted=", "ExecStart=env TOKEN=planted a"]
+    "line",
+    [
+        "Environment=A=planted",
+        "# planted",
+        "ExecStartPre=/bin/a \\\nplanted=",
+        "ExecStart=env TOKEN=planted a",
+        "ExecStart=env BAO_HSM_PIN=planted a",
+        "ExecStart=/wrapper --token planted",
+        "ExecStart=/wrapper planted",
+    ],
 )
 def test_a_diff_shows_no_secret_that_was_added_to_the_unit(line):
     wanted = "Environment=HOLDFAST_CONFIG_HASH=new\nExecStart=/new\n"
@@ -104,6 +117,39 @@ def test_a_diff_shows_no_secret_that_was_added_to_the_unit(line):
     shown = diff.masked_unit(old + line, wanted)
     assert shown.startswith(old)
     assert "planted" not in shown
+
+
+def test_a_diff_shows_no_secret_of_the_wanted_unit():
+    wanted = "Environment=VAULT_TOKEN=planted\nEnvironment=BAO_HSM_PIN=planted\nNice=1\n"
+    assert diff.masked_unit(wanted, wanted) == "Environment=…\nEnvironment=…\nNice=1\n"
+
+
+def test_a_diff_shows_no_command_that_was_added_to_a_system_file(tmp_path):
+    file = tmp_path / "rotation"
+    file.write_text("  rotate 7\n  postrotate\n    curl -u me:planted\n")
+    changes = Changes(None, dry=True)
+    changes.system_file(str(file), "  rotate 9\n  postrotate\n", Owner(None, None, 0o644))
+    assert changes.diff[0]["before"] == "  rotate 7\n  postrotate\n…\n"
+
+
+def test_only_another_value_in_the_environment_file_changes_the_seal(tmp_path):
+    options = {**OPTIONS, "service_environment": {"BAO_TOKEN": "planted"}}
+    host, file = install(tmp_path, **options)
+    for text, changes in (("# The token\nBAO_TOKEN=planted\n", False), ("BAO_TOKEN='planted too'", True)):
+        file.with_name("environment").write_text(text)
+        result = host.run(check=True, log_format="standard", **options)
+        assert result["seal"]["changes"] is changes
+        assert "planted" not in str(result["pending_diff"])
+
+
+def test_a_block_may_have_its_type_as_a_setting():
+    listeners = [{"type": "unix", "address": "/socket"}, {"type": "tcp", "address": "127.0.0.1:1"}]
+    devices = [{"type": "syslog", "path": "a"}, {"type": "syslog", "path": "b"}]
+    plugins = [{"type": "auth", "name": "a"}, {"type": "auth", "name": "b"}]
+    configuration = ConfigFile(json.dumps({"listener": listeners, "audit": devices, "plugin": plugins}))
+    assert configuration.listen_addresses == ["127.0.0.1:1"]
+    assert list(audit_blocks.declared(configuration.text)) == ["a/", "b/"]
+    assert [plugin.name for plugin in PluginSetup.of(configuration.items).declarations] == ["a", "b"]
 
 
 @pytest.mark.parametrize("damage", DAMAGE)

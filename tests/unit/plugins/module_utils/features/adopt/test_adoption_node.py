@@ -10,6 +10,7 @@ import pytest
 from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import text_of
 from ansible_collections.holdfast.raft.plugins.module_utils._host.node import uninstall
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed
+from ansible_collections.holdfast.raft.tests.unit.plugins.modules.test_holdfast_node_edits import as_json
 
 pytestmark = pytest.mark.slow
 
@@ -48,6 +49,13 @@ def test_the_diff_does_not_show_the_old_unit(any_host):
     result = any_host.run(any_host.options(), "adopt", "restarted")
     assert result["diff"]
     assert "s3cr3t" not in str(result)
+
+
+def test_a_server_whose_configuration_became_json_can_be_given_back(host):
+    options = adopt(host)
+    file = host.run(options, "undo", "planned")["configuration"]
+    host.write(file, as_json(text_of(file)))
+    assert host.run(options, "undo", "planned")["adoption"]["differences"] == []
 
 
 def test_a_build_does_not_adopt(host):

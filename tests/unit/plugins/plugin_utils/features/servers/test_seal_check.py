@@ -9,6 +9,7 @@ import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.blocks import settings_in
+from ansible_collections.holdfast.raft.plugins.module_utils._host.configuration.settings import parse_environment
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers import seal_check
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import JUDGED, plan
 
@@ -57,5 +58,7 @@ def test_a_restart_needs_a_working_or_a_new_seal(api, host, variables, refused):
     ],
 )
 def test_only_the_seals_own_settings_make_it_new(configuration, environment, changes):
-    new_settings = settings_in(configuration.replace("OLD", "NEW"), environment.replace("OLD", "NEW"))
-    assert (new_settings != settings_in(configuration, environment)) is changes
+    new_settings = settings_in(
+        configuration.replace("OLD", "NEW"), parse_environment(environment.replace("OLD", "NEW"))
+    )
+    assert (new_settings != settings_in(configuration, parse_environment(environment))) is changes
