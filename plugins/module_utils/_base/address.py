@@ -11,6 +11,8 @@ import typing as t
 from urllib.parse import urlsplit
 
 DEFAULT_PORT = 8200
+DEFAULT_ADDRESS = "127.0.0.1:8200"  # of a listener
+LOOPBACK_FOR_WILDCARD = {"0.0.0.0": "127.0.0.1", "::": "::1", "": "127.0.0.1"}
 Endpoint = t.Tuple[str, int]
 
 
@@ -80,6 +82,12 @@ def endpoint(address: str, port: int = DEFAULT_PORT) -> Endpoint:
         return str(ipaddress.ip_address(host)), port
     except ValueError:
         return host, port
+
+
+def local_endpoint(listen: str) -> Endpoint:
+    """Return the host and port at which a machine reaches its own listen address."""
+    host, port = endpoint(listen)
+    return LOOPBACK_FOR_WILDCARD.get(host, host), port
 
 
 def covers(names: t.Iterable[str], host: str) -> bool:

@@ -349,8 +349,13 @@ def value_of(items: t.Iterable[Item], name: str) -> str:
 
 
 def is_true(items: t.Iterable[Item], name: str) -> bool:
-    """Return whether the setting `name` is true, in any spelling that the servers accept."""
-    return value_of(items, name).lower() in TRUE
+    """Return whether the setting `name` is true."""
+    return means_true(value_of(items, name))
+
+
+def means_true(value: object) -> bool:
+    """Return whether a value is true, in any spelling that the servers accept."""
+    return str(value).lower() in TRUE
 
 
 def all_values(items: t.Iterable[Item], *names: str) -> list[str]:

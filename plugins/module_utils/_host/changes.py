@@ -217,7 +217,7 @@ def kept_text(backup_dir: str, file: str) -> str:
 def amend(backup_dir: str, file: str, edit: t.Callable[[str], str]) -> None:
     """Edit the backup copy of `file` in the directory `backup_dir`, replacing its content with `edit(content)`."""
     name = json.loads(text_of(os.path.join(backup_dir, LIST)))[file]
-    before = text_of(os.path.join(backup_dir, name)) if name else ""
+    before = kept_text(backup_dir, file)
     after = edit(before)
     if after != before:
         with open(os.path.join(backup_dir, name), "w", encoding="utf-8") as stream:

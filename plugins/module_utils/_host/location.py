@@ -20,7 +20,7 @@ from .configuration.config_file import ConfigFile
 from .configuration.settings import UNIT_PROPERTIES, Settings, read_environment
 from .facts import text_of
 from .service import replaced_unit
-from .service.managers import STATE_PROPERTIES, Process, Service, Systemd
+from .service.managers import STATE_PROPERTIES, Process, Service, Systemd, uses_systemd
 from .service.product import product_of_service
 
 # The defaults of holdfast_node's options that say where a server is.
@@ -113,10 +113,8 @@ def _managed(module: AnsibleModule, location: config.Options) -> Installation:
     options = config.named(location, product)
     paths = config.InstancePaths.of(options, product)
     prefix = options["prefix"].rstrip("/")
-    manager = options["service_manager"]
     program = f"{prefix}/current/bin/{product.program}"
-    has_systemd = manager == "systemd" or (manager == "auto" and os.path.isdir("/run/systemd/system"))
-    if has_systemd:
+    if uses_systemd(options["service_manager"]):
         properties = _show(module, paths.unit)
         settings = Settings.of_files(program, [paths.configuration], Settings.of_unit(properties).environment)
         systemd = Systemd(module, paths, properties)

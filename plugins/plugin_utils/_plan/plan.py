@@ -16,9 +16,8 @@ import typing as t
 from ansible.errors import AnsibleError
 
 from ...module_utils._base.errors import RaftError
-from ...module_utils._base.hcl import TRUE
+from ...module_utils._base.hcl import TRUE, means_true
 from ...module_utils._cluster.backup.schedule import Schedule
-from ...module_utils._cluster.seal.blocks import is_disabled
 from .inventory.hosts import Member, active_zone_of, check_role_only_variables, zone_of
 from .inventory.paths import ControllerPaths, home_of
 from .inventory.registered import Registered
@@ -201,7 +200,7 @@ class Plan:
         """Return the seals that the cluster is migrating away from, or has already left."""
         seal = self.variables.value("holdfast_seal")
         blocks = seal.items() if isinstance(seal, dict) else ()
-        return [name for name, block in blocks if isinstance(block, dict) and is_disabled(block.get("disabled"))]
+        return [name for name, block in blocks if isinstance(block, dict) and means_true(block.get("disabled"))]
 
     @functools.cached_property
     def rotates_seal_key(self) -> bool:

@@ -67,11 +67,6 @@ class Protection(t.NamedTuple):
     key_id: str = ""
 
 
-def is_disabled(value: object) -> bool:
-    """Return whether the value of a seal's `disabled` setting is true, in any spelling that the servers accept."""
-    return str(value).lower() in hcl.TRUE
-
-
 def describe(configuration: str) -> Blocks:
     """Return the seal blocks of a configuration. Those of an invalid one include UNKNOWN."""
     items, error = hcl.salvage(configuration)
@@ -86,7 +81,7 @@ def describe(configuration: str) -> Blocks:
                 key_id = values.get(f"{name}_id", "")
                 fingerprints[key_id] = _fingerprint(values[name])
         blocks[seal.kind] = Block(
-            disabled=is_disabled(values.get("disabled")),
+            disabled=seal.is_true("disabled"),
             fingerprints=fingerprints,
             key_name=values.get("key_name", ""),
         )

@@ -10,10 +10,11 @@ import json
 import typing as t
 
 from ..._base import hcl
+from ..._base.hcl import means_true
 from ..._base.results import Difference
 from ..._host.configuration.diff import PRIVATE, SECRET_NAME, has_secret
 from . import unit
-from .setup import Block, Data, Setup, address_of, cluster_address_of, is_true
+from .setup import Block, Data, Setup, address_of, cluster_address_of
 
 
 def differences(old: Setup, new: Setup) -> list[Difference]:
@@ -64,7 +65,7 @@ def _name_and_body(block: Block) -> tuple[str, Data]:
         body = {key: value for key, value in body.items() if value}
     if block.name == "listener":
         name = f"listener.{address_of(block)}"
-        body.update(address=address_of(block), type=block.labels[0], tls_disable=is_true(body.get("tls_disable")))
+        body.update(address=address_of(block), type=block.labels[0], tls_disable=means_true(body.get("tls_disable")))
     if block.name == "listener" and block.labels == ("tcp",):
         body["cluster_address"] = cluster_address_of(block)
         body["tls_min_version"] = None if body["tls_disable"] else body.get("tls_min_version") or "tls12"

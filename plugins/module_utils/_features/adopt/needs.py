@@ -9,11 +9,12 @@ from __future__ import annotations
 import os
 import typing as t
 
+from ..._base.hcl import means_true
 from ..._host.checks import access
 from ..._host.configuration import unit_file
 from . import unit
 from .comparison import effective
-from .setup import Setup, address_of, cluster_address_of, is_true, port_of
+from .setup import Setup, address_of, cluster_address_of, port_of
 
 FIRST_UNPRIVILEGED_PORT = 1024
 # Root's files may belong to another account. The server sets the mode of an audit log, and the owner of a socket.
@@ -78,13 +79,13 @@ def unsupported_settings(setup: Setup) -> list[str]:
         if setup.settings.get(name) and not os.path.isabs(str(setup.settings[name])):
             errors.append(f"its {name} is a relative path. Write it out in its configuration")
     for listener in setup.named("listener"):
-        has_tls = listener.labels == ("tcp",) and not is_true(listener.body.get("tls_disable"))
+        has_tls = listener.labels == ("tcp",) and not means_true(listener.body.get("tls_disable"))
         if has_tls and not listener.body.get("tls_cert_file"):
             errors.append(f"its listener {address_of(listener)} has no tls_cert_file. One with ACME cannot be adopted")
     for name, value in setup.environment.items():
         if "\n" in value:
             errors.append(f"its variable {name} has several lines. Write it on one, or move the value into a file")
-    if any(is_true(block.body.get("local")) for block in setup.named("audit")):
+    if any(means_true(block.body.get("local")) for block in setup.named("audit")):
         errors.append("an audit block has `local`, which holdfast_audit cannot express. Replace that device")
     return errors
 

@@ -10,13 +10,14 @@ import dataclasses
 import typing as t
 
 from ..._base import hcl
+from ..._base.address import DEFAULT_ADDRESS
 from ..._base.errors import RaftError
+from ..._base.hcl import means_true
 from ..._base.products import VAULT, Product
 from ..._host.configuration import rendering
 
 Data = t.Dict[str, t.Any]
 
-DEFAULT_ADDRESS = "127.0.0.1:8200"
 # The variables that override a setting, without their prefix, in the order of their precedence.
 VARIABLES = {
     "api_addr": ("API_ADDR", "REDIRECT_ADDR", "ADVERTISE_ADDR"),
@@ -111,12 +112,7 @@ class Setup:
 
     @property
     def locks_memory(self) -> bool:
-        return self.product == VAULT and not is_true(self.settings.get("disable_mlock"))
-
-
-def is_true(value: object) -> bool:
-    """Return whether a value is true, in any spelling that the servers accept."""
-    return str(value).lower() in hcl.TRUE
+        return self.product == VAULT and not means_true(self.settings.get("disable_mlock"))
 
 
 def address_of(listener: Block) -> str:

@@ -11,9 +11,10 @@ import typing as t
 from ..._base import address as server_address
 from ..._base import hcl
 from ..._base.errors import RaftError
+from ..._base.hcl import means_true
 from ..._host.configuration import rendering
 from ..._host.configuration.diff import PRIVATE, has_secret
-from .setup import Block, Data, Setup, address_of, cluster_address_of, is_true, port_of
+from .setup import Block, Data, Setup, address_of, cluster_address_of, port_of
 
 # These have a variable of their own, or our configuration cannot have them. The comparison names the latter.
 NOT_SETTINGS = ("log_format", "log_level", "entropy", "hsm", "kms", "kms_library")
@@ -49,7 +50,7 @@ def _main_listener(setup: Setup, url: str) -> Block:
     def fitness(listener: Block) -> tuple[bool, bool, bool, bool]:
         address = address_of(listener)
         own_host = address.rpartition(":")[0].strip("[]")
-        has_scheme = is_true(listener.body.get("tls_disable")) == url.startswith("http:")
+        has_scheme = means_true(listener.body.get("tls_disable")) == url.startswith("http:")
         is_loopback = own_host.startswith("127.") or own_host in ("::1", "localhost")
         return has_scheme, own_host == host or not is_loopback, port_of(address) == port, own_host == host
 
@@ -112,7 +113,7 @@ def _storage(setup: Setup) -> Data:
 
 def _listener(listener: Block) -> Data:
     settings = _without(listener.body, "address", "cluster_address")
-    if is_true(settings.pop("tls_disable", False)):
+    if means_true(settings.pop("tls_disable", False)):
         return {"holdfast_node_listener_settings": {"tls_disable": True, **settings}}
     variables: Data = {"holdfast_node_listener_settings": settings}
     if settings.get("tls_min_version", "tls12") in TLS_VERSIONS:

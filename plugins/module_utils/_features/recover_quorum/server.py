@@ -22,6 +22,7 @@ from ..._base.address import endpoint
 from ..._base.errors import RaftError
 from ..._host.account import switch_to
 from ..._host.location import Installation
+from ..._host.service.managers import parse_properties
 from .log import Peer
 
 PROPERTIES = "LoadState,ActiveState,UnitFileState,User,Group"
@@ -39,17 +40,10 @@ class Server:
 
     @functools.cached_property
     def _unit(self) -> dict[str, str]:
-        """Return the unit's properties as they were at the first call.
-
-        A property that has several lines is joined with spaces.
-        """
+        """Return the unit's properties as they were at the first call."""
         if not self._installation.unit:
             return {}
-        properties: dict[str, str] = {}
-        for line in self._systemctl("show", "-p", PROPERTIES).splitlines():
-            name, _sign, value = line.partition("=")
-            properties[name] = f"{properties.get(name, '')} {value}".strip()
-        return properties
+        return parse_properties(self._systemctl("show", "-p", PROPERTIES))
 
     def _systemctl(self, *arguments: str) -> str:
         command = ["systemctl", *arguments, self._installation.unit]

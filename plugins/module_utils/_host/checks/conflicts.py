@@ -19,9 +19,11 @@ import typing as t
 from ..._base import hcl
 from ..._base.address import Endpoint, endpoint, overlap
 from ..._base.products import HOLDFAST
+from ..account import Identity
 from ..configuration.config import Addresses, InstancePaths
 from ..configuration.config_file import ConfigFile
 from ..facts import configuration_files_in, has_state, text_of
+from ..network.routes import resolve
 
 LISTENS = "0A"  # the LISTEN state in /proc/net/tcp
 # Files that identify the data of OpenBao and Vault (Raft or file storage) and of PostgreSQL.
@@ -161,11 +163,11 @@ def _looks_like_own(listener: Listener, pid: int, configuration: str) -> bool:
 
     Only root can see which sockets the server has open.
     """
-    owner = re.search(r"^Uid:\s+(\d+)", text_of(f"/proc/{pid}/status"), re.MULTILINE)
-    if not pid or not owner:
+    owner = Identity.of_process(pid)
+    if owner is None:
         return False
     addresses = ConfigFile(configuration).listen_addresses
-    return listener.uid == int(owner[1]) and any(listener.place in resolved(address) for address in addresses)
+    return listener.uid == owner.uid and any(listener.place in resolved(address) for address in addresses)
 
 
 def _described(pid: int, uid: int) -> str:
@@ -216,12 +218,7 @@ def resolved(address: str) -> list[Endpoint]:
     host, port = endpoint(address)
     if not host:
         return [(host, port)]
-    try:
-        entries = socket.getaddrinfo(host, port, type=socket.SOCK_STREAM)
-    except (OSError, UnicodeError):
-        return []
-    ips = {str(entry[4][0]).partition("%")[0] for entry in entries}
-    return [(str(ipaddress.ip_address(ip)), port) for ip in sorted(ips)]
+    return [(str(ipaddress.ip_address(ip)), port) for ip in resolve(host)]
 
 
 def is_local(host: str) -> bool:

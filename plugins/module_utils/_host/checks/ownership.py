@@ -9,12 +9,11 @@ from __future__ import annotations
 import json
 import typing as t
 
-from ..._base.address import endpoint
+from ..._base.address import local_endpoint
 from ..._base.waiter import Waiter
 from ..._http.host_client import CONNECTION_ERRORS, send
 from ..._http.tls import unverified_context
 from ..configuration.config_file import ConfigFile
-from ..pki.served import LOOPBACK_FOR_WILDCARD
 
 ANY = "any"
 CLUSTER = "cluster"
@@ -59,8 +58,7 @@ def _seal_status(configuration: ConfigFile) -> dict[str, t.Any]:
     listener = next((block for block in configuration.listeners if "address" in block.values), None)
     if listener is None:
         return {}
-    host, port = endpoint(listener.values["address"])
-    host = LOOPBACK_FOR_WILDCARD.get(host, host)
+    host, port = local_endpoint(listener.values["address"])
     scheme = "http" if listener.is_true("tls_disable") else "https"
     url = f"{scheme}://[{host}]:{port}" if ":" in host else f"{scheme}://{host}:{port}"
     try:

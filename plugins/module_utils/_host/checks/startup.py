@@ -10,14 +10,13 @@ import os
 import typing as t
 
 from ..._base import hcl
-from ..._base.address import endpoint, overlap
+from ..._base.address import DEFAULT_ADDRESS, endpoint, overlap
 from ..._base.products import HOLDFAST
 from ..configuration import config, rendering
 from ..configuration.config_file import ConfigFile
 from ..facts import text_of
 from .conflicts import holder_of, is_local
 
-DEFAULT_ADDRESS = "127.0.0.1:8200"
 REGISTRATIONS = ("consul", "kubernetes")
 TLS_FILES = ("tls_cert_file", "tls_key_file")
 
@@ -47,7 +46,7 @@ def startup_error(options: config.Options, paths: config.InstancePaths, pid: int
 def _missing_tls_files(options: config.Options) -> dict[str, str]:
     """Return the settings of the listener that name a certificate or key which this host lacks."""
     settings = options["listener_settings"]
-    if str(settings.get("tls_disable")).lower() in hcl.TRUE:
+    if hcl.means_true(settings.get("tls_disable")):
         return {}
     files = {name: str(settings.get(name) or "") for name in TLS_FILES}
     return {name: file for name, file in files.items() if os.path.isabs(file) and not os.path.exists(file)}

@@ -86,10 +86,7 @@ class Program:
         os.chmod(program, 0o755)
         durable.sync(program)
         shutil.copyfile(self._supervisor, f"{home}/libexec/supervise.py")
-        with open(f"{home}/{MARK}", "w", encoding="utf-8") as mark:
-            mark.write(digest)
-            mark.flush()
-            os.fsync(mark.fileno())
+        durable.write(f"{home}/{MARK}", digest.encode(), 0o644)
 
     def _extract(self, archive: str, program: str) -> str:
         """Write the executable `program`, and return its hash."""

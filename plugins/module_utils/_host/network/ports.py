@@ -13,7 +13,7 @@ import socket
 import threading
 import typing as t
 
-from ..._base.address import endpoint
+from ..._base.address import endpoint, local_endpoint
 from ..._base.waiter import Waiter
 
 CONNECT_TIMEOUT_S = 5
@@ -55,8 +55,7 @@ def connect_all(urls: t.Sequence[str], timeout: float) -> dict[str, str]:
 
 def is_listening(address: str) -> bool:
     """Return whether a program on this machine accepts connections at a listen address."""
-    host, port = endpoint(address)
-    return not connect({"": "127.0.0.1", "0.0.0.0": "127.0.0.1", "::": "::1"}.get(host, host), port)
+    return not connect(*local_endpoint(address))
 
 
 def start_listener(addresses: t.Sequence[str], lifetime: float = LISTENER_LIFETIME_S) -> None:

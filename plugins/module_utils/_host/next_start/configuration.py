@@ -13,7 +13,7 @@ import subprocess
 import typing as t
 
 from ..._base import hcl
-from ..._base.address import endpoint, overlap
+from ..._base.address import DEFAULT_ADDRESS, endpoint, overlap
 from ..._base.errors import NotPossible, RaftError
 from ..._base.products import HOLDFAST
 from ..._base.results import Obstacle
@@ -121,7 +121,7 @@ def listener_urls(launch: Launch) -> list[str]:
     for listener in launch.settings.blocks("listener"):
         if listener.kind != "tcp":
             continue
-        address = re.sub(r"\[?\{\{.*\}\}\]?", "", listener.values.get("address") or "127.0.0.1:8200")
+        address = re.sub(r"\[?\{\{.*\}\}\]?", "", listener.values.get("address") or DEFAULT_ADDRESS)
         next_port = f"{address.rpartition(':')[0]}:{endpoint(address)[1] + 1}"
         cluster_address = re.sub(r"\[?\{\{.*\}\}\]?", "", listener.values.get("cluster_address") or next_port)
         scheme = "http" if listener.is_true("tls_disable") else "https"

@@ -48,8 +48,7 @@ def inputs(launch: Launch) -> dict[str, str]:
 
 
 def _named_files(items: t.Iterable[hcl.Item]) -> t.Iterator[tuple[str, str]]:
-    for item in items:
-        yield from _named_files(item.body)
+    for item in hcl.walk(items):
         for value in item.values:
             if value.startswith("file://"):
                 yield item.name, value[len("file://") :]

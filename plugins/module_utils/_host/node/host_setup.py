@@ -7,10 +7,10 @@
 from __future__ import annotations
 
 import os
-import pwd
 
 from .. import facts
 from ..changes import Owner
+from ..checks.access import Account
 from ..configuration import config, rendering, unit_file
 from ..removal import is_orphaned
 from ..service import logrotate
@@ -80,11 +80,8 @@ def _belongs_to_server(instance: Instance, directory: str) -> bool:
 
     Return False if that is root or missing.
     """
-    try:
-        account = pwd.getpwnam(instance.options["user"]).pw_uid if instance.options["create_user"] else 0
-    except KeyError:
-        return False
-    return account != 0 and os.stat(directory).st_uid == account
+    uid = Account.of(instance.options).uid if instance.options["create_user"] else 0
+    return uid != 0 and os.stat(directory).st_uid == uid
 
 
 def _configure_needrestart(instance: Instance) -> None:
@@ -106,9 +103,8 @@ def _link_command(instance: Instance) -> None:
     """Put the CLI on the PATH, unless the host has a program with its name."""
     exists = any(os.path.lexists(f"{directory}/{instance.kind.program}") for directory in (COMMANDS, "/usr/bin"))
     if not exists and os.path.isdir(COMMANDS):
-        instance.changes.do(
-            command_link(instance), lambda: os.symlink(current_program(instance), command_link(instance))
-        )
+        link = command_link(instance)
+        instance.changes.do(link, lambda: os.symlink(current_program(instance), link))
 
 
 def current_program(instance: Instance) -> str:

@@ -17,12 +17,12 @@ from ..._base.products import HOLDFAST, KINDS
 from ..._base.results import Inspection
 from .. import facts
 from ..changes import Changes, Owner
-from ..checks.access import access_error
+from ..checks.access import Account, access_error
 from ..checks.startup import with_provided_certificate
 from ..configuration import config
 from ..configuration.config_file import ConfigFile
 from ..service import replaced_unit
-from ..service.managers import Process, Service, Systemd
+from ..service.managers import Process, Service, Systemd, uses_systemd
 from ..service.product import installed_product
 
 
@@ -46,14 +46,9 @@ class Instance:
         self.module = module
         self.backup_id: str = module.params.get("backup_id") or ""
         self.process = Process(module, self.paths, self.prefix)
-        manager = self.options["service_manager"]
-        systemd = manager == "systemd" or (manager == "auto" and os.path.isdir("/run/systemd/system"))
-        self.service: Service = Systemd(module, self.paths) if systemd else self.process
-        self.systemd = systemd
-        if self.options["create_user"]:
-            self.account = self.options["user"]
-        else:
-            self.account = pwd.getpwuid(os.getuid()).pw_name
+        self.systemd = uses_systemd(self.options["service_manager"])
+        self.service: Service = Systemd(module, self.paths) if self.systemd else self.process
+        self.account = Account.of(self.options).name
 
     def installed_configuration(self) -> ConfigFile:
         """Read the configuration that is on the host now."""

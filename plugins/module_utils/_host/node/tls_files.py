@@ -62,10 +62,8 @@ def lost_names(instance: Instance) -> list[str]:
 
 
 def certificate_texts(instance: Instance) -> dict[str, str]:
-    return {
-        instance.paths.certificate: _new_certificate(instance).chain,
-        instance.paths.key: _new_certificate(instance).key,
-    }
+    certificate = _new_certificate(instance)
+    return {instance.paths.certificate: certificate.chain, instance.paths.key: certificate.key}
 
 
 def write_ca(instance: Instance) -> None:

@@ -78,11 +78,13 @@ def remove_installation(instance: Instance) -> None:
 
 def check_stopped(instance: Instance) -> None:
     """Raise Refused if a process still runs with this node's configuration."""
-    pids = _processes(f"-config={instance.paths.configuration}")
-    if pids:
+    for path in glob.glob("/proc/[0-9]*/cmdline"):
+        if f"-config={instance.paths.configuration}" not in facts.text_of(path).split("\0"):
+            continue
+        pid = path.split("/")[2]
         manager = "systemd" if instance.systemd else "the supervisor"
         raise Refused(
-            f"the node still runs (PID {pids[0]}), but was not started by {manager}; its data were not removed. "
+            f"the node still runs (PID {pid}), but was not started by {manager}; its data were not removed. "
             "Set holdfast_node_service_manager to the manager that runs it, or stop it"
         )
 
@@ -116,16 +118,14 @@ def _remove_shared_files(instance: Instance) -> None:
         directories += reversed(host_setup.NEEDRESTART)
     if _has_other_instance(instance):
         return
-    for path in glob.glob(os.path.join(glob.escape(instance.prefix), "*", ".complete")):
-        if not os.path.islink(os.path.dirname(path)):
-            _raise_if_not_removed(remove(os.path.dirname(path)))
+    for version in facts.Installed.below(instance.prefix).complete:
+        _raise_if_not_removed(remove(os.path.join(instance.prefix, version)))
     for name in ("current", ".lock"):
         if os.path.lexists(os.path.join(instance.prefix, name)):
             os.unlink(os.path.join(instance.prefix, name))
-    if os.path.islink(host_setup.command_link(instance)) and os.readlink(
-        host_setup.command_link(instance)
-    ) == host_setup.current_program(instance):
-        os.unlink(host_setup.command_link(instance))
+    link = host_setup.command_link(instance)
+    if os.path.islink(link) and os.readlink(link) == host_setup.current_program(instance):
+        os.unlink(link)
     for directory in directories:
         if drop(directory):
             instance.changes.done.append(f"no {directory}")
@@ -151,12 +151,3 @@ def _raise_if_not_removed(failures: list[str]) -> None:
             f"the node was stopped, but these paths could not be removed: {shortened(failures, MAX_LISTED_PATHS)}. "
             "Make them removable, and run again"
         )
-
-
-def _processes(word: str) -> list[int]:
-    """Return the PIDs of the processes that have `word` as an argument."""
-    pids = []
-    for path in glob.glob("/proc/[0-9]*/cmdline"):
-        if word in facts.text_of(path).split("\0"):
-            pids.append(int(path.split("/")[2]))
-    return pids

@@ -11,10 +11,8 @@ import hashlib
 import re
 import socket
 
-from ..._base.address import endpoint
+from ..._base.address import local_endpoint
 from ..._http.tls import unverified_context
-
-LOOPBACK_FOR_WILDCARD = {"0.0.0.0": "127.0.0.1", "::": "::1", "": "127.0.0.1"}
 
 
 def served(listen: str) -> str:
@@ -23,11 +21,10 @@ def served(listen: str) -> str:
     The certificate is not verified and no request is sent. This only checks whether the process has loaded the current
     file.
     """
-    host, port = endpoint(listen)
+    address = local_endpoint(listen)
     context = unverified_context()
     try:
-        address = LOOPBACK_FOR_WILDCARD.get(host, host)
-        with socket.create_connection((address, port), timeout=5) as plain, context.wrap_socket(plain) as stream:
+        with socket.create_connection(address, timeout=5) as plain, context.wrap_socket(plain) as stream:
             return hashlib.sha256(base64.b64encode(stream.getpeercert(True) or b"")).hexdigest()
     except (OSError, ValueError):
         return ""

@@ -36,6 +36,11 @@ def failure_lines(log: str) -> str:
     return " | ".join(important_lines[-LINES:])
 
 
+def uses_systemd(manager: str) -> bool:
+    """Return whether this value of the option service_manager means systemd on this host."""
+    return manager == "systemd" or (manager == "auto" and os.path.isdir("/run/systemd/system"))
+
+
 def parse_properties(output: str) -> dict[str, str]:
     """Return the properties in the output of `systemctl show`."""
     return dict(line.split("=", 1) for line in output.splitlines() if "=" in line)
