@@ -8,7 +8,7 @@ import typing as t
 import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import Unreachable
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster import session
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster import anonymous, session
 from ansible_collections.holdfast.raft.tests.unit.plugins.building import Build
 
 
@@ -54,12 +54,13 @@ def test_a_server_reachable_only_through_a_jump_host_is_refused(
     """Otherwise it would be installed and started before the controller fails to reach it."""
     url = build.hosts["n3"]["url"]
 
-    class Way(session.Client):
+    class Way(anonymous.Client):
         def get(self, path: str, **options: t.Any) -> t.Any:
             if self.url == url:
                 raise Unreachable(f"no connection to {url}/v1/{path}: {reason}")
             return super().get(path, **options)
 
+    monkeypatch.setattr(anonymous, "Client", Way)
     monkeypatch.setattr(session, "Client", Way)
     build.hosts["n3"].update(running=False)
     if reached:
