@@ -285,7 +285,7 @@ docs: venv ## Build the documentation site in build/site/html
 	$(BIN)/python -m tools.release.checks site
 
 .PHONY: hosts
-hosts: venv ## Run the scenarios on systemd-nspawn hosts (needs root); SCENARIO=build selects one or more
+hosts: venv ## Run the scenarios on systemd-nspawn hosts (needs root); SCENARIO=backups selects one or more
 	cd tests && ../$(BIN)/python -m hosts $(SCENARIO)
 
 .PHONY: health

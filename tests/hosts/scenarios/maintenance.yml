@@ -1,10 +1,24 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-about: reboots, a library update, new certificates, audit logs and rolling restarts, all on one cluster
+about: a cluster with a late host gets reboots, a library update, new certificates, audit logs, rolling restarts and
+  auto-unseal, and is removed
 outage: 1
 steps:
   - hosts: {vault1: bookworm, vault2: trixie, vault3: bookworm}
+  - shell: |
+      mkdir -p /etc/systemd/system/holdfast.service.d
+      printf '[Service]\nExecStartPre=/bin/sleep 15\n' > /etc/systemd/system/holdfast.service.d/late.conf
+    host: vault2
   - play: build
+  - play: build
+    changed: 0
+  - shell: journalctl -u holdfast
+    host: all
+    prints: keys are never swapped out
+  - shell: systemd-analyze security --no-pager --threshold=15 holdfast  # at most 1.5 of 10
+    host: all
+  - shell: rm /etc/systemd/system/holdfast.service.d/late.conf && systemctl daemon-reload
+    host: vault2
 
   # Each host is rebooted, and then all of them at once; the playbook unseal brings them back.
   - reboot: [vault1]  # which leads, being the first that was built
@@ -84,3 +98,24 @@ steps:
     variables: {holdfast_reboot: true}
   - play: build
     changed: 0
+
+  # The cluster gets auto-unseal, all hosts are rebooted at once, and nobody unseals a server.
+  - variables: {holdfast_seal: {static: {}}}
+  - play: build
+    away: 1
+  - shell: test "$(stat -c '%U %a' /etc/holdfast/default/holdfast.hcl)" = "holdfast 600"
+    host: all
+  - reboot: [vault1, vault2, vault3]
+  - play: unseal  # gives no share, and waits until they serve
+    outage: 60
+  - play: rekey
+  - play: rolling_restart
+    variables: {holdfast_reboot: true}
+    away: 1
+  - play: build
+    changed: 0
+
+  - play: clean
+    variables: {holdfast_clean: production}
+  - shell: "! ls -d /etc/* /opt/* /var/lib/* /etc/systemd/system/* | grep holdfast && ! id holdfast"
+    host: vault1
