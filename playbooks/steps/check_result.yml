@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-# Ends each playbook that changes a cluster, and decides its result: see plugins/plugin_utils/_features/status/verdict.py. It comes
+# Ends each playbook that changes a cluster, and decides its result: see _features/status/verdict.py. It comes
 # last, so that its failure skips no work. A playbook that imports another one and then goes on sets _hf_nested.
 - name: Check the result
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='closing') }}"

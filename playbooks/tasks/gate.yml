@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
 # The restart check. A server may restart if enough other voters are healthy and up to date; see check_restart in
-# plugins/module_utils/_cluster/raft/planner.py. The result is valid only for a moment, so this comes directly before the
+# module_utils/_cluster/raft/planner.py. The result is valid only for a moment, so this comes directly before the
 # restart.
 #
 # A run on another controller may get the same result at the same time. Each run therefore takes the restart lock on the
