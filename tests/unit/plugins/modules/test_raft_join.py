@@ -429,6 +429,8 @@ def test_the_module_log_contains_no_secret(
     """Ansible writes every module call to the system log as soon as the options are parsed."""
     logged: list[str] = []
     monkeypatch.setattr(getattr(basic, "_logging", basic), "has_journal", False)  # ansible-core 2.22 has moved it.
+    if hasattr(basic, "_secrets"):  # That version would also mask the secrets of all earlier tests.
+        monkeypatch.setattr(basic._secrets, "_secret_masker", type(basic._secrets._secret_masker)())
     monkeypatch.setattr("syslog.syslog", lambda _priority, text: logged.append(text))
     with pytest.raises(ModuleFailed) as caught:
         run({**params, "auto_join": expression})
