@@ -2,21 +2,29 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""Atomic and durable replacement of files. After a crash, a file has either its old or its new content."""
+"""The one way to store files. After a crash, a file has either its old or its new content.
+
+When a function returns, its change is on disk. Only then may the caller delete an original, or write a marker.
+"""
 
 from __future__ import annotations
 
 import contextlib
 import errno
 import os
+import shutil
+import stat
 import tempfile
 import typing as t
+from concurrent.futures import ThreadPoolExecutor
 
 from . import progress
 from .errors import KeyStoreError, os_error_as
 
 # A directory cannot be synced without read permission, or on some network file systems.
 CANNOT_SYNC = (errno.EACCES, errno.EINVAL, errno.ENOTSUP)
+# A file system commits concurrent syncs together.
+CONCURRENT_SYNCS = 16
 
 
 def write(path: str, content: bytes, mode: int = 0o600, owner: tuple[int, int] | None = None) -> None:
@@ -28,6 +36,41 @@ def write(path: str, content: bytes, mode: int = 0o600, owner: tuple[int, int] |
             os.fchown(stream.fileno(), *owner)
         os.fchmod(stream.fileno(), mode)
         publish(stream.name, path)
+
+
+def copy(source: str, path: str, mode: int = 0o600) -> None:
+    """Replace a file or a symbolic link with a copy of `source`, which may be large. Raises OSError."""
+    with open(source, "rb") as original, temporary_file_for(path) as stream:
+        shutil.copyfileobj(original, stream)
+        stream.flush()
+        os.fchmod(stream.fileno(), mode)
+        publish(stream.name, path)
+
+
+def make_directories(path: str, mode: int = 0o700) -> None:
+    """Create a directory and its parents, if they are missing. Raises OSError.
+
+    As with os.makedirs, only the last directory gets `mode`, and the umask applies.
+    """
+    missing = []
+    directory = os.path.abspath(path)
+    while not os.path.lexists(directory):
+        missing.append(directory)
+        directory = os.path.dirname(directory)
+    os.makedirs(path, mode, exist_ok=True)
+    for directory in reversed(missing):
+        sync_name(directory)
+
+
+def remove(path: str) -> None:
+    """Delete a file, a symbolic link or a whole directory, if it exists, so that no crash brings it back."""
+    if not os.path.lexists(path):
+        return
+    if stat.S_ISDIR(os.lstat(path).st_mode):
+        shutil.rmtree(path)
+    else:
+        os.unlink(path)
+    sync_name(path)
 
 
 def write_credential(path: str, content: bytes, mode: int) -> None:
@@ -58,10 +101,33 @@ def publish(partial: str, path: str) -> None:
     sync_name(path)
 
 
+def sync_tree(path: str) -> None:
+    """Sync a directory, its name, and the files and directories in it. Links are not followed. Raises OSError."""
+    files = []
+    directories = []
+    for directory, _subdirectories, names in os.walk(path, onerror=_raise):
+        directories.append(directory)
+        entries = [os.path.join(directory, name) for name in names]
+        files += [entry for entry in entries if stat.S_ISREG(os.lstat(entry).st_mode)]
+    with ThreadPoolExecutor(CONCURRENT_SYNCS) as pool:
+        list(pool.map(sync, files))
+        list(pool.map(sync_directory, directories))
+    sync_name(path)
+
+
+def _raise(error: OSError) -> None:
+    raise error
+
+
 def sync_name(path: str) -> None:
-    """Sync the directory that holds `path`, if that is possible. Without this, a crash can undo a rename."""
+    """Sync the directory that holds `path`. Without this, a crash can undo a rename or a deletion."""
+    sync_directory(os.path.dirname(os.path.abspath(path)))
+
+
+def sync_directory(path: str) -> None:
+    """Sync a directory, if that is possible. Raises OSError."""
     try:
-        sync(os.path.dirname(os.path.abspath(path)))
+        sync(path)
     except OSError as exc:
         if exc.errno not in CANNOT_SYNC:
             raise

@@ -42,6 +42,7 @@ def save_snapshot(path):
     [
         pytest.param(lambda path: durable.write(path, b"new"), id="file"),
         pytest.param(lambda path: durable.write_credential(path, b"new", 0o600), id="key"),
+        pytest.param(lambda path: durable.copy(__file__, path), id="copy"),
         pytest.param(lambda path: record.save(record.Inventory("vault", "check"), path), id="inventory"),
         pytest.param(lambda path: changes._copy(__file__, path), id="rollback"),
         pytest.param(save_snapshot, id="snapshot"),
@@ -99,3 +100,42 @@ def test_a_disk_error_in_the_directory_is_reported(path, monkeypatch):
     fail_sync(monkeypatch, stat.S_ISDIR, errno.EIO)
     with pytest.raises(OSError, match="Input/output error"):
         durable.write(str(path), b"new")
+
+
+@pytest.fixture
+def synced(monkeypatch):
+    """Return the list to which each sync adds its path."""
+    paths = []
+    monkeypatch.setattr(os, "fsync", lambda descriptor: paths.append(os.readlink(f"/proc/self/fd/{descriptor}")))
+    return paths
+
+
+def test_the_name_of_each_new_directory_is_synced(tmp_path, synced):
+    for _attempt in range(2):
+        durable.make_directories(str(tmp_path / "a/b"), 0o700)
+    assert synced == [str(tmp_path), str(tmp_path / "a")]
+    assert stat.S_IMODE((tmp_path / "a/b").stat().st_mode) == 0o700
+
+
+def test_a_tree_is_synced_without_following_its_links(tmp_path, synced):
+    tree = tmp_path / "tree"
+    (tree / "below").mkdir(parents=True)
+    (tree / "below/file").touch()
+    (tree / "broken").symlink_to("missing")
+    (tree / "outside").symlink_to(tmp_path)
+    durable.sync_tree(str(tree))
+    assert sorted(synced) == [str(path) for path in (tmp_path, tree, tree / "below", tree / "below/file")]
+
+
+def test_a_missing_tree_is_an_error(tmp_path):
+    with pytest.raises(FileNotFoundError):
+        durable.sync_tree(str(tmp_path / "missing"))
+
+
+def test_a_removal_is_synced_and_follows_no_link(path, synced):
+    (path.parent / "tree/below").mkdir(parents=True)
+    (path.parent / "link").symlink_to(path.parent)
+    for name in ("link", "tree", "missing"):
+        durable.remove(str(path.parent / name))
+    assert list(path.parent.iterdir()) == [path]
+    assert synced == [str(path.parent)] * 2
