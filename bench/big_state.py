@@ -11,6 +11,8 @@ reports:
 - the number of leader changes
 - the peak disk usage of any server
 
+The step `background`, which runs only if it is named, needs a state of at least 512 MiB.
+
 It needs free disk space of about twelve times the state's size, and removes its files at the end.
 """
 
@@ -22,11 +24,13 @@ import os
 import random
 import re
 import shutil
+import statistics
 import sys
 import tempfile
 import threading
 import time
 from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
@@ -39,10 +43,15 @@ from holdfast.snapshot.archive import ArchiveReader, ArchiveWriter, Meta
 from holdfast.state.records import EntryDecoder, encode_entry, encoded_size
 from tests.integration.harness import Server, ServerGroup, wait_for
 
+from bench.bench import lua, processor_time, secret, wrk
+
 MIB = 1024 * 1024
 # The bytes to write while a follower is stopped, or a fifth of the state if that is more. This exceeds the log that a
 # leader retains.
 AWAY = 120 * MIB
+VERIFY = "sys/storage/raft/verify"
+_IDLE_S = 10  # seconds without load in each phase of the step `background`
+_ROUNDS = 10  # rounds of load in each such phase
 
 
 def status_of(server: Server, name: str) -> int:
@@ -357,6 +366,50 @@ class BigState:
         rss = status_of(server, "VmRSS") * 1024
         print(f"  start until unsealed {took:.1f} s, {rss / MIB:.0f} MiB resident: {rss / self.size:.2f} x the data")
 
+    def verify(self) -> None:
+        """Measure a check of all servers' files at full speed, and then the repair of the leader's."""
+
+        def check(expected_state: str, servers: list[Server]) -> None:
+            def ask(server: Server) -> None:
+                data = server.post(VERIFY, {"wait": 60}, timeout=90.0).data
+                assert (data["state"], data["current"]) == (expected_state, True), data
+
+            with ThreadPoolExecutor() as threads:
+                list(threads.map(ask, servers))
+
+        self.measure("verification on all three", lambda _probe: check("intact", self.servers))
+        leader = self.cluster.leader()
+        for file in (*leader.data.glob("raft/snap-*"), *leader.data.glob("raft/wal-*")):
+            with file.open("r+b") as stream:
+                stream.write(b"damage")
+        self.measure(f"repair of {leader.node_id}'s log and snapshot", lambda _probe: check("repaired", [leader]))
+
+    def background(self) -> None:
+        """Compare the leader's reads before, during and after a background check of its files. This needs wrk."""
+        leader = self.cluster.leader()
+        assert leader.post("kv1/read0", secret("kv1/read0")).status == 204
+        with ThreadPoolExecutor() as threads:  # all three then begin their next check a minute later
+            list(threads.map(lambda server: server.post(VERIFY, {"wait": 60}, timeout=90.0), self.servers))
+
+        def is_checking() -> bool:
+            return bool(leader.get(VERIFY).data["running"])
+
+        for phase, checks in (("before", False), ("during", True), ("after", False)):
+            wait_for(lambda checks=checks: is_checking() == checks, f"the phase {phase} begins", 900)
+            began = processor_time(leader)
+            time.sleep(_IDLE_S)
+            idle_share = (processor_time(leader) - began) / _IDLE_S
+            rounds = []
+            while len(rounds) < _ROUNDS:
+                began = processor_time(leader)
+                result = wrk(leader, 16, 3, lua(leader.token, "kv1/read", write=False, keys=1), self.folder)
+                assert not result["errors"]
+                if is_checking() != checks:
+                    break
+                rounds.append((result["rps"], (processor_time(leader) - began) / result["requests"] * 1e6))
+            rate, cost = (statistics.median(column) for column in zip(*rounds, strict=True))
+            print(f"  {phase}: {rate:.0f} reads/s, {cost:.1f} µs each, {idle_share:.1%} of a core without load")
+
     def close(self) -> None:
         """Stop the servers."""
         self.cluster.close()
@@ -367,7 +420,7 @@ def main() -> int:
     parser = argparse.ArgumentParser()
     parser.add_argument("--mib", type=int, default=256)
     parser.add_argument("--value", type=int, default=1024)
-    parser.add_argument("--steps", default="save,restore,install,killed_follower,killed_leader,start")
+    parser.add_argument("--steps", default="save,restore,install,killed_follower,killed_leader,start,verify")
     parser.add_argument("--folder", default=None, help="where the servers live (default: the temporary directory)")
     options: Any = parser.parse_args()
     if shutil.disk_usage(options.folder or tempfile.gettempdir()).free < 12 * options.mib * MIB + 4096 * MIB:

@@ -207,6 +207,20 @@ groups:
           summary: "The CA of the cluster port of {{ $labels.job }} expires in less than 90 days"
           description: Replace it with the playbook rotate_certificates.
 
+      - alert: HoldfastFilesDamaged
+        expr: holdfast_storage_damaged_files{job=~"holdfast.*"} > 0
+        labels: {severity: critical, only: holdfast}
+        annotations:
+          summary: "{{ $labels.instance }} has damaged files that it cannot repair, and may not start again"
+          description: Do not restart it. Save a snapshot, and run the playbook status.
+
+      - alert: HoldfastFilesRepaired
+        expr: increase(holdfast_storage_repairs_total{job=~"holdfast.*"}[1h]) > 0
+        labels: {severity: warning, only: holdfast}
+        annotations:
+          summary: "{{ $labels.instance }} has repaired damaged files from memory"
+          description: Its log names the files. Check its disk, and find out whether another program changes them.
+
       - alert: HoldfastDiskFills
         expr: >-
           holdfast_storage_free_bytes{job=~"holdfast.*"}

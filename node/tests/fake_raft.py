@@ -23,6 +23,7 @@ from holdfast.storage.types import (
     ServerHealth,
     Storage,
     StorageError,
+    Verification,
     Version,
 )
 
@@ -311,6 +312,12 @@ class FakeCluster:
 
     def set_autopilot(self, config: AutopilotConfig) -> None:
         self.autopilot = config
+
+    def verification(self) -> Verification:
+        return Verification()
+
+    async def verify(self, max_age: float, wait: float) -> Verification:
+        return Verification("intact", current=True, age=0.0)
 
     def can_elect(self) -> bool:
         return True

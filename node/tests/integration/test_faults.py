@@ -10,7 +10,6 @@ import contextlib
 import json
 import os
 import random
-import re
 import signal
 import subprocess
 import threading
@@ -395,7 +394,8 @@ def test_a_damaged_journal_keeps_the_server_from_starting(make_cluster: Make) ->
     assert len(said) == 1
     assert segment.name in said[0]
     assert "offset" in said[0]
-    assert re.search("do not wipe it|if not, keep its directory", said[0]), "of a cluster of one it is the only copy"
+    assert said[0].startswith("Error: error_code=damaged_data: ")
+    assert "if not, keep its directory" in said[0], "of a cluster of one it is the only copy"
     assert "Traceback" not in server.log.read_text()
     content[400] ^= 0x10
     segment.write_bytes(content)

@@ -6,7 +6,7 @@ from __future__ import annotations
 import random
 from dataclasses import replace
 
-from tests.sim import history
+from tests.sim import history, repair
 from tests.sim.chaos import Chaos
 from tests.sim.checks import Violation
 from tests.sim.endurance import endure
@@ -14,6 +14,7 @@ from tests.sim.node import Node
 from tests.sim.pilot import Pilot
 from tests.sim.recovery import Border, recover
 from tests.sim.schedules import SCHEDULES
+from tests.sim.stage import Stage
 from tests.sim.swarm import guests
 from tests.sim.world import KEYS, TIMING, World
 
@@ -31,6 +32,7 @@ def run(seed: int, faults_for: float = 10.0) -> World:
     world = run_chaos(seed, faults_for)
     if seed % RECOVERY_EVERY == 0:
         run_recovery(seed)
+    run_repair(seed)
     return world
 
 
@@ -87,6 +89,23 @@ def _disturb(seconds: float, rng: random.Random, *sources: Chaos) -> None:
         world.run(world.now + rng.expovariate(25))
         for chaos in sources:
             chaos.event()
+
+
+def run_repair(seed: int) -> World:
+    """Damage and repair the files of running servers, then repair intact ones under random faults."""
+    rng = random.Random(seed * 32452843 + 7)
+    stage = Stage(seed, rng, rng.choice([1, 3, 3]), compact_bytes=rng.choice([6000, 30_000]))
+    world = stage.world
+    chaos = Chaos(world, rng, jumps=False)
+    chaos.upgrades = False
+    for _ in range(3):
+        repair.damage_and_repair(stage, chaos)
+    for _ in range(8):
+        _disturb(0.15, rng, chaos)
+        repair.interrupt_repair(chaos, rng)
+    chaos.heal()
+    settle(world)
+    return world
 
 
 def run_recovery(seed: int) -> World:

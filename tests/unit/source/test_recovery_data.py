@@ -17,7 +17,6 @@ import pytest
 from holdfast.consensus import types as raft
 from holdfast.consensus.wal import replay, writer
 from holdfast.consensus.wal.disk import FileDisk
-from holdfast.consensus.wal.repair_hints import last_configuration
 
 from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_quorum import directory, encoding, wal
 from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_quorum.log import (
@@ -87,7 +86,7 @@ def as_the_server_reads(data: pathlib.Path) -> RaftLog:
     disk = FileDisk(data / "raft")
     found = replay.read(disk)
     disk.close()
-    latest, last = last_configuration(found), found.entries[-1]
+    latest, last = found.last_configuration(), found.entries[-1]
     assert latest is not None
     members = tuple(Peer(member.node_id, member.address, member.role is raft.Role.VOTER) for member in latest.members)
     return RaftLog(Position(last.term, last.index), members, found.node_id, found.cluster_id, found.removed)

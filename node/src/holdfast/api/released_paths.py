@@ -12,6 +12,7 @@ from holdfast.logical.response import Operation
 
 # The keys are a format and a type of mount, which is "" for the built-in routes. Each path is followed by the first
 # letters of its operations. Paths that need no policy are left out. Format 2 could not enable any auth method.
+# A later path that works with every format, such as sys/storage/raft/verify, counts as one of format 2.
 _RELEASED = {
     (2, ""): """
         sys/seal=u sys/generate-root-token/attempt=rud sys/generate-root-token/update=u sys/key-status=r sys/ha-status=r
@@ -21,6 +22,7 @@ _RELEASED = {
         sys/storage/raft/snapshot-status=r sys/mounts/*path/tune=ru sys/mounts=r sys/mounts/*path=rud sys/auth=r
         sys/auth/*path=rd sys/policies/acl=l sys/policies/acl/*name=rudl sys/policy=rl sys/policy/*name=rud
         sys/capabilities=u sys/capabilities-self=u sys/capabilities-accessor=u sys/storage/raft/upgrade=ru
+        sys/storage/raft/verify=ru
     """,
     (2, "token"): """
         create=u create-orphan=u lookup-self=ru lookup=ru lookup-accessor=u renew-self=u renew=u renew-accessor=u

@@ -24,6 +24,7 @@ from holdfast.api import (
     tools,
     tune,
     upgrade,
+    verify,
     wrapping,
 )
 from holdfast.core.router import Route, Router
@@ -37,6 +38,7 @@ _FAMILIES = (
     system,
     join,
     raft,
+    verify,
     snapshot,
     tune,
     mounts,

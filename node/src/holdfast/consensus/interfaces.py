@@ -7,6 +7,8 @@ from typing import Protocol
 
 from holdfast.consensus.types import Configuration, Message, RestoreFile, Snapshot
 
+STRAY = "stray-"  # prefix for something that was in the way of the server's files, but is not its to delete
+
 
 class Disk(Protocol):
     """A flat directory whose methods raise OSError.

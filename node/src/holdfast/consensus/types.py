@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field, replace
 from enum import IntEnum
-from typing import Any, NamedTuple
+from typing import Any, Literal, NamedTuple
 
 import msgpack
 
@@ -59,7 +59,7 @@ class NewerFormatError(WalError):
 class CorruptionError(ConsensusError):
     """Lost or damaged data on disk.
 
-    The message names the file and offset. A caller that knows the cluster's members adds the remedy.
+    The message names the file and offset. The caller adds the error code and the advice (wal/repair_hints.py).
     """
 
 
@@ -224,6 +224,31 @@ class RestoreFile:
     file: str
     sha256: str
     size: int
+
+
+class Damage(NamedTuple):
+    """A stored file that does not hold what it should, and what is wrong with it."""
+
+    file: str
+    problem: str
+
+
+@dataclass(frozen=True, slots=True)
+class Verification:
+    """The last finished check of a server's own files (docs/reference/api.md: Verification of stored files).
+
+    `damage` is what the check found, and `damaged_files` is how many files were still damaged after the repair.
+    """
+
+    state: Literal["unchecked", "intact", "repaired", "damaged"] = "unchecked"
+    current: bool = False
+    running: bool = False
+    age: float | None = None
+    bytes_read: int = 0
+    damage: tuple[Damage, ...] = ()
+    damaged_files: int = 0
+    repair_error: str = ""
+    repairs: int = 0
 
 
 @dataclass(slots=True)
@@ -473,3 +498,10 @@ class Recovered:
     cluster_id: str = ""
     node_id: str = ""
     warnings: list[str] = field(default_factory=list)
+
+    def last_configuration(self) -> Configuration | None:
+        """Return the newest cluster configuration in the log or its snapshot, or None."""
+        for entry in reversed(self.entries[1:]):
+            if entry.command[:1] == bytes([MEMBERSHIP]):
+                return Configuration.unpack(entry.command[1:])
+        return self.snapshot.configuration if self.snapshot is not None else None

@@ -26,7 +26,7 @@ from holdfast.core.lifecycle.unsealed import UnsealedState
 from holdfast.core.seal.health import SealHealth
 from holdfast.identity import records as identity
 from holdfast.logical.response import ApiError
-from holdfast.storage.types import AutopilotState, Event, RaftMembership, StorageError
+from holdfast.storage.types import AutopilotState, Event, RaftMembership, StorageError, Verification
 from holdfast.telemetry.metrics import Family, Kind, Tally, Telemetry, add, gauge
 from holdfast.telemetry.metrics_formats import Scrape
 
@@ -71,6 +71,7 @@ class Metrics:
         self._core = core
         self._logger = logger
         self._gained, self._lost = Tally(), Tally()
+        self._repairs = Tally()
         self._since: float | None = None  # When this server became the leader.
         self._counts: dict[str, int] = {}
         self._counted = -math.inf
@@ -142,6 +143,7 @@ class Metrics:
         core, storage, raft = self._core, self._core.storage, self._core.cluster
         if raft is not None and core.ha is not None and raft.has_state():
             yield from _raft(raft, core.ha.term, cluster)
+            yield from self._verification(raft.verification())
             if (state := raft.autopilot_state()) is not None:
                 led = time.perf_counter() - (self._since or time.perf_counter())
                 yield from _autopilot(state, raft.applied_index, led)
@@ -152,6 +154,14 @@ class Metrics:
             with contextlib.suppress(OSError, StorageError):
                 text = "Free bytes on the data disk, minus the reserve."
                 yield gauge("holdfast.storage.free_bytes", text, max(storage.snapshots.spare(), 0))
+
+    def _verification(self, verification: Verification) -> Iterator[Family]:
+        text = "Files that the last check found damaged and could not repair."
+        yield gauge("holdfast.storage.damaged_files", text, verification.damaged_files)
+        while self._repairs.count < verification.repairs:
+            add((self._repairs,), time.perf_counter())
+        text = "How often this server has repaired its damaged files."
+        yield Family("holdfast.storage.repairs_total", Kind.COUNTER, text, [({}, self._repairs)])
 
     async def _stored(self, opened: UnsealedState) -> AsyncIterator[Family]:
         """Yield the metrics that require a storage read, skipping any that cannot be read now."""

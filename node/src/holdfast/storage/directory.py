@@ -9,8 +9,10 @@ import re
 import uuid
 from pathlib import Path
 
+from holdfast.consensus.wal.repair_hints import damage_message, is_damage
 from holdfast.storage.types import StorageError
 
+NODE_ID_FILE = "node-id"
 _MAX_ID_BYTES = 255
 _CONTROL_CHARACTERS = re.compile("[\x00-\x1f\x7f-\x9f\u2028\u2029\ud800-\udfff]")
 
@@ -69,7 +71,7 @@ def node_id_of(folder: Path, configured: str) -> str:
     """
     if configured:
         return configured
-    path = folder / "node-id"
+    path = folder / NODE_ID_FILE
     try:
         known = path.read_text(encoding="utf-8").strip()
         if known:
@@ -77,11 +79,12 @@ def node_id_of(folder: Path, configured: str) -> str:
     except FileNotFoundError:
         pass
     except UnicodeDecodeError:
-        raise StorageError(f"cannot read {path}: it is not text") from None
+        raise StorageError(damage_message(f"cannot read {path}: it is not text")) from None
     except ValueError as error:
-        raise StorageError(f"{path}: {error}") from None
+        raise StorageError(damage_message(f"{path}: {error}")) from None
     except OSError as error:
-        raise StorageError(f"cannot read {path}: {error.strerror}") from None
+        finding = f"cannot read {path}: {error.strerror}"
+        raise StorageError(damage_message(finding) if is_damage(error) else finding) from None
     node_id = str(uuid.uuid4())
     temporary = path.with_suffix(".new")
     try:

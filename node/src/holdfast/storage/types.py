@@ -16,6 +16,7 @@ from typing import Final, NamedTuple, NewType, Protocol
 
 from holdfast.consensus.transport.streams import BufferedBody as BufferedBody  # a Body that is in memory already
 from holdfast.consensus.transport.streams import close as close  # closes a partly read Body
+from holdfast.consensus.types import Verification as Verification  # the result of a check of the Raft files
 
 PAGE = 1000  # maximum keys per page of a scan
 
@@ -456,6 +457,15 @@ class RaftMembership(Protocol):
 
     def set_autopilot(self, config: AutopilotConfig) -> None:
         """Apply these autopilot settings."""
+
+    def verification(self) -> Verification:
+        """Return the last finished check of this server's own files."""
+
+    async def verify(self, max_age: float, wait: float) -> Verification:
+        """Check and repair this server's own files, unless a finished check began at most `max_age` seconds ago.
+
+        Return the last finished check, after at most `wait` seconds.
+        """
 
 
 class Snapshots(Protocol):

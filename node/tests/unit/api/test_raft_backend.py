@@ -114,3 +114,29 @@ async def test_ha_status(three: Any) -> None:
 async def test_no_raft_paths_without_raft(dev: Any) -> None:
     status, body = await dev.call("GET", RAFT + "configuration")
     assert (status, body) == (404, {"errors": ["1 error occurred:\n\t* unsupported path\n\n"]})
+
+
+@pytest.mark.parametrize(("capability", "allowed"), [("read", "GET"), ("update", "POST"), ("list", "")])
+async def test_verify_needs_a_policy(leader: Any, capability: str, allowed: str) -> None:
+    token = await leader.token_with(f'path "{RAFT}verify" {{ capabilities = ["{capability}"] }}')
+    for verb in ("GET", "POST"):
+        assert (await leader.call(verb, RAFT + "verify", token=token))[0] == (200 if verb == allowed else 403)
+
+
+async def test_verify_before_the_first_pass(leader: Any) -> None:
+    _, body = await leader.call("GET", RAFT + "verify")
+    assert body["data"] == {
+        "node_id": "raft1",
+        "state": "unchecked",
+        "current": False,
+        "running": False,
+        "age": None,
+        "bytes": 0,
+        "damage": [],
+        "repair_error": "",
+        "repairs": 0,
+    }
+
+
+async def test_verify_needs_raft(dev: Any) -> None:
+    assert [(await dev.call(verb, RAFT + "verify"))[0] for verb in ("GET", "POST")] == [404, 404]

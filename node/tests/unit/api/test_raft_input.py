@@ -89,6 +89,11 @@ REFUSED: list[tuple[str, str, dict[str, Any], str]] = [
         {"max_trailing_logs": 0},
         ("max_trailing_logs must be greater than zero; received: 0"),
     ),
+    *(
+        (f"1.6a {name} {value}", "verify", {name: value}, wrong(name, reason))
+        for name in ("max_age", "wait")
+        for value, reason in (("x", 'time: invalid duration "x"'), (-1, "cannot provide negative value '-1'"))
+    ),
     ("1.10 cleanup_dead_servers a text", AUTOPILOT, {"cleanup_dead_servers": "yes"}, "cannot be read as a boolean"),
     ("1.10 cleanup_dead_servers 5", AUTOPILOT, {"cleanup_dead_servers": 5}, "cannot be read as a boolean"),
     ("1.10 cleanup_dead_servers a list", AUTOPILOT, {"cleanup_dead_servers": []}, "cannot be read as a boolean"),

@@ -22,7 +22,6 @@ from holdfast.consensus.raft.incarnation import TERMS
 from holdfast.consensus.transport import credentials
 from holdfast.consensus.wal import replay, writer
 from holdfast.consensus.wal.disk import FileDisk
-from holdfast.consensus.wal.repair_hints import last_configuration
 from holdfast.storage.directory import DataLock
 from tests.integration.test_upgrade import contents
 from tests.ports import free_ports
@@ -104,7 +103,7 @@ def test_the_whole_log_is_committed_and_the_data_format_stays(server: Stopped, d
     after = server.stored()
     assert (after.entries[:-1], after.commit, after.term) == (before.entries, 4, TERMS)
     alone = replace(old.members[0], address="127.0.0.1:9201")
-    assert last_configuration(after) == replace(old, members=(alone,), removed=("n0", "n2", "n3"))
+    assert after.last_configuration() == replace(old, members=(alone,), removed=("n0", "n2", "n3"))
     assert server.recover()["last_term"] == 2 * TERMS
 
 
@@ -118,7 +117,7 @@ def test_any_server_with_data_becomes_the_voter(server: Stopped, listed: str) ->
     }[listed]
     server.log(replace(server.configuration, members=tuple(members), removed=("n1",) * (listed == "not at all")))
     server.recover()
-    new: Any = last_configuration(server.stored())
+    new: Any = server.stored().last_configuration()
     assert [(m.node_id, m.role, m.key) for m in new.members] == [("n1", t.Role.VOTER, server.key)]
     assert new.removed == ("n2", "n3")
 

@@ -177,7 +177,7 @@ async def test_a_journal_beside_another_identity_is_refused(group: Group) -> Non
     await leader.stop()
     shutil.rmtree(group.folder / "n1" / "raft")
     shutil.copytree(group.folder / "n2" / "raft", group.folder / "n1" / "raft")
-    with pytest.raises(StorageError, match=r"log belongs to server n2 .* identity files belong to n1"):
+    with pytest.raises(StorageError, match=r"log belongs to server n2 .* identity files .* belong to n1"):
         await group.storage("n1").start()
 
 
@@ -205,7 +205,7 @@ async def test_a_damaged_wal_or_snapshot_is_refused_with_a_clear_error(group: Gr
     good = snapshot.read_bytes()
     snapshot.write_bytes(good[:30] + b"\xff" + good[31:])
     with pytest.raises(
-        StorageError, match=rf"the snapshot cannot be loaded: the state file {snapshot.name}.*do not wipe it"
+        StorageError, match=rf"the snapshot cannot be loaded: the state file {snapshot.name}.*keep its directory"
     ):
         await group.storage("n1").start()
     snapshot.write_bytes(good)
@@ -213,7 +213,7 @@ async def test_a_damaged_wal_or_snapshot_is_refused_with_a_clear_error(group: Gr
     data = bytearray(segment.read_bytes())
     data[60] ^= 1
     segment.write_bytes(data)
-    with pytest.raises(StorageError, match=r"wal-0000000000000001\.seg.*(do not wipe it|if not, keep its directory)"):
+    with pytest.raises(StorageError, match=r"wal-0000000000000001\.seg.*if not, keep its directory"):
         await group.storage("n1").start()
 
 

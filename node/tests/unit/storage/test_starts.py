@@ -102,7 +102,7 @@ async def test_a_missing_snapshot_file_is_named(group: Any) -> None:
     await storage.stop()
     name = next(raft.glob("snap-*.state"))
     name.unlink()
-    with pytest.raises(StorageError, match=rf"{name.name}: No such file.*do not wipe it"):
+    with pytest.raises(StorageError, match=rf"{name.name} cannot be read: No such file.*keep its directory"):
         await group.storage("n1").start()
 
 

@@ -42,6 +42,8 @@ WELL = {
     "holdfast_cluster_ca_expiry_timestamp_seconds{}": f"{91 * _DAY}x120",
     "holdfast_storage_free_bytes{}": f"{2**30}x120",
     "holdfast_storage_size_bytes{}": "1000000x120",
+    "holdfast_storage_damaged_files{}": "0x120",
+    "holdfast_storage_repairs_total{}": "1x120",
 }
 
 
@@ -103,6 +105,8 @@ CASES: dict[str, tuple[dict[str, str], set[str]]] = {
         {"CertificateEnds"},
     ),
     "CA": ({"holdfast_cluster_ca_expiry_timestamp_seconds{}": f"{89 * _DAY}x120"}, {"ClusterCaEnds"}),
+    "damage remains": ({"holdfast_storage_damaged_files{}": "0x88 2x30"}, {"FilesDamaged"}),
+    "a repair": ({"holdfast_storage_repairs_total{}": "0x60 1x60"}, {"FilesRepaired"}),
     "disk": ({"holdfast_storage_size_bytes{}": f"{2**29}x120"}, {"DiskFills"}),
 }
 

@@ -172,8 +172,7 @@ class Leadership:
             else:
                 self._send_entries(peer, progress, now)
         for (peer, _), sender in self._restores.items():
-            for chunk in sender.due(raft.disk, now, raft.timing):
-                raft.network.send(peer, chunk)
+            raft.send_chunks(peer, sender, now)
         if beat and not raft.roomy():
             self._make_way(now)
         self._pump_transfer(now)
@@ -284,7 +283,8 @@ class Leadership:
         if raft.snapshot is not self._snapshots[peer][0] and not self._snapshots[peer][1].begun:
             self._start_snapshot(peer, progress)  # the peer was offline, and there is a newer snapshot now
         snapshot, sender, asked = self._snapshots[peer]
-        if sender.acked == 0 and snapshot is not raft.snapshot:  # nothing is lost by sending a newer one
+        is_futile = sender.rejected or bool(sender.problem)
+        if (sender.acked == 0 or is_futile) and snapshot is not raft.snapshot:  # nothing is lost by sending a newer one
             self._start_snapshot(peer, progress)
             return
         if sender.complete:
@@ -292,8 +292,7 @@ class Leadership:
                 self._snapshots[peer] = (snapshot, sender, now)
                 raft.network.send(peer, Install(self.term, self.seq, snapshot.pack()))
             return
-        for chunk in sender.due(raft.disk, now, raft.timing):
-            raft.network.send(peer, chunk)
+        raft.send_chunks(peer, sender, now)
 
     def distribute(self, restore: RestoreFile) -> None:
         """Start copying the file of a snapshot restore from the leader to every other member."""
@@ -378,7 +377,8 @@ class Leadership:
         current = self._snapshots.get(peer)
         if current is not None and current[1].file == ack.file:
             if ack.offset == 0 and current[1].acked > 0 and current[1].sent >= current[1].size:
-                self.raft.request_snapshot()  # the receiver discarded the whole file, so this copy may be damaged
+                current[1].rejected = True  # so this copy may be damaged
+                self.raft.replace_state_file(ack.file)
             current[1].on_ack(ack, now)
             if not ack.complete and current[1].complete:
                 current[1].complete = False  # it lost the file again

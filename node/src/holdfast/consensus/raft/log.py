@@ -11,8 +11,10 @@ from __future__ import annotations
 from collections import deque
 from typing import overload
 
+import msgpack
+
 from holdfast.consensus.raft.pysyncobj_adapter import JournalBase
-from holdfast.consensus.types import Entry, Recovered, Snapshot
+from holdfast.consensus.types import RESTORE, Entry, Recovered, RestoreFile, Snapshot
 from holdfast.consensus.wal.writer import Batch, Wal
 
 
@@ -32,6 +34,9 @@ class RaftLog(JournalBase):
         self.durable_index = self._entries[-1].index
         self.durable_lsn = wal.lsn
         self._flushes: deque[list[int]] = deque()  # [lsn, last index] of each batch in flight
+        self._rewrite_wanted = False
+        # The RESTORE entries that were ever in this log, some of which have since been truncated or compacted.
+        self._restore_entries = [entry for entry in self._entries if entry.command[0] == RESTORE]
 
     # --- pysyncobj's interface ---
 
@@ -40,6 +45,8 @@ class RaftLog(JournalBase):
         entry = Entry(command, idx, term)
         self._entries.append(entry)
         self.wal.entry(entry)
+        if command[0] == RESTORE:
+            self._restore_entries.append(entry)
         self.bytes += len(command)
         self.bytes_since_snapshot += len(command)
 
@@ -119,6 +126,15 @@ class RaftLog(JournalBase):
         """Return the index of the newest entry in the Raft log."""
         return self._entries[-1].index
 
+    @property
+    def restores(self) -> dict[int, RestoreFile]:
+        """Return the files of the log's RESTORE entries by index, without going through the whole log."""
+        return {
+            entry.index: RestoreFile(*msgpack.unpackb(entry.command[1:]))
+            for entry in self._restore_entries
+            if self.first < entry.index <= self.last and self.get(entry.index) is entry
+        }
+
     def term_at(self, index: int) -> int:
         """Return the election term of the Raft log entry at `index`, which must be between `first` and `last`."""
         return self._entries[index - self._entries[0].index].term
@@ -165,6 +181,14 @@ class RaftLog(JournalBase):
         """Return whether the commit index has advanced since it was last written to the WAL."""
         return self._commit > self._commit_logged
 
+    def request_rewrite(self) -> int:
+        """Have the next flush replace the files of the write-ahead log from memory, and return its log sequence number.
+
+        Once that is durable, `wal.rewrite_error` tells whether it worked.
+        """
+        self._rewrite_wanted = True
+        return self.wal.meta(self._term, self._voted_for)  # any record starts a flush
+
     def take(self) -> Batch:
         """Remove and return the buffered write-ahead log records, as one batch to write to disk."""
         if self.commit_unlogged:
@@ -176,6 +200,9 @@ class RaftLog(JournalBase):
             self._leader_commit_logged = self.leader_commit
             self.wal.leader_commit(self.leader_commit)
         batch = self.wal.take()
+        if self._rewrite_wanted:
+            self._rewrite_wanted = False
+            batch.rewrite = self.wal.whole_log(self._entries[:])
         self._flushes.append([batch.lsn, self.last])
         return batch
 

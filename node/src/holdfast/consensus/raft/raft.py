@@ -85,9 +85,8 @@ class Raft(StateFiles):
             self._ask(now)
         if self.leadership is not None:
             self.leadership.replicate(now)
-        for (peer, _), sender in self._serving.items():
-            for chunk in sender.due(self.disk, now, self.timing):
-                self.network.send(peer, chunk)
+        if self._serving:
+            self._serve_files(now)
         if self._removal_said[0]:
             self._believe_removal(not self.election.sticky(now))
         if self._restoring is not None and not self._has(self._restoring[2].file):

@@ -30,12 +30,15 @@ class Sender:
         self.complete = False
         self.begun = False  # the receiver has part of the file
         self.full = False  # the receiver reports a full disk
+        self.problem = ""  # why the file could not be read the last time that a read failed, or ""
+        self.rejected = False  # the receiver has discarded the whole file
+        self._retry_at = float("-inf")
         self._sent_at = float("-inf")
         self._lower_ack: int | None = None  # a lower offset than before: the receiver restarted, or the ack is stale
 
     def due(self, disk: Disk, now: float, timing: Timing) -> list[Chunk]:
         """Return the chunks of the file that should be sent to the receiver now."""
-        if self.complete:
+        if self.complete or now < self._retry_at:
             return []
         stalled = now - self._sent_at >= timing.resend * 2
         if stalled and self._lower_ack is not None:
@@ -50,19 +53,28 @@ class Sender:
             self.sent = self.acked
         chunks = []
         while self.sent < self.size and self.sent - self.acked < timing.chunk * timing.chunk_window:
-            try:
-                data = disk.read(self.file, self.sent, timing.chunk)
-            except OSError as error:
-                if not is_shortage(error):
-                    raise
-                break  # no file descriptor is available; retry later
+            data = self._read(disk, min(timing.chunk, self.size - self.sent))
             if not data:
+                self._retry_at = now + timing.resend
                 break
             chunks.append(Chunk(self.file, self.size, self.sha256, self.sent, data, zlib.crc32(data)))
             self.sent += len(data)
         if chunks:
             self._sent_at = now
         return chunks
+
+    def _read(self, disk: Disk, size: int) -> bytes:
+        """Return the next `size` bytes of the file, or b"" if they cannot be read now."""
+        try:
+            data = disk.read(self.file, self.sent, size)
+        except OSError as error:
+            if not is_shortage(error):
+                self.problem = f"it cannot be read: {error.strerror or error}"
+            return b""
+        if len(data) < size:
+            self.problem = f"it has fewer than its {self.size} bytes"
+            return b""
+        return data
 
     def on_ack(self, ack: ChunkAck, now: float) -> None:
         """Update the progress of sending a snapshot or restore file, from the receiver's byte offset."""

@@ -10,8 +10,6 @@ from __future__ import annotations
 import logging
 import re
 
-import msgpack
-
 from holdfast.consensus import types as t
 from holdfast.consensus.raft import membership
 from holdfast.consensus.raft.snapshot_transfer import Receiver, Sender
@@ -32,9 +30,11 @@ class StateFiles(Voting):
     """The layer of a Raft server that manages snapshot and restore files."""
 
     def _compact(self) -> None:
-        if self.saving or self._replacing or self.applied <= (self.snapshot.index if self.snapshot else self.log.first):
+        if self.saving or self._replacing or self.clock() < self._snapshot_after:
             return
-        if self.clock() < self._snapshot_after:
+        if self._suspect_files and self._needs_suspect_file():
+            self._snapshot_wanted = True
+        elif self.applied <= (self.snapshot.index if self.snapshot else self.log.first):
             return
         # Snapshot a large state less often. Otherwise each snapshot would write many times more data than was logged
         # since the last one.
@@ -54,7 +54,7 @@ class StateFiles(Voting):
         if snapshot is None:
             self._snapshot_after = self.clock() + _RETRY_DELAY_S
             return
-        if snapshot.index < self.log.first or (self.snapshot and snapshot.index <= self.snapshot.index):
+        if snapshot.index < self.log.first or not self._improves(snapshot):
             self._drop_file(snapshot.file)
             return
         # Keep more of the log while a follower receives a snapshot. A large transfer takes so long that, under load,
@@ -66,17 +66,76 @@ class StateFiles(Voting):
         self.history.compact(min(snapshot.index, self.log.first))
         self._drop_old_files()
 
+    def _improves(self, snapshot: Snapshot) -> bool:
+        """Return whether `snapshot` is later than the current one, or as late as one that may be damaged."""
+        current = self.snapshot
+        if current is None or snapshot.index > current.index:
+            return True
+        return snapshot.index == current.index and current.file in self._suspect_files
+
+    def is_replacing(self) -> bool:
+        """Return whether the state is being replaced or waits for a restore file, so that no snapshot can start."""
+        return self._replacing
+
+    def needed_state_files(self) -> list[Snapshot | t.RestoreFile]:
+        """Return the snapshot and restore files that the next start would read from this server's disk.
+
+        A restore file that has not arrived yet is left out, because the next start would also ask the others for it.
+        """
+        files: list[Snapshot | t.RestoreFile] = [self.snapshot] if self.snapshot else []
+        for index, restore in self._logged_restores():
+            if index <= self.applied or self._has(restore.file):
+                files.append(restore)
+        return files
+
+    def _logged_restores(self) -> list[tuple[int, t.RestoreFile]]:
+        """Return the index and file of each RESTORE entry after the snapshot."""
+        covered = self.snapshot.index if self.snapshot else 0
+        return [(index, restore) for index, restore in self.log.restores.items() if index > covered]
+
+    def replace_state_file(self, name: str) -> None:
+        """Stop relying on a snapshot or restore file that may be damaged.
+
+        If its contents are in memory, a new snapshot takes its place. A restore file that has not been applied yet is
+        deleted, so that it is requested from the other servers again.
+        """
+        unapplied = {restore.file for index, restore in self._logged_restores() if index > self.applied}
+        if name not in unapplied:
+            self._suspect_files.add(name)
+            self._snapshot_after = float("-inf")
+        elif self._restoring is None or self._restoring[2].file != name:
+            self._remove(name)
+
+    def _needs_suspect_file(self) -> bool:
+        self._suspect_files &= {file.file for file in self.needed_state_files()}
+        return bool(self._suspect_files)
+
+    def send_chunks(self, peer: str, sender: Sender, now: float) -> None:
+        """Send the chunks of a state file that are due. If the file cannot be read, have it replaced."""
+        known_problem = sender.problem
+        for chunk in sender.due(self.disk, now, self.timing):
+            self.network.send(peer, chunk)
+        if sender.problem and not known_problem:
+            logger.error("state file not readable", extra={"fields": {"file": sender.file, "error": sender.problem}})
+            if any(file.file == sender.file for file in self.needed_state_files()):
+                self.on_damage(t.Damage(sender.file, sender.problem))
+                self.replace_state_file(sender.file)
+
+    def _serve_files(self, now: float) -> None:
+        """Send the restore files that other servers have requested, and give up those that cannot be read."""
+        for (peer, name), sender in list(self._serving.items()):
+            self.send_chunks(peer, sender, now)
+            if sender.problem:
+                del self._serving[(peer, name)]
+
     def _replace_snapshot(self, snapshot: Snapshot) -> None:
+        self._suspect_files.discard(snapshot.file)
         old, self.snapshot = self.snapshot, snapshot
         if old is not None and old.file != snapshot.file:
             self._drop_file(old.file)
 
     def _drop_old_files(self) -> None:
-        pending = {
-            msgpack.unpackb(e.command[1:])[0]
-            for e in self.log[max(0, self.snapshot.index + 1 - self.log.first if self.snapshot else 0) :]
-            if e.command[0] == t.RESTORE
-        }
+        pending = {restore.file for _, restore in self._logged_restores()}
         now = self.clock()
         distributing = self.leadership.restore.file if self.leadership and self.leadership.restore else None
         for name in self._names():
@@ -181,7 +240,8 @@ class StateFiles(Voting):
                 self.network.send(member.node_id, t.Pull(restore.file, restore.sha256, restore.size))
 
     def _on_pull(self, peer: str, m: t.Pull, now: float) -> None:
-        if _FILE.fullmatch(m.file) and m.file.startswith("restore-") and self._has(m.file):
+        is_usable = m.file not in self._suspect_files
+        if _FILE.fullmatch(m.file) and m.file.startswith("restore-") and self._has(m.file) and is_usable:
             sender = self._serving.get((peer, m.file))
             if sender is None or sender.complete:
                 self._serving[(peer, m.file)] = Sender(m.file, m.size, m.sha256)

@@ -80,7 +80,7 @@ class RaftState(SyncObjAdapter):
         self.key = ""
         # Whether this server was removed from its cluster. Once True, it stays True, and it is stored in the WAL.
         self.removed = recovered.removed
-        # The newest durable snapshot named in the WAL, or None. Its index only increases, and its file exists.
+        # The newest durable snapshot named in the WAL, or None. Its index never decreases, and its file exists.
         self.snapshot = recovered.snapshot
         # Returns whether that many more bytes may be logged.
         self.has_space: Callable[[int], bool] = lambda _size: True
@@ -120,6 +120,10 @@ class RaftState(SyncObjAdapter):
         self.saving = False
         # Write a snapshot at the next opportunity, regardless of the log's size.
         self._snapshot_wanted = False
+        # State files that may be damaged. Snapshots are written until the next start needs none of them.
+        self._suspect_files: set[str] = set()
+        # Called when a state file cannot be read for sending, so it must only record that. The layers above set it.
+        self.on_damage: Callable[[t.Damage], None] = lambda _damage: None
         # Earliest time to retry after a failed snapshot.
         self._snapshot_after = float("-inf")
         # Index, term and file of the RESTORE entry that is applied next. While this is set, `_replacing` is True.
@@ -181,6 +185,14 @@ class RaftState(SyncObjAdapter):
     def request_snapshot(self) -> None:
         """Write a snapshot at the next opportunity, whatever the size of the log."""
         self._snapshot_wanted = True
+
+    def replace_state_file(self, name: str) -> None:
+        """Stop relying on a snapshot or restore file that may be damaged. See `StateFiles`."""
+        raise NotImplementedError
+
+    def send_chunks(self, peer: str, sender: Sender, now: float) -> None:
+        """Send the chunks of a state file that are due. See `StateFiles`."""
+        raise NotImplementedError
 
     def resign(self) -> None:
         """Become a follower with no known leader."""

@@ -12,6 +12,7 @@ import asyncio
 import contextlib
 import ctypes
 import gc
+import hashlib
 import logging
 import os
 import secrets
@@ -24,12 +25,13 @@ from typing import Any
 
 from holdfast.consensus.types import Configuration, RestoreFile, Snapshot
 from holdfast.consensus.wal.disk import FileDisk
+from holdfast.consensus.wal.repair_hints import damage_message, is_damage
 from holdfast.consensus.wal.resource_errors import is_disk_full, is_shortage
 from holdfast.state import files
 from holdfast.state.leaves import DiscardedError, Frozen, Value
 from holdfast.state.machine import ReplacingError, State
 from holdfast.state.pace import Pace
-from holdfast.state.records import decode_entries
+from holdfast.state.records import RecordError, decode_entries
 
 log = logging.getLogger("holdfast.raft")
 
@@ -63,6 +65,7 @@ class StateMachine:
         self.state = State(watched=kept)
         self.raft: Any = None
         self.outgrown = False  # the last snapshot did not fit on disk; only deletions can make the next one fit
+        self.snapshot_error = ""  # why the last snapshot failed, or ""
         self.post: Callable[[], None] = lambda: None
         self._disk = disk
         self._fatal = fatal
@@ -76,7 +79,7 @@ class StateMachine:
 
     def load(self, snapshot: Snapshot) -> None:
         """Load the state from a snapshot at startup. Raises StateFileError or OSError."""
-        self.state = State.load(files.read(self._disk.path / snapshot.file), self._kept)
+        self.state = State.load(files.read(self._disk.path / snapshot.file, sha256=snapshot.sha256), self._kept)
 
     def apply(self, index: int, term: int, payload: bytes) -> object:
         """Apply one committed log entry to the key-value state, and return the result of each write in it."""
@@ -146,12 +149,13 @@ class StateMachine:
                 level = logging.INFO if isinstance(error, DiscardedError) else logging.ERROR
                 text = str(error) or type(error).__name__
                 log.log(level, "snapshot not written, the log is kept", extra={"fields": {"error": text}})
+                self.snapshot_error = text
                 if isinstance(error, OSError) and is_disk_full(error):
                     self.outgrown = True
                     self.raft.request_snapshot()
                 self.raft.snapshot_saved(None)
                 return
-            self.outgrown = False
+            self.outgrown, self.snapshot_error = False, ""
             took = round(time.monotonic() - started, 3)
             log.info("snapshot written", extra={"fields": {"index": index, "bytes": size, "seconds": took}})
             self.raft.snapshot_saved(Snapshot(index, term, name, size, sha256, configuration, configuration_index))
@@ -172,7 +176,7 @@ class StateMachine:
         Every key gets `index`, the RESTORE entry's, as its revision.
         """
         path = self._disk.path / restore.file
-        load: _Load = lambda pause: _read_records(path, index, pause)  # noqa: E731
+        load: _Load = lambda pause: _read_records(path, restore.sha256, index, pause)  # noqa: E731
         self._run(self._replace(load, lambda: self.raft.restored(index), restore.file))
 
     async def _replace(self, load: _Load, done: Callable[[], None], name: str) -> None:
@@ -197,7 +201,8 @@ class StateMachine:
         try:
             state = await asyncio.to_thread(exchange)
         except Exception as error:  # any failure is fatal, because the old state is gone
-            self._fatal(f"the state file {name} cannot be loaded: {error or type(error).__name__}")
+            reason = f"the state file {name} cannot be loaded: {error or type(error).__name__}"
+            self._fatal(damage_message(reason) if _shows_damage(error) else reason)
             return
         gc.freeze()  # the state has no cycles, and scanning it would block the event loop
         self.state, self.outgrown = state, False
@@ -224,8 +229,18 @@ def _discard(frozen: Frozen, pause: Callable[[], None]) -> None:
         pause()
 
 
-def _read_records(path: Path, revision: int, pause: Callable[[], None]) -> Iterator[tuple[str, Value]]:
+def _shows_damage(error: Exception) -> bool:
+    if isinstance(error, OSError):
+        return is_damage(error)
+    return isinstance(error, files.StateFileError | RecordError)
+
+
+def _read_records(path: Path, sha256: str, revision: int, pause: Callable[[], None]) -> Iterator[tuple[str, Value]]:
+    """Yield the entries of a restore file. Its records have no checksums, so the whole file is checked first."""
     with path.open("rb") as file:
+        if hashlib.file_digest(file, "sha256").hexdigest() != sha256:
+            raise files.StateFileError("its SHA-256 differs from the one in the write-ahead log")
+        file.seek(0)
         for number, (key, value) in enumerate(decode_entries(file)):
             if number % 128 == 0:
                 pause()

@@ -15,7 +15,6 @@ from holdfast.consensus import types as t
 from holdfast.consensus.interfaces import Disk
 from holdfast.consensus.raft import incarnation, membership
 from holdfast.consensus.wal import replay
-from holdfast.consensus.wal.repair_hints import last_configuration
 
 _READ_BYTES = 4 * 1024 * 1024  # bytes of a state file that are hashed at a time
 _ELSEWHERE = "recover another server, or restore a snapshot into a new cluster"
@@ -27,7 +26,7 @@ def examine(disk: Disk) -> tuple[t.Recovered, t.Configuration]:
     Raises WalError if a cluster could not continue from this server's data alone.
     """
     log = replay.read(disk)
-    configuration = last_configuration(log)
+    configuration = log.last_configuration()
     if configuration is None or not configuration.members:
         raise t.WalError(
             f"the Raft log lists no members, because this server never received the cluster's data: {_ELSEWHERE}"

@@ -12,6 +12,7 @@ import asyncio
 import logging
 import os
 import random
+import re
 import socket
 import time
 from collections.abc import Awaitable, Callable
@@ -32,6 +33,8 @@ from holdfast.consensus.replica.fsm import StateMachine
 from holdfast.consensus.replica.peer_health import PeerHealth
 from holdfast.consensus.replica.proposals import Proposals
 from holdfast.consensus.replica.restore import Progress
+from holdfast.consensus.replica.stored_files import StoredFiles
+from holdfast.consensus.replica.verifier import Verifier
 from holdfast.consensus.transport import certificates, clone_guard, transport
 from holdfast.consensus.transport import credentials as transport_credentials
 from holdfast.consensus.transport.hello import Hello
@@ -41,7 +44,7 @@ from holdfast.consensus.types import Configuration, Member, NotLeaderError, Role
 from holdfast.consensus.wal import replay
 from holdfast.consensus.wal.disk import FileDisk
 from holdfast.consensus.wal.disk_space import DiskSpace
-from holdfast.consensus.wal.repair_hints import last_configuration, repair_hint
+from holdfast.consensus.wal.repair_hints import damage_message, read_failure_message
 from holdfast.consensus.wal.resource_errors import RESERVE
 from holdfast.eventloop import clock
 from holdfast.state.files import StateFileError
@@ -53,6 +56,7 @@ _READ_TIMEOUT = 10.0
 _FOLLOWER_READ_TIMEOUT_S = 1.0  # time for a follower to get a read index and apply up to it
 _RECORD_OVERHEAD_BYTES = 16  # approximate bytes per record in a state file in addition to its key and value
 _MIN_RECLAIM_BYTES = 4 * 1024 * 1024  # bytes that a snapshot must free to be written early
+_GENERATED_ID = re.compile(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}")
 
 
 @dataclass(frozen=True, slots=True)
@@ -82,16 +86,20 @@ class Replica:
         timing: Timing,
         fatal: Callable[[str], None],
         kept: tuple[str, ...] = (),
+        node_id_file: str = "",
     ) -> None:
         """Open the data directory, raising WalError if it is unusable.
 
-        `kept` holds the prefixes of the keys that stay readable while the state is being replaced.
+        `kept` holds the prefixes of the keys that stay readable while the state is being replaced. `node_id_file` is
+        the file in `path` that `node_id` comes from, or "" if it is configured.
         """
         if not (path / "raft").is_dir():
-            raise t.WalError(
+            raise _damaged(
                 f"{path / 'identity'} says that this server has data, but the directory {path / 'raft'} is missing: "
-                f"restore it; {repair_hint(node_id, None)}"
+                "restore it"
             )
+        self._path = path
+        self._node_id_file = node_id_file
         self.node_id = node_id
         self.disk = FileDisk(path / "raft")
         self._addresses = addresses
@@ -116,6 +124,7 @@ class Replica:
         self.has_space: DiskSpace
         self.proposals: Proposals
         self.watch: PeerHealth
+        self.verifier: Verifier
 
     # --- lifecycle ---
 
@@ -130,26 +139,18 @@ class Replica:
     async def _start(self, sockets: list[socket.socket]) -> None:
         credentials = self._credentials
         if credentials is None:
-            raise t.WalError(
+            raise _damaged(
                 f"there is a Raft write-ahead log in {self.disk.path}, but "
-                f"{self._identity / transport_credentials.NAME} is missing: "
-                f"restore it; {repair_hint(self.node_id, None)}"
+                f"{self._identity / transport_credentials.NAME} is missing: restore it"
             )
         if credentials.node_id != self.node_id:
-            raise t.WalError(
-                f"the data directory belongs to server {credentials.node_id}, not to {self.node_id}: "
-                f"set node_id to {credentials.node_id}, or use another path"
-            )
+            _check_same_server(await asyncio.to_thread(replay.read, self.disk), credentials)
+            raise self._other_node_id(credentials.node_id)
         journal, recovered = await asyncio.to_thread(replay.recover, self.disk, SEGMENT)
         await asyncio.to_thread(journal.keep_reserve)
         for warning in recovered.warnings:
             log.warning("write-ahead log recovered", extra={"fields": {"detail": warning}})
-        if (recovered.cluster_id, recovered.node_id) != (credentials.cluster_id, self.node_id):
-            raise t.WalError(
-                f"the Raft write-ahead log belongs to server {recovered.node_id} of cluster {recovered.cluster_id}, "
-                f"but the identity files belong to {self.node_id} of {credentials.cluster_id}: restore the data "
-                "directory as it was"
-            )
+        _check_same_server(recovered, credentials)
         self.machine = StateMachine(self.disk, self.fatal, lambda: self.replaced(), self._kept)
         kept = {recovered.snapshot.file} if recovered.snapshot else set()
         for name in self.disk.list():
@@ -158,12 +159,10 @@ class Replica:
         if recovered.snapshot is not None:
             try:
                 await asyncio.to_thread(self.machine.load, recovered.snapshot)
-            except (OSError, StateFileError) as error:
-                reason = f"{recovered.snapshot.file}: {error.strerror}" if isinstance(error, OSError) else str(error)
-                raise t.WalError(
-                    f"the snapshot cannot be loaded: {reason}; "
-                    f"{repair_hint(self.node_id, last_configuration(recovered))}"
-                ) from None
+            except OSError as error:
+                raise t.WalError(read_failure_message(f"the snapshot {recovered.snapshot.file}", error)) from None
+            except StateFileError as error:
+                raise _damaged(f"the snapshot cannot be loaded: {error}") from None
         hello = Hello(
             self.node_id,
             credentials.cluster_id,
@@ -211,6 +210,10 @@ class Replica:
         self.machine.post = self.driver.post
         self.proposals = Proposals(self.raft, self.driver.post)
         self.watch = PeerHealth(self.raft, self.transport)
+        constant_files = {name: (self._path / name).read_bytes() for name in [self._node_id_file] if name}
+        files = StoredFiles(self._path, self.disk, self.driver, self.machine, self.certificates, constant_files)
+        self.verifier = Verifier(files)
+        self.raft.on_damage = self.verifier.report
         self._follow_configuration()
         self.transport.start(sockets)
         self._running = True
@@ -218,10 +221,19 @@ class Replica:
         self.raft.step()  # apply the known committed entries before the state is read
         while (self.raft.unapplied() or self.raft.loading()) and not self.raft.stopped:
             await asyncio.sleep(0.005)
+        self.verifier.start()
+
+    def _other_node_id(self, stored_id: str) -> t.WalError:
+        """Return the error for intact data that belongs to another node ID than this server's."""
+        mismatch = f"the data directory belongs to server {stored_id}, not to {self.node_id}"
+        if self._node_id_file and _GENERATED_ID.fullmatch(stored_id):  # otherwise the setting node_id was removed
+            return _damaged(f"{mismatch}: write {stored_id} into {self._path / self._node_id_file}")
+        return t.WalError(f"{mismatch}: set node_id to {stored_id}, or use another path")
 
     async def stop(self) -> None:
         """Flush the log, close all connections and close the files."""
         if self._running:
+            await self.verifier.stop()
             await self.driver.stop()
             await self.machine.stop()
             await self.transport.stop()
@@ -602,6 +614,20 @@ class Replica:
         """
         file = t.RestoreFile(name, sha256, size)
         return await replica_restore.restore(self.raft, self.proposals, self.driver, file, progress)
+
+
+def _damaged(finding: str) -> t.WalError:
+    return t.WalError(damage_message(finding))
+
+
+def _check_same_server(recovered: t.Recovered, credentials: transport_credentials.Credentials) -> None:
+    """Raise WalError unless the write-ahead log and the identity files belong to the same server and cluster."""
+    if (recovered.cluster_id, recovered.node_id) != (credentials.cluster_id, credentials.node_id):
+        raise _damaged(
+            f"the Raft write-ahead log belongs to server {recovered.node_id} of cluster {recovered.cluster_id}, "
+            f"but the identity files ({transport_credentials.NAME}) belong to {credentials.node_id} of "
+            f"{credentials.cluster_id}: restore the data directory as it was"
+        )
 
 
 def _no_answer() -> Exception:

@@ -10,12 +10,13 @@ from __future__ import annotations
 import asyncio
 import ssl
 import warnings
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
+from dataclasses import replace
 from pathlib import Path
 from typing import Protocol
 
 from cryptography import x509
-from cryptography.exceptions import InvalidSignature
+from cryptography.exceptions import InvalidSignature, UnsupportedAlgorithm
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import NameOID
@@ -61,8 +62,10 @@ class Certificates:
     """The cluster certificate and trusted CAs of a running server."""
 
     def __init__(self, folder: Path, credentials: transport_credentials.Credentials, port: Port) -> None:
-        """Read the current certificates. `folder` is the identity directory. Raises OSError or ValueError."""
+        """Read the current certificates. `folder` is the identity directory. Raises WalError or ValueError."""
         self._folder = folder
+        self.files = transport_credentials.read_files(folder)  # what the files should hold, by name
+        self.changing = asyncio.Lock()  # held while a file and its entry in `files` may differ
         self._credentials = credentials
         self._port = port
         self.trusted: tuple[str, ...]  # fingerprints of the CAs
@@ -71,7 +74,7 @@ class Certificates:
 
     def _read_fingerprints(self) -> None:
         authorities = x509.load_pem_x509_certificates(self._credentials.ca_pem.encode())
-        own = x509.load_pem_x509_certificate(self._credentials.certificate.read_bytes())
+        own = x509.load_pem_x509_certificate(self.files[transport_credentials.CERTIFICATE])
         self.trusted = fingerprints(self._credentials.ca_pem)
         self.issuer = next(
             (mark for mark, authority in zip(self.trusted, authorities, strict=True) if _signed(own, authority)), ""
@@ -79,7 +82,7 @@ class Certificates:
 
     def request(self) -> str:
         """Return a certificate signing request (PEM) for this server's key."""
-        key = serialization.load_pem_private_key(self._credentials.key.read_bytes(), None)
+        key = serialization.load_pem_private_key(self.files[transport_credentials.KEY], None)
         assert isinstance(key, ec.EllipticCurvePrivateKey)
         name = subject(self._credentials.node_id)
         request = x509.CertificateSigningRequestBuilder().subject_name(name).sign(key, hashes.SHA256())
@@ -93,7 +96,8 @@ class Certificates:
         pem, before = "\n".join(authorities), set(self.trusted)
         if set(fingerprints(pem)) == before:
             return
-        await self._change(lambda: transport_credentials.trust(self._folder, pem))
+        identity = transport_credentials.trusting(self.files[transport_credentials.NAME], pem)
+        await self._change(transport_credentials.NAME, identity, pem)
         if before - set(self.trusted):
             self._port.renew()
 
@@ -103,16 +107,19 @@ class Certificates:
         Raises ValueError if it is for another server or from an untrusted CA. Also raises OSError or WalError.
         """
         new = x509.load_pem_x509_certificate(certificate.encode())
-        own = x509.load_pem_x509_certificate(self._credentials.certificate.read_bytes())
+        own = x509.load_pem_x509_certificate(self.files[transport_credentials.CERTIFICATE])
         authorities = x509.load_pem_x509_certificates(self._credentials.ca_pem.encode())
         if (new.public_key(), new.subject) != (own.public_key(), own.subject):
             raise ValueError("the new certificate for the cluster port is for another server: its name or key differs")
         if not any(_signed(new, authority) for authority in authorities):
             raise ValueError("the new certificate for the cluster port is from a CA that this server does not trust")
-        await self._change(lambda: transport_credentials.renew(self._folder, certificate))
+        await self._change(transport_credentials.CERTIFICATE, certificate, self._credentials.ca_pem)
 
-    async def _change(self, write: Callable[[], transport_credentials.Credentials]) -> None:
-        self._credentials = await asyncio.to_thread(write)
+    async def _change(self, name: str, text: str, ca_pem: str) -> None:
+        async with self.changing:
+            await asyncio.to_thread(transport_credentials.replace_file, self._folder, name, text)
+            self.files[name] = text.encode()
+        self._credentials = replace(self._credentials, ca_pem=ca_pem)
         self._port.use(contexts(self._credentials))
         self._read_fingerprints()
 
@@ -120,6 +127,6 @@ class Certificates:
 def _signed(certificate: x509.Certificate, authority: x509.Certificate) -> bool:
     try:
         certificate.verify_directly_issued_by(authority)
-    except (ValueError, TypeError, InvalidSignature):
+    except (ValueError, TypeError, InvalidSignature, UnsupportedAlgorithm):
         return False
     return True

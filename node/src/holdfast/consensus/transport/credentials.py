@@ -15,15 +15,16 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from cryptography import x509
+from cryptography.exceptions import UnsupportedAlgorithm
 
 from holdfast.consensus.transport.hello import certificate_key_fingerprint
 from holdfast.consensus.types import WalError
-from holdfast.consensus.wal.repair_hints import repair_hint
+from holdfast.consensus.wal.repair_hints import damage_message, read_failure_message
 
 NAME = "identity.json"
 _NEW = NAME + ".new"
 _PART = ".part"
-_CERTIFICATE, _KEY = "node.crt", "node.key"
+CERTIFICATE, KEY = "node.crt", "node.key"
 # X509_V_FLAG_NO_CHECK_TIME. Access is revoked by removing a member, not by expiry. Checking validity periods would only
 # let a wrong clock, or a member that missed a renewal, break communication.
 _NO_CHECK_TIME = ssl.VerifyFlags(0x200000)
@@ -58,22 +59,31 @@ class Credentials:
         context.check_hostname = False  # the name in the certificate is the node_id, compared after the handshake
         context.verify_mode = ssl.CERT_REQUIRED
         context.verify_flags |= _NO_CHECK_TIME
-        for path in (self.certificate, self.key):
-            try:
-                path.read_bytes()
-            except OSError as error:
-                raise WalError(
-                    f"{path} cannot be read: {error.strerror}; restore it; {repair_hint('', None)}"
-                ) from None
+        files = read_files(self.certificate.parent)
         try:
             context.load_verify_locations(cadata=self.ca_pem)
-            context.load_cert_chain(self.certificate, self.key)
-        except (ssl.SSLError, ValueError):
-            raise WalError(
+            context.load_cert_chain(self.certificate, self.key, password="")  # never prompt for a password
+            for pem in (self.ca_pem.encode(), files[CERTIFICATE]):  # this parser is stricter than OpenSSL's
+                for certificate in x509.load_pem_x509_certificates(pem):
+                    certificate.public_key()
+        except (ssl.SSLError, ValueError, TypeError, x509.InvalidVersion, UnsupportedAlgorithm):
+            finding = (
                 f"{self.certificate}, {self.key.name} and the CA in {NAME} beside them are damaged or do not belong "
-                f"together: restore them; {repair_hint('', None)}"
-            ) from None
+                "together: restore them"
+            )
+            raise WalError(damage_message(finding)) from None
         return context
+
+
+def read_files(folder: Path) -> dict[str, bytes]:
+    """Return the contents of the confirmed credentials' files by name. Raises WalError."""
+    files = {}
+    for name in (NAME, CERTIFICATE, KEY):
+        try:
+            files[name] = (folder / name).read_bytes()
+        except OSError as error:
+            raise WalError(read_failure_message(folder / name, error)) from None
+    return files
 
 
 def save(
@@ -86,7 +96,7 @@ def save(
     folder.mkdir(mode=0o700, parents=True, exist_ok=True)
     about = {"format": 1, "cluster_id": cluster_id, "node_id": node_id, "ca": ca_pem, "addresses": addresses}
     revoke(folder)
-    for name, text in ((_NEW, json.dumps(about)), (_CERTIFICATE, cert_pem), (_KEY, key_pem)):
+    for name, text in ((_NEW, json.dumps(about)), (CERTIFICATE, cert_pem), (KEY, key_pem)):
         _write(folder, name, text)
     _sync(folder)
 
@@ -101,32 +111,15 @@ def _write(folder: Path, name: str, text: str) -> None:
     os.rename(temporary, folder / name)
 
 
-def trust(folder: Path, ca_pem: str) -> Credentials:
-    """Replace the trusted CAs in this server's stored credentials for the cluster port.
-
-    Return the updated credentials.
-
-    Fields that a newer version stored are preserved. Raises OSError or WalError.
-    """
-    about = json.loads((folder / NAME).read_text(encoding="utf-8"))
-    _write(folder, NAME, json.dumps({**about, "ca": ca_pem}))
-    return _changed(folder)
+def trusting(identity: bytes, ca_pem: str) -> str:
+    """Return the contents of an identity file with other trusted CAs, preserving the fields of newer versions."""
+    return json.dumps({**json.loads(identity), "ca": ca_pem})
 
 
-def renew(folder: Path, cert_pem: str) -> Credentials:
-    """Replace this server's stored certificate for the cluster port, and return the updated credentials.
-
-    The private key stays the same. Raises OSError or WalError.
-    """
-    _write(folder, _CERTIFICATE, cert_pem)
-    return _changed(folder)
-
-
-def _changed(folder: Path) -> Credentials:
+def replace_file(folder: Path, name: str, text: str) -> None:
+    """Atomically and durably replace one file of the stored credentials. Raises OSError."""
+    _write(folder, name, text)
     _sync(folder)
-    credentials = load(folder)
-    assert credentials is not None
-    return credentials
 
 
 def confirm(folder: Path) -> None:
@@ -184,18 +177,16 @@ def load(folder: Path) -> Credentials | None:
     path = folder / NAME
     try:
         about = json.loads(path.read_text(encoding="utf-8"))
-        return Credentials(
-            about["cluster_id"],
-            about["node_id"],
-            about["ca"],
-            folder / _CERTIFICATE,
-            folder / _KEY,
-            dict(about["addresses"]),
-        )
+        cluster_id, node_id, ca_pem = about["cluster_id"], about["node_id"], about["ca"]
+        addresses = dict(about["addresses"])
+        if not all(isinstance(text, str) for text in (cluster_id, node_id, ca_pem, *addresses.values())):
+            raise TypeError("a field has the wrong type")
     except FileNotFoundError:
         return None
-    except (OSError, ValueError, KeyError, TypeError) as error:
-        reason = getattr(error, "strerror", None) or str(error) or type(error).__name__
-        raise WalError(
-            f"the server's identity file {path} cannot be used ({reason}): restore it; {repair_hint('', None)}"
-        ) from None
+    except OSError as error:
+        raise WalError(read_failure_message(path, error)) from None
+    except (ValueError, KeyError, TypeError, RecursionError) as error:
+        reason = str(error) or type(error).__name__
+        finding = f"the server's identity file {path} cannot be used ({reason}): restore it"
+        raise WalError(damage_message(finding)) from None
+    return Credentials(cluster_id, node_id, ca_pem, folder / CERTIFICATE, folder / KEY, addresses)

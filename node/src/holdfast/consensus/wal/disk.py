@@ -4,11 +4,12 @@
 from __future__ import annotations
 
 import os
+import secrets
 import threading
 import time
 from pathlib import Path
 
-from holdfast.consensus.wal.resource_errors import is_shortage
+from holdfast.consensus.interfaces import STRAY
 
 _TRUNCATE_STEP_BYTES = 32 * 1024 * 1024  # bytes
 
@@ -104,11 +105,30 @@ class FileDisk:
 
     def rename(self, old: str, new: str) -> None:
         """Rename a file atomically, replacing `new` if it exists."""
-        self._forget(new)
-        os.rename(self.path / old, self.path / new)
+        try:
+            os.rename(self.path / old, self.path / new)
+        except IsADirectoryError:
+            self._move_aside(new)
+            os.rename(self.path / old, self.path / new)
         with self._lock:
+            replaced = self._open.pop(new, None)
             if old in self._open:
                 self._open[new] = self._open.pop(old)
+        if replaced is not None:
+            os.close(replaced)
+
+    def _move_aside(self, name: str) -> None:
+        """Rename a directory that has taken the place of a file. Its contents are not this server's to delete."""
+        os.rename(self.path / name, self.path / f"{STRAY}{name}-{secrets.token_hex(4)}")
+
+    def is_replaced(self, name: str) -> bool:
+        """Return whether this object holds a file open that no longer has its name."""
+        with self._lock:
+            descriptor = self._open.get(name)
+            try:
+                return descriptor is not None and not os.path.samestat(os.fstat(descriptor), os.stat(self.path / name))
+            except FileNotFoundError:
+                return True
 
     def remove(self, name: str) -> None:
         """Delete a file if it exists. The name disappears at once, but a large file's space is freed gradually."""
@@ -117,9 +137,10 @@ class FileDisk:
             descriptor = os.open(self.path / name, os.O_RDWR | os.O_CLOEXEC)
         except FileNotFoundError:
             return
-        except OSError as error:
-            if not is_shortage(error):
-                raise
+        except IsADirectoryError:
+            self._move_aside(name)
+            return
+        except OSError:  # a file that cannot be opened can still be deleted
             os.unlink(self.path / name)
             return
         os.unlink(self.path / name)
@@ -137,8 +158,11 @@ class FileDisk:
         The directory stays open, so that a shortage of file descriptors cannot leave the durability of a rename in
         doubt.
         """
-        descriptor = self._descriptor(".", os.O_RDONLY)
-        os.fsync(descriptor)
+        os.fsync(self.open_directory())
+
+    def open_directory(self) -> int:
+        """Return the descriptor that `sync_dir` uses, opening it if necessary."""
+        return self._descriptor(".", os.O_RDONLY)
 
     def free(self) -> int:
         """Return the number of bytes available to an unprivileged process."""

@@ -1,36 +1,39 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Advice for operators about an unusable data directory. This module does no I/O.
+"""The message of a server that cannot start because its stored data is damaged. This module does no I/O.
 
-Wiping a directory is safe only while other voters hold the data. If the server is the only voter, its directory is the
-only copy.
+The advice is always the same. A partly readable log does not tell who the members are now, so only someone who sees the
+whole cluster can choose the remedy.
 """
 
 from __future__ import annotations
 
-from holdfast.consensus.types import MEMBERSHIP, Configuration, Recovered
+import errno
+
+from holdfast.consensus.wal.resource_errors import is_shortage
+
+ERROR_CODE = "error_code=damaged_data"  # programs look for this text (docs/operate/monitoring.md)
+_ADVICE = (
+    "if the cluster works without this server, wipe this server and join it again; if not, keep its directory, which "
+    "may be the only copy"
+)
+_ACCESS_ERRNOS = frozenset((errno.EACCES, errno.EPERM, errno.EROFS))
 
 
-def repair_hint(node_id: str, configuration: Configuration | None) -> str:
-    """Return repair advice to append to an error message.
-
-    `configuration` is the newest one that is readable on this server, or None. The cluster may have a newer one.
-    """
-    voters = sorted(configuration.voters - {node_id}) if configuration is not None else []
-    if configuration is not None and not voters:
-        return (
-            "this server was the cluster's only voter, so nothing else may hold the data: do not wipe it; restore its "
-            "directory from a backup, or a snapshot into a new cluster"
-        )
-    others = f"the other voters are {', '.join(voters)}: " if voters else ""
-    return (
-        f"{others}if the cluster works without this server, wipe this server and join it again; if not, keep its "
-        "directory, which may be the only copy"
-    )
+def damage_message(finding: str) -> str:
+    """Return the error message for damaged data: the error code, what was found, and the advice."""
+    return f"{ERROR_CODE}: {finding}; {_ADVICE}"
 
 
-def last_configuration(recovered: Recovered) -> Configuration | None:
-    """Return the newest cluster configuration in the readable part of the log, or None."""
-    for entry in reversed(recovered.entries[1:]):
-        if entry.command[:1] == bytes([MEMBERSHIP]):
-            return Configuration.unpack(entry.command[1:])
-    return recovered.snapshot.configuration if recovered.snapshot is not None else None
+def is_damage(error: OSError) -> bool:
+    """Return whether a failed read means that data is lost, rather than that permissions or resources are lacking."""
+    return error.errno not in _ACCESS_ERRNOS and not is_shortage(error)
+
+
+def read_failure_message(name: object, error: OSError) -> str:
+    """Return the error message for a file of the server's that cannot be read."""
+    finding = f"{name} cannot be read: {error.strerror or error}"
+    if is_damage(error):
+        return damage_message(f"{finding}; restore it")
+    if is_shortage(error):
+        return f"{finding}; free that resource and start the server again"
+    return f"{finding}; give the server's account access to it"

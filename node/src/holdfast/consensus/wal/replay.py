@@ -29,7 +29,7 @@ from holdfast.consensus.types import (
     Snapshot,
     WalError,
 )
-from holdfast.consensus.wal.repair_hints import last_configuration, repair_hint
+from holdfast.consensus.wal.repair_hints import damage_message, read_failure_message
 from holdfast.consensus.wal.resource_errors import ResourceExhaustedError, with_reserve
 from holdfast.consensus.wal.tail_marker import NAME, TailMarker, TailMarkerFile
 from holdfast.consensus.wal.writer import (
@@ -48,6 +48,7 @@ from holdfast.consensus.wal.writer import (
     RESET,
     SNAP,
     U64,
+    WHOLE_LOG,
     Head,
     Segment,
     Wal,
@@ -66,6 +67,7 @@ class _Scan:
     segments: list[Segment] = field(default_factory=list)
     last_flush: int = 0  # offset of the last flush in the last segment, or 0 if it has none
     unfinished: str = ""  # a last segment whose creation was interrupted, or ""
+    superseded: list[str] = field(default_factory=list)  # segments that an interrupted repair has already replaced
 
 
 def recover(disk: Disk, segment_size: int, reads: int = FORMAT) -> tuple[Wal, Recovered]:
@@ -89,8 +91,7 @@ def _scan(disk: Disk, file: TailMarkerFile, reads: int) -> _Scan:
     try:
         _scan_directory(disk, file, scan)
     except CorruptionError as error:
-        found = scan.result
-        raise WalError(f"{error}; {repair_hint(found.node_id, last_configuration(found))}") from None
+        raise WalError(damage_message(str(error))) from None
     return scan
 
 
@@ -101,15 +102,13 @@ def _scan_directory(disk: Disk, file: TailMarkerFile, scan: _Scan) -> None:
             raise WalError(
                 f"{name} is not a write-ahead log segment, but its name begins like one: move it out of the directory"
             )
+    start = max((place for place, name in enumerate(names) if _holds_whole_log(disk, name)), default=0)
+    scan.superseded, names = names[:start], names[start:]
     for name in names:
         try:
             data = disk.read(name)
-        except PermissionError:
-            raise WalError(
-                f"{name} cannot be read: permission denied; give the server's account access to it"
-            ) from None
         except OSError as error:
-            raise CorruptionError(f"{name} cannot be read: {error.strerror or error}; repair the disk first") from None
+            raise WalError(read_failure_message(name, error)) from None
         last = name == names[-1]
         if last and len(names) > 1 and not _has_head(name, data):
             # Power was lost while the segment was being created, so nothing in it was ever durable. A flush record
@@ -125,11 +124,26 @@ def _scan_directory(disk: Disk, file: TailMarkerFile, scan: _Scan) -> None:
     result = scan.result
     if not names and NAME not in disk.list():
         raise CorruptionError("the Raft write-ahead log has no segments: restore the files of its directory")
-    _check_end(disk, scan.segments, file.read())
-    latest = last_configuration(result)
+    try:
+        newest = file.read()
+    except OSError as error:
+        raise WalError(read_failure_message(NAME, error)) from None
+    _check_end(disk, scan.segments, newest)
+    latest = result.last_configuration()
     if latest is not None and latest.format > scan.reads:
         raise NewerFormatError(latest.format, scan.reads)
     _check(result, names[0])
+
+
+def _holds_whole_log(disk: Disk, name: str) -> bool:
+    """Return whether a repair wrote this segment, so that it needs no older one."""
+    try:
+        length, _, _ = RECORD.unpack(disk.read(name, 0, RECORD.size))
+        data = disk.read(name, 0, min(RECORD.size + length, disk.size(name)))
+        _, kind, payload, _ = next(_records(int(name[4:-4]), data))
+        return kind == HEAD and WHOLE_LOG in msgpack.unpackb(payload)[12:]
+    except (OSError, StopIteration, ValueError, TypeError, LookupError, struct.error, msgpack.UnpackException):
+        return False  # replay reports the damage if it needs the segment
 
 
 def _resume(disk: Disk, segment_size: int, scan: _Scan, file: TailMarkerFile) -> Wal:
@@ -154,6 +168,7 @@ def _resume(disk: Disk, segment_size: int, scan: _Scan, file: TailMarkerFile) ->
     )
     _settle_tail(disk, scan.segments[-1], scan.last_flush)
     log = Wal(disk, head, scan.segments, segment_size, file)
+    log.superseded = scan.superseded
     log.note_end()
     return log
 
@@ -266,7 +281,7 @@ def _scan_segment(scan: _Scan, name: str, data: bytes) -> None:
             f"{name}: offset {end} is damaged but was durable up to offset {damaged}: "
             "the disk has lost data of the Raft write-ahead log"
         )
-    scan.segments.append(Segment(sequence, prev_index, end, len(data)))
+    scan.segments.append(Segment(sequence, prev_index, end, len(data), zlib.crc32(memoryview(data)[:end])))
 
 
 def _durable_beyond(sequence: int, data: bytes, end: int) -> int | None:

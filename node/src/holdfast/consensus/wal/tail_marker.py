@@ -17,6 +17,7 @@ import msgpack
 
 from holdfast.consensus.interfaces import Disk
 from holdfast.consensus.types import CorruptionError
+from holdfast.consensus.wal import atomic_file
 from holdfast.consensus.wal.resource_errors import with_reserve
 
 NAME = "newest"
@@ -47,16 +48,13 @@ class TailMarkerFile:
     def read(self) -> TailMarker:
         """Return the last recorded end of the write-ahead log.
 
-        Raises CorruptionError if the marker file is missing, unreadable or damaged.
+        Raises CorruptionError if the marker file is missing or damaged, and OSError if it cannot be read.
         """
-        try:
-            data = self._disk.read(NAME)
-        except FileNotFoundError:
+        if not self._disk.exists(NAME):
             raise CorruptionError(
                 f"{NAME} is missing (this file records where the Raft write-ahead log ends): restore it"
-            ) from None
-        except OSError as error:
-            raise CorruptionError(f"{NAME} cannot be read: {error.strerror or error}; repair the disk first") from None
+            )
+        data = self._disk.read(NAME, 0, 2 * _SLOT_BYTES)
         found = [
             (newest, place) for place in (0, _SLOT_BYTES) if (newest := _unpack(data[place : place + _SLOT_BYTES]))
         ]
@@ -75,8 +73,7 @@ class TailMarkerFile:
         """
         if newest == self.recorded:
             return
-        packed = msgpack.packb([newest.sequence, newest.end, newest.size])
-        data = _FRAME.pack(len(packed), zlib.crc32(packed)) + packed
+        data = _pack(newest)
         with_reserve(self._disk, lambda: self._disk.write(NAME, self._place, data))
         self._disk.sync(NAME)
         self.recorded, self._place = newest, _SLOT_BYTES - self._place
@@ -88,6 +85,16 @@ class TailMarkerFile:
         """
         self._disk.create(NAME, 2 * _SLOT_BYTES)
         self.write(newest)
+
+    def replace(self, newest: TailMarker) -> None:
+        """Atomically replace the whole file with one that records `newest`. Raises like `atomic_file.publish`."""
+        atomic_file.publish(self._disk, NAME, [_pack(newest)], 2 * _SLOT_BYTES)
+        self.recorded, self._place = newest, _SLOT_BYTES
+
+
+def _pack(newest: TailMarker) -> bytes:
+    packed: bytes = msgpack.packb([newest.sequence, newest.end, newest.size])
+    return _FRAME.pack(len(packed), zlib.crc32(packed)) + packed
 
 
 def _unpack(data: bytes) -> TailMarker | None:

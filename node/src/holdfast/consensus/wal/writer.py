@@ -14,21 +14,28 @@ segments can be deleted once a snapshot covers their entries.
 Every flush begins with a FLUSH record, which holds the offset up to which the segment was already durable. An invalid
 record at or after the last such offset is a torn tail and is truncated. An invalid record before it is corruption, and
 the server refuses to start. tail_marker.py detects a last segment that is missing or too short.
+
+A repair writes the whole log from memory into one new segment. Its header has an extra field, WHOLE_LOG, which tells
+replay to skip the older segments. Versions that ignore the field read the same log, because the segment continues the
+older ones: it truncates all their entries and then repeats them.
 """
 
 from __future__ import annotations
 
 import contextlib
+import errno
+import os
 import struct
 import threading
 import zlib
-from collections.abc import Sequence
-from dataclasses import dataclass
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, replace
 
 import msgpack
 
-from holdfast.consensus.interfaces import Disk
+from holdfast.consensus.interfaces import STRAY, Disk
 from holdfast.consensus.types import BASE, Entry, Snapshot
+from holdfast.consensus.wal.atomic_file import NotPublishedError, publish
 from holdfast.consensus.wal.resource_errors import (
     RESERVE,
     ResourceExhaustedError,
@@ -46,6 +53,8 @@ U64 = struct.Struct("<Q")
 MAGIC = b"\x9dHFflush"
 ENTRY_EXTRA = RECORD.size + ENTRY_HEAD.size  # bytes per entry in addition to its command
 _FLUSH_SIZE = RECORD.size + len(MAGIC) + U64.size
+WHOLE_LOG = "whole log"  # the extra header field of a segment that needs no older one
+_PIECE_BYTES = 128 * 1024  # bytes per write of such a segment, so that the event loop gets the GIL in between
 SPARE = "spare-"
 SPARES = 4  # recycled segments to keep: as many as one compaction frees, so that none has to be created
 NEXT = SPARE + "next.seg"
@@ -73,7 +82,7 @@ class Head:
     removed: bool = False
     leader_commit: int = 1
 
-    def pack(self, sequence: int) -> bytes:
+    def pack(self, sequence: int, *extra_fields: str) -> bytes:
         """Return the payload of a HEAD record."""
         snapshot = self.snapshot.pack() if self.snapshot else None
         packed: bytes = msgpack.packb(
@@ -90,6 +99,7 @@ class Head:
                 snapshot,
                 self.removed,
                 self.leader_commit,
+                *extra_fields,
             ]
         )
         return packed
@@ -110,12 +120,20 @@ class Head:
         )
 
 
+@dataclass(frozen=True, slots=True)
+class WholeLog:
+    """The whole log as it is in memory. `entries[0]` is the sentinel, and `head` is the state after the last entry."""
+
+    head: Head
+    entries: Sequence[Entry]
+
+
 @dataclass(slots=True)
 class Batch:
     """The records that one flush writes.
 
     `head` is the log's state before the batch, used if the batch starts a new segment. `lsn` is the log sequence number
-    of its last record.
+    of its last record. If `rewrite` is set, it is the log after the batch, and replaces all segments.
     """
 
     records: list[tuple[int, bytes]]
@@ -123,6 +141,7 @@ class Batch:
     lsn: int
     head: Head
     drop_below: int
+    rewrite: WholeLog | None = None
 
 
 @dataclass(slots=True)
@@ -130,13 +149,14 @@ class Segment:
     """One segment file.
 
     `prev_index` is the last entry index before the segment, `end` is the offset of the next flush, and `size` is the
-    file's length.
+    file's length. `crc` is the CRC-32 of the bytes before `end`.
     """
 
     sequence: int
     prev_index: int
     end: int
     size: int
+    crc: int
 
 
 class Wal:
@@ -145,6 +165,8 @@ class Wal:
     `append` and `take` touch only the buffer, and `write` touches only the segments and the disk, so the two sides
     share nothing but batches. The exception is `capacity`. It reads the end of the current segment, which may be one
     flush out of date, and creates a spare under the same lock as `prepare`.
+
+    Another thread may examine the files while it holds `files_lock`.
     """
 
     def __init__(
@@ -167,6 +189,9 @@ class Wal:
         self._prepared = 0  # sequence number of the segment for which a spare successor is known to exist
         self.lacking = ""  # the resource error that blocks the batch in flight, or ""
         self.full = False  # whether that error is a lack of disk space
+        self.files_lock = threading.RLock()  # held while the segments or the tail marker change
+        self.superseded: list[str] = []  # segments from before a rewrite, which the next flush deletes
+        self.rewrite_error = ""  # why the last rewrite failed, or ""
 
     # --- called on the event loop ---
 
@@ -243,6 +268,27 @@ class Wal:
         self._taken = self._head.copy()
         return batch
 
+    def whole_log(self, entries: Sequence[Entry]) -> WholeLog:
+        """Return the log after all records so far, given its entries."""
+        return WholeLog(self._head.copy(), entries)
+
+    # --- called with `files_lock` held ---
+
+    def accepts_marker(self, marker: TailMarker) -> bool:
+        """Return whether the tail marker file may hold `marker`: what was last recorded, or a later end of this log."""
+        segment = self._segments[-1]
+        end = TailMarker(segment.sequence, segment.end, segment.size)
+        return (self._newest.recorded or end) <= marker <= end
+
+    def segments(self) -> list[Segment]:
+        """Return copies of the segments, oldest first."""
+        return [replace(segment) for segment in self._segments]
+
+    def stray_files(self) -> list[str]:
+        """Return the files that replay would take for segments, but that are not part of this log."""
+        known = {*self.superseded, *(segment_name(segment.sequence) for segment in self._segments)}
+        return [name for name in self._disk.list() if name.startswith("wal-") and name not in known]
+
     # --- called in the WAL thread ---
 
     def try_write(self, batch: Batch) -> bool:
@@ -250,13 +296,54 @@ class Wal:
 
         `lacking` then describes the shortage, and the caller must retry the same batch later.
         """
-        try:
-            self.write(batch)
-        except ResourceExhaustedError as error:
-            self.full, self.lacking = is_disk_full(error), error.strerror or str(error)
-            return False
-        self.full, self.lacking = False, ""
+        with self.files_lock:
+            if self.superseded:  # first, because this batch may drop the segment that makes replay skip them
+                self._delete_superseded()
+            try:
+                self.write(batch)
+            except ResourceExhaustedError as error:
+                self.full, self.lacking = is_disk_full(error), error.strerror or str(error)
+                return False
+            self.full, self.lacking = False, ""
+            if batch.rewrite is not None:
+                self._try_rewrite(batch.rewrite)
         return True
+
+    def _try_rewrite(self, log: WholeLog) -> None:
+        """Replace the segments and the tail marker, or set `rewrite_error`. A failed sync raises OSError."""
+        try:
+            self._rewrite(log)
+        except NotPublishedError as error:
+            self.rewrite_error = error.strerror or str(error)
+        else:
+            self.rewrite_error = ""
+        if self.superseded:
+            self._delete_superseded()
+
+    def _rewrite(self, log: WholeLog) -> None:
+        sequence = self._segments[-1].sequence + 1
+        segment = Segment(sequence, log.head.prev_index, end=0, size=0, crc=0)
+        head = record(sequence, HEAD, log.head.pack(sequence, WHOLE_LOG))
+        entry_bytes = sum(len(entry.command) + ENTRY_EXTRA for entry in log.entries)  # the sentinel stands for the CUT
+        segment.size = max(self._segment_size, len(head) + entry_bytes + _FLUSH_SIZE + self._slack)
+        try:
+            if self._disk.free() < segment.size:  # do not spend the reserve on an attempt that may fail
+                raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC))
+            for name in self.stray_files():
+                self._disk.rename(name, STRAY + name)
+        except OSError as error:
+            raise NotPublishedError(error.errno, error.strerror) from None
+        publish(self._disk, segment_name(sequence), _whole_segment(segment, head, log.entries), segment.size)
+        self.superseded += [segment_name(old.sequence) for old in self._segments]
+        self._segments = [segment]
+        self._newest.replace(TailMarker(sequence, segment.end, segment.size))
+
+    def _delete_superseded(self) -> None:
+        names, self.superseded = self.superseded, []
+        for name in names:
+            with contextlib.suppress(OSError):  # verification reports it as a stray file
+                self._disk.remove(name)
+        self._disk.sync_dir()
 
     def write(self, batch: Batch) -> None:
         """Write and sync one batch.
@@ -277,6 +364,7 @@ class Wal:
         with_reserve(self._disk, lambda: self._disk.write(name, segment.end, data))
         self._disk.sync(name)
         segment.end += len(data)
+        segment.crc = zlib.crc32(data, segment.crc)
         self._under_way -= batch.size
         if batch.drop_below:
             self._drop(batch.drop_below)
@@ -290,8 +378,8 @@ class Wal:
         records = [(HEAD, batch.head.pack(sequence)), *batch.records]
         data = b"".join(record(sequence, kind, payload) for kind, payload in records)
         size = max(self._segment_size, len(data))
-        _publish(self._disk, segment_name(sequence), data, size)
-        self._segments.append(Segment(sequence, batch.head.prev_index, len(data), size))
+        publish(self._disk, segment_name(sequence), [data], size)
+        self._segments.append(Segment(sequence, batch.head.prev_index, len(data), size, zlib.crc32(data)))
         self._under_way -= batch.size
         self.note_end()
 
@@ -374,14 +462,15 @@ class Wal:
             self._disk.sync(spare)
             with_reserve(self._disk, lambda: self._disk.rename(spare, name))
         self._disk.sync_dir()
-        segment = Segment(sequence, batch.head.prev_index, len(head), size)
+        segment = Segment(sequence, batch.head.prev_index, len(head), size, zlib.crc32(head))
         self._segments.append(segment)
         return segment
 
     def note_end(self) -> None:
         """Durably record where the write-ahead log ends in the tail marker file. Raises OSError like `write`."""
-        segment = self._segments[-1]
-        self._newest.write(TailMarker(segment.sequence, segment.end, segment.size))
+        with self.files_lock:
+            segment = self._segments[-1]
+            self._newest.write(TailMarker(segment.sequence, segment.end, segment.size))
 
     def _drop(self, index: int) -> None:
         """Delete the write-ahead log's oldest segment files, whose entries are all below `index`.
@@ -395,7 +484,7 @@ class Wal:
                 gone = self._segments[0]
                 old = segment_name(gone.sequence)
                 spares = sum(n.startswith(SPARE) for n in self._disk.list())
-                if spares >= kept or gone.size != self._segment_size:
+                if spares >= kept or gone.size != self._segment_size or not self._disk.exists(old):
                     self._disk.remove(old)
                 else:
                     self._disk.rename(old, SPARE + old)
@@ -414,6 +503,28 @@ def record(sequence: int, kind: int, payload: bytes) -> bytes:
     return RECORD.pack(len(payload), crc, kind) + payload
 
 
+def _whole_segment(segment: Segment, head: bytes, entries: Sequence[Entry]) -> Iterator[bytes]:
+    """Yield the pieces of a segment that holds the whole log, and keep its `end` and `crc` up to date."""
+    sequence, sentinel = segment.sequence, entries[0]
+    piece = bytearray(head)
+    piece += record(sequence, CUT, ENTRY_HEAD.pack(sentinel.index + 1, sentinel.term))
+
+    def take_piece() -> bytes:
+        data = bytes(piece)
+        piece.clear()
+        segment.end += len(data)
+        segment.crc = zlib.crc32(data, segment.crc)
+        return data
+
+    for entry in entries[1:]:
+        piece += record(sequence, ENTRY, ENTRY_HEAD.pack(entry.index, entry.term) + entry.command)
+        if len(piece) >= _PIECE_BYTES:
+            yield take_piece()
+    # Without this record, damage to the entries could pass for a torn write.
+    piece += record(sequence, FLUSH, MAGIC + U64.pack(segment.end + len(piece)))
+    yield take_piece()
+
+
 def create(
     disk: Disk, cluster_id: str, node_id: str, segment_size: int, entries: Sequence[Entry] = (), term: int = 0
 ) -> None:
@@ -422,16 +533,7 @@ def create(
     parts += [record(1, ENTRY, ENTRY_HEAD.pack(e.index, e.term) + e.command) for e in entries]
     data = b"".join(parts)
     TailMarkerFile(disk).create(TailMarker(1, len(data), segment_size))
-    _publish(disk, segment_name(1), data, segment_size)
-
-
-def _publish(disk: Disk, name: str, data: bytes, size: int) -> None:
-    """Create a durable file of `size` bytes that begins with `data`. It gets its name only once it is complete."""
-    with_reserve(disk, lambda: disk.create("new-" + name, size))
-    with_reserve(disk, lambda: disk.write("new-" + name, 0, data))
-    disk.sync("new-" + name)
-    disk.rename("new-" + name, name)
-    disk.sync_dir()
+    publish(disk, segment_name(1), [data], segment_size)
 
 
 def exists(disk: Disk) -> bool:

@@ -19,6 +19,7 @@ from holdfast.consensus.transport import accept
 from holdfast.consensus.transport import credentials as identity_files
 from holdfast.consensus.wal import writer
 from holdfast.consensus.wal.disk import FileDisk
+from holdfast.consensus.wal.repair_hints import damage_message
 from holdfast.consensus.wal.resource_errors import is_disk_full
 from holdfast.storage.raft.settings import RaftSettings
 from holdfast.storage.types import Event, Identity, NotLeader, Server, StorageError
@@ -133,9 +134,8 @@ class RaftLifecycle:
         """Recover from disk and start Raft. A new server only binds its cluster port. Raises StorageError."""
         folder = self.settings.path / "raft"
         if folder.exists() and not folder.is_dir():
-            raise StorageError(
-                f"{folder} is not a directory: restore the data directory as it was, or choose another path"
-            )
+            finding = f"{folder} is not a directory: restore the data directory as it was, or choose another path"
+            raise StorageError(damage_message(finding))
         if await asyncio.to_thread(os.path.exists, folder / "peers.json"):
             log.warning(
                 "peers.json has no effect: to recover from quorum loss, stop the server and run "
@@ -190,6 +190,7 @@ class RaftLifecycle:
                 t.Timing(lease_reads=settings.lease_reads).scaled(max(1.0, float(settings.performance_multiplier))),
                 self._on_fatal,
                 settings.kept,
+                settings.node_id_file,
             )
             new.changed = self.changed
             new.replaced = lambda: self.emit(Event.STATE_REPLACED)

@@ -66,6 +66,15 @@ class Membership:
         """Return whether this server was removed from its cluster."""
         return self._life.replica is not None and self._life.replica.removed
 
+    def verification(self) -> t.Verification:
+        """Return the last finished check of this server's own files."""
+        return self._life.replica.verifier.result() if self._life.replica is not None else t.Verification()
+
+    async def verify(self, max_age: float, wait: float) -> t.Verification:
+        """Check and repair this server's own files. See `RaftMembership.verify`."""
+        running = self._life.replica
+        return await running.verifier.verify(max_age, wait) if running is not None else t.Verification()
+
     def servers(self) -> tuple[Server, ...]:
         """Return the servers of the configuration in effect."""
         running = self._life.replica

@@ -32,3 +32,4 @@ class RaftSettings:
     kept: tuple[str, ...] = ()
     first_key: str = ""
     seals: tuple[str, ...] = ()
+    node_id_file: str = ""  # the file in `path` that `node_id` comes from, or "" if it is configured

@@ -16,7 +16,7 @@ from holdfast.hcl import values as v
 from holdfast.hcl.block import Block, as_blocks, from_plain
 from holdfast.hcl.errors import ConfigError
 from holdfast.hcl.read import Reader, scalars, unknown
-from holdfast.storage.directory import DataLock, checked_id, node_id_of
+from holdfast.storage.directory import NODE_ID_FILE, DataLock, checked_id, node_id_of
 from holdfast.storage.member import BackendContext, RetryJoin
 from holdfast.storage.raft.settings import DEFAULT_MAX_TRANSACTION_BYTES, RaftSettings
 from holdfast.storage.types import Backend
@@ -117,6 +117,7 @@ class RaftConfig:
         return RaftSettings(
             path=self.path,
             node_id=node_id_of(self.path, self.node_id),
+            node_id_file="" if self.node_id else NODE_ID_FILE,
             cluster_listen=surroundings.cluster_listen,
             cluster_addr=surroundings.cluster_addr,
             api_addr=surroundings.api_addr,

@@ -27,7 +27,7 @@ from holdfast.consensus.replica.fsm import StateMachine
 from holdfast.consensus.replica.replica import Addresses, Replica
 from holdfast.consensus.transport.accept import listening
 from holdfast.consensus.types import ConsensusError, Timing, WalError
-from holdfast.consensus.wal import writer
+from holdfast.consensus.wal import atomic_file
 from holdfast.consensus.wal.disk import FileDisk
 from holdfast.state import files
 from tests.raft.cluster import Cluster
@@ -248,7 +248,7 @@ BROKEN: dict[str, tuple[Any, str, str, str]] = {
     "names are not synced": (FileDisk, "sync_dir", "os.fsync(descriptor)", "pass"),
     "snapshots are not synced": (files, "write", "file.flush()\n        os.fsync(file.fileno())", "pass"),
     "names of snapshots are not synced": (StateMachine, "begin_snapshot", "self._disk.sync_dir()", "pass"),
-    "a new journal has no durable name": (writer, "_publish", "disk.sync_dir()", "pass"),
+    "a new journal has no durable name": (atomic_file, "publish", "disk.sync_dir()", "pass"),
     "what is on its way counts": (
         Driver,
         "_written",

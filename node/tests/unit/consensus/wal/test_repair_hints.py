@@ -3,46 +3,47 @@
 
 from __future__ import annotations
 
+import random
+
 import pytest
 
-from holdfast.consensus.types import MEMBERSHIP, Configuration, Entry, Member, Recovered, Role, Snapshot
-from holdfast.consensus.wal.repair_hints import last_configuration, repair_hint
+from holdfast.consensus.types import MEMBERSHIP, Configuration, Entry, Member, Recovered, Role, Snapshot, WalError
+from holdfast.consensus.wal import replay, writer
+from tests.sim.disk import SimDisk
 
 
-def configuration(voters: str, others: str = "") -> Configuration:
-    members = [Member(v, v, Role.VOTER) for v in voters] + [Member(o, o, Role.LEARNER) for o in others]
-    return Configuration("c", tuple(members))
+def configuration(voters: str) -> Configuration:
+    return Configuration("c", tuple(Member(voter, voter, Role.VOTER) for voter in voters))
 
 
-@pytest.mark.parametrize("found", [configuration("a"), configuration("a", "b")])
-def test_the_only_voter_is_never_to_be_wiped(found: Configuration) -> None:
-    assert "do not wipe it" in repair_hint("a", found)
-    assert "wipe this server" not in repair_hint("a", found)
-
-
-@pytest.mark.parametrize(
-    ("found", "named"),
-    [
-        (configuration("abc"), "the other voters are b, c: "),
-        (configuration("bc"), "the other voters are b, c"),
-        (None, ""),
-    ],
-)
-def test_wiping_is_advised_only_if_the_cluster_works_without_the_server(
-    found: Configuration | None, named: str
-) -> None:
-    said = repair_hint("a", found)
-    assert said.startswith(named)
-    assert "if the cluster works without this server, wipe this server" in said
-    assert "if not, keep its directory" in said
+def test_the_advice_does_not_depend_on_the_members_before_the_damage() -> None:
+    disk = SimDisk(random.Random(1))
+    changes = [
+        Entry(bytes([MEMBERSHIP]) + configuration(voters).pack(), index, 1)
+        for index, voters in enumerate(("a", "ab", "abc"), 2)
+    ]
+    writer.create(disk, "c", "a", 4096, changes, 1)
+    name = writer.segment_name(1)
+    for change in changes:
+        offset = disk.read(name).index(change.command)
+        disk.rot(name, offset)
+        with pytest.raises(WalError) as caught:
+            replay.read(disk)
+        disk.rot(name, offset)
+        finding, _, advice = str(caught.value).partition("; ")
+        assert finding.startswith(f"error_code=damaged_data: {name}: offset ")
+        assert advice == (
+            "if the cluster works without this server, wipe this server and join it again; if not, keep its "
+            "directory, which may be the only copy"
+        )
 
 
 def test_the_newest_configuration_counts() -> None:
     change = Entry(bytes([MEMBERSHIP]) + configuration("ab").pack(), 2, 1)
     snapshot = Snapshot(1, 1, "f", 1, "s", configuration("a"), 1)
-    assert last_configuration(Recovered([])) is None
-    assert last_configuration(Recovered([Entry(b"\1", 1, 0)])) is None
-    assert last_configuration(Recovered([Entry(b"\1", 1, 0)], snapshot=snapshot)) == configuration("a")
-    assert last_configuration(
-        Recovered([Entry(b"\1", 1, 0), change, Entry(b"\0x", 3, 1)], snapshot=snapshot)
-    ) == configuration("ab")
+    sentinel = Entry(b"\1", 1, 0)
+    assert Recovered([]).last_configuration() is None
+    assert Recovered([sentinel]).last_configuration() is None
+    assert Recovered([sentinel], snapshot=snapshot).last_configuration() == configuration("a")
+    changed = Recovered([sentinel, change, Entry(b"\0x", 3, 1)], snapshot=snapshot)
+    assert changed.last_configuration() == configuration("ab")

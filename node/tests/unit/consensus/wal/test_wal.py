@@ -301,7 +301,7 @@ def test_bit_rot_in_every_region_is_refused_with_file_and_offset(step: int) -> N
             with pytest.raises(WalError) as caught:
                 replay.recover(disk, SEGMENT)
             said = str(caught.value)
-            assert re.match(r"wal-\d{16}\.seg: offset \d+", said), said
+            assert re.match(r"error_code=damaged_data: wal-\d{16}\.seg: offset \d+", said), said
             assert "wipe this server and join it again" in said
             disk.write(name, 0, pristine[name])
     assert replay.recover(disk, SEGMENT)[1].entries == whole
