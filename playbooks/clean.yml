@@ -95,12 +95,9 @@
 
             - name: Copy the keys
               holdfast.raft.on_controller:
-                copy:
+                write:
                   src: "{{ item.src }}"
                   dest: "{{ item.dest }}"
-                  decrypt: false
-                  mode: "0600"
-              diff: false
               loop: "{{ _hf_controller_files.saved }}"
 
             - name: Show where the keys are

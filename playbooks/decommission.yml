@@ -68,13 +68,10 @@
 
     - name: Save the keys of the last snapshot
       holdfast.raft.on_controller:
-        copy:
+        write:
           src: "{{ item.src }}"
           dest: "{{ item.dest }}"
-          decrypt: false
           backup: true  # An earlier snapshot in another directory may have the same name.
-          mode: "0600"
-      diff: false
       loop: "{{ _hf_keys.saved }}"
       run_once: true
       when: not ansible_check_mode

@@ -114,11 +114,9 @@
 
         - name: Keep them in a file until the restore is done
           holdfast.raft.on_controller:
-            copy:
+            write:
               content: "{{ _hf_saved_keys.stdout | string }}"
               dest: "{{ _hf_rebuild.saved_keys }}"
-              mode: "0600"
-          diff: false
           no_log: true
           when: _hf_saved_keys is not skipped
 

@@ -16,11 +16,9 @@
       block:
         - name: Save the old key for the snapshots that it opens
           holdfast.raft.on_controller:
-            copy:
+            write:
               src: "{{ item.src }}"
               dest: "{{ item.dest }}"
-              decrypt: false
-              mode: "0600"
           loop: "{{ holdfast_plan.saved }}"
           when: holdfast_plan.old_keys is directory  # Check mode does not create it.
 

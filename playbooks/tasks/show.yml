@@ -27,10 +27,9 @@
 
 - name: Write the shell variables for clients on the controller
   holdfast.raft.on_controller:
-    copy:
+    write:
       content: "{{ _hf_summary.shell | string }}"
       dest: "{{ _hf_summary.shell_file }}"
-      mode: "0600"
   run_once: true
   when: _hf_summary.shell | length > 0 and _hf_replaced is undefined
 

@@ -8,8 +8,8 @@ from __future__ import annotations
 
 from ..module_utils._base.errors import KeyStoreError
 from ..modules.on_controller import SPEC
+from ..plugin_utils._actions import files
 from ..plugin_utils._actions.controller import Action, Values, use_controller
-from ..plugin_utils._actions.key_files import KEY_OPERATIONS
 from ..plugin_utils._actions.proxy.action import uses_proxy
 from ..plugin_utils._ansible import internals
 from ..plugin_utils._ansible.forked import fork_modules
@@ -27,14 +27,21 @@ class ActionModule(Action):
         self.validate_argument_spec(argument_spec=SPEC, mutually_exclusive=[list(SPEC)], required_one_of=[list(SPEC)])
         ((name, arguments),) = self._task.args.items()
         variables = use_controller(self, task_vars)
+        try:
+            if name in files.OPERATIONS:
+                return {"changed": files.OPERATIONS[name](self._task.check_mode, **arguments)}
+            result = self._run_module(name, arguments, variables)
+            if name in ("file", "copy") and not self._task.check_mode:
+                files.sync_result(result)
+        except (OSError, KeyStoreError) as exc:
+            return {"failed": True, "msg": f"{exc}. Remove the cause, and run again"}
+        return result
+
+    def _run_module(self, name: str, arguments: Values, variables: Values) -> Values:
         if name in MODULES:
             with serve_cipher(self):
                 return dict(self._execute_module(MODULES[name], dict(arguments), task_vars=variables))
-        if name in KEY_OPERATIONS:
-            try:
-                return {"changed": KEY_OPERATIONS[name](self._task.check_mode, **arguments)}
-            except (OSError, KeyStoreError) as exc:
-                return {"failed": True, "msg": f"{exc}. Remove the cause, and run again"}
+        self._display.warning("the option copy of on_controller is obsolete. Use the module ansible.builtin.copy")
         copy = internals.other_action(self, "ansible.builtin.copy", arguments)
         fork_modules(copy)
         return dict(copy.run(task_vars=variables))

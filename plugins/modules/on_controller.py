@@ -15,6 +15,7 @@ description:
   - It runs one module on the controller, as the user and with the Python of C(ansible-playbook).
   - Unlike C(delegate_to), it ignores the connection, C(become) and interpreter variables that an inventory sets for all
     hosts.
+  - A file or directory that it has stored or removed is synced to disk before the task ends.
   - Give exactly one option. The result is that of the module.
 author:
   - The holdfast developers (@holdfast)
@@ -35,7 +36,7 @@ options:
     description: The arguments for M(ansible.builtin.command).
     type: dict
   copy:
-    description: The arguments for M(ansible.builtin.copy).
+    description: Obsolete, and used by no playbook. The arguments for M(ansible.builtin.copy).
     type: dict
   file:
     description: The arguments for M(ansible.builtin.file).
@@ -53,6 +54,12 @@ options:
       - It is encrypted with Ansible Vault in the same way as the file that it replaces, or else as the file C(like).
     type: dict
     version_added: 0.5.0
+  write:
+    description:
+      - Private. Store the text C(content), or the bytes of the file C(src), in C(dest), with mode 0600.
+      - With C(backup), different content of C(dest) is kept in a file beside it.
+    type: dict
+    version_added: 0.6.0
 seealso:
   - module: holdfast.raft.cluster_plan
 """
@@ -72,7 +79,8 @@ RETURN = r"""
 
 from ansible.module_utils.basic import AnsibleModule
 
-SPEC = {name: {"type": "dict", "no_log": False} for name in ("command", "copy", "copy_key", "file", "pki", "seal_key")}
+OPERATIONS = ("command", "copy", "copy_key", "file", "pki", "seal_key", "write")
+SPEC = {name: {"type": "dict", "no_log": False} for name in OPERATIONS}
 
 
 def main() -> None:

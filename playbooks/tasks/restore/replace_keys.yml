@@ -4,21 +4,16 @@
 # A key file that is encrypted with Ansible Vault stays encrypted, and so does its saved copy.
 - name: Save the key file that is replaced
   holdfast.raft.on_controller:
-    copy:
+    write:
       src: "{{ holdfast_plan.api.shares_file }}"
       dest: "{{ _hf_outcome.old_keys_file }}"
-      decrypt: false
-      mode: "0600"
-  diff: false
   when: holdfast_plan.replaces_keys
 
 - name: Save the command's keys that are replaced
   holdfast.raft.on_controller:
-    copy:
+    write:
       content: "{{ _hf_read_keys.stdout | string }}"
       dest: "{{ _hf_outcome.old_keys_file }}"
-      mode: "0600"
-  diff: false
   no_log: true
   register: _hf_keys_saved
   when:

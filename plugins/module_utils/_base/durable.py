@@ -21,8 +21,8 @@ from concurrent.futures import ThreadPoolExecutor
 from . import progress
 from .errors import KeyStoreError, os_error_as
 
-# A directory cannot be synced without read permission, or on some network file systems.
-CANNOT_SYNC = (errno.EACCES, errno.EINVAL, errno.ENOTSUP)
+# A directory cannot be synced without read permission, or on some network and read-only file systems.
+CANNOT_SYNC = (errno.EACCES, errno.EINVAL, errno.ENOTSUP, errno.EROFS)
 # A file system commits concurrent syncs together.
 CONCURRENT_SYNCS = 16
 
@@ -60,6 +60,16 @@ def make_directories(path: str, mode: int = 0o700) -> None:
     os.makedirs(path, mode, exist_ok=True)
     for directory in reversed(missing):
         sync_name(directory)
+
+
+def link(target: str, path: str) -> None:
+    """Create or replace the symbolic link `path` atomically. Raises OSError."""
+    partial = f"{path}.new"
+    with contextlib.suppress(FileNotFoundError):
+        os.unlink(partial)
+    os.symlink(target, partial)
+    os.replace(partial, path)
+    sync_name(path)
 
 
 def remove(path: str) -> None:
@@ -101,6 +111,12 @@ def publish(partial: str, path: str) -> None:
     sync_name(path)
 
 
+def sync_existing(path: str) -> None:
+    """Sync a file and its name, before relying on it. Whoever wrote it may not have done so. Raises OSError."""
+    _sync_if_possible(path)
+    sync_name(os.path.realpath(path))
+
+
 def sync_tree(path: str) -> None:
     """Sync a directory, its name, and the files and directories in it. Links are not followed. Raises OSError."""
     files = []
@@ -126,6 +142,10 @@ def sync_name(path: str) -> None:
 
 def sync_directory(path: str) -> None:
     """Sync a directory, if that is possible. Raises OSError."""
+    _sync_if_possible(path)
+
+
+def _sync_if_possible(path: str) -> None:
     try:
         sync(path)
     except OSError as exc:

@@ -33,7 +33,7 @@ def test_files_are_managed_without_reaching_the_host(tmp_path: pathlib.Path) -> 
     directory = tmp_path / "keys"
     tasks = [
         {"file": {"path": str(directory), "state": "directory", "mode": "0700"}},
-        {"copy": {"content": "a key", "dest": str(directory / "key"), "mode": "0600"}},
+        {"write": {"content": "a key", "dest": str(directory / "key")}},
         {"command": {"argv": ["cp", str(directory / "key"), str(directory / "copy")]}},
     ]
     status, text = run(tmp_path, tasks)
@@ -43,8 +43,8 @@ def test_files_are_managed_without_reaching_the_host(tmp_path: pathlib.Path) -> 
 
 
 def test_check_mode_changes_nothing_and_two_modules_are_refused(tmp_path: pathlib.Path) -> None:
-    copy = {"copy": {"content": "a key", "dest": str(tmp_path / "key")}}
-    status, text = run(tmp_path, [copy, {**copy, "file": {"path": "/"}}], "--check")
+    write = {"write": {"content": "a key", "dest": str(tmp_path / "key")}}
+    status, text = run(tmp_path, [write, {**write, "file": {"path": "/"}}], "--check")
     assert status != 0
     assert "changed=1" in text
     assert "mutually exclusive" in text

@@ -14,7 +14,7 @@ import pathlib
 import time
 import typing as t
 
-from ....module_utils._base import ephemeral, installed
+from ....module_utils._base import durable, ephemeral, installed
 from ....module_utils._base.secret_files import same_content
 from ....module_utils._cluster.seal.blocks import PREVIOUS_KEY_FILE
 from .values import RunVariables, absolute
@@ -209,8 +209,10 @@ class ControllerPaths:
         for path in paths:
             if not os.path.isfile(path):
                 continue
-            has_backup = any(same_content(path, backup) for backup in backups)
-            if not has_backup:
+            backup = next((backup for backup in backups if same_content(path, backup)), "")
+            if backup:
+                durable.sync_existing(backup)
+            else:
                 copies.append({"src": path, "dest": f"{stem}.{endings[path]}"})
         return copies
 

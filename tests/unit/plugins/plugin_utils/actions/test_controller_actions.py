@@ -9,7 +9,7 @@ import pytest
 from ansible.errors import AnsibleActionFail
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import TOKEN_USED
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions import key_files
+from ansible_collections.holdfast.raft.plugins.plugin_utils._actions import files
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.migrate import action as migration
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status import host_info
 from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks import api
@@ -20,10 +20,10 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans imp
 @pytest.mark.parametrize(("options", "changed"), [({}, False), ({"force": True}, True)])
 def test_only_force_replaces_a_seal_key(tmp_path, check_mode, options, changed):
     path = tmp_path / "key"
-    assert key_files.generate_seal_key(False, str(path))
+    assert files.generate_seal_key(False, str(path))
     key = path.read_text()
     assert len(bytes.fromhex(key)) == 32
-    assert key_files.generate_seal_key(check_mode, str(path), **options) == changed
+    assert files.generate_seal_key(check_mode, str(path), **options) == changed
     assert (path.read_text() != key) == (changed and not check_mode)
 
 
@@ -31,8 +31,27 @@ def test_a_key_is_copied_once_and_not_in_check_mode(tmp_path):
     (tmp_path / "key").write_text("new")
     (tmp_path / "copy").write_text("old")
     for check_mode, changed, content in ((True, True, "old"), (False, True, "new"), (False, False, "new")):
-        assert key_files.copy_key(check_mode, f"{tmp_path}/key", f"{tmp_path}/copy") == changed
+        assert files.copy_key(check_mode, f"{tmp_path}/key", f"{tmp_path}/copy") == changed
         assert (tmp_path / "copy").read_text() == content
+
+
+def test_a_file_is_written_once_and_not_in_check_mode(tmp_path):
+    path = tmp_path / "file"
+    assert files.write(True, str(path), content="text")
+    assert not path.exists()
+    assert [files.write(False, str(path), content="text") for _attempt in range(2)] == [True, False]
+    path.chmod(0o644)
+    assert files.write(False, str(path), content="text")
+    assert (path.read_text(), path.stat().st_mode & 0o777) == ("text", 0o600)
+
+
+def test_a_saved_key_keeps_its_bytes_and_a_different_one_is_backed_up(tmp_path):
+    source = tmp_path / "source"
+    for content in (b"old", b"old", b"$ANSIBLE_VAULT;1.1;AES256\n\xff"):
+        source.write_bytes(content)
+        files.write(False, f"{tmp_path}/saved", src=str(source), backup=True)
+        assert (tmp_path / "saved").read_bytes() == content
+    assert [path.read_bytes() for path in tmp_path.glob("saved.*~")] == [b"old"]
 
 
 def test_only_a_delegated_call_may_be_asynchronous():
