@@ -79,6 +79,7 @@ class ActionModule(Action):
             raise RaftError(f"{exc.filename} cannot be used: {exc.strerror}. Remove the cause, and run again") from None
         finally:
             installed.discard_generated(self._generated.by_password_lookup())
+            self._generated.sync()
 
     def _run_step(self, plan: Plan, name: str, earlier: PlanResult, values: Values) -> Values:
         def run(module: str, tolerate: bool = False, **options: t.Any) -> Values:

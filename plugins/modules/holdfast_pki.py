@@ -136,7 +136,7 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ..module_utils._base import progress
+from ..module_utils._base import durable, progress
 from ..module_utils._cluster import module_base
 from ..module_utils._host.pki import certificate as pki_certificate
 from ..module_utils._host.pki import store, x509
@@ -172,7 +172,7 @@ def remove(module: AnsibleModule) -> dict[str, object]:
     files = files_to_remove(directory, hosts)
     if not module.check_mode:
         for name in files:
-            os.unlink(os.path.join(directory, name))
+            durable.remove(os.path.join(directory, name))
             progress.record(f"removed {name}")
         with contextlib.suppress(OSError):  # the directory is missing or not empty
             os.rmdir(directory)

@@ -165,7 +165,7 @@ from ..module_utils._cluster.snapshot import overwriting
 from ..module_utils._cluster.snapshot.metadata import SnapshotContents
 from ..module_utils._cluster.snapshot.pg_restore import Restore
 from ..module_utils._cluster.snapshot.postgres import Database, Dump
-from ..module_utils._cluster.snapshot.saving import check_writable, publish, temporary_file_for
+from ..module_utils._cluster.snapshot.saving import check_writable, keep, publish, temporary_file_for
 
 
 def as_dict(dump: Dump | None) -> dict[str, object]:
@@ -197,6 +197,8 @@ def saved(module: AnsibleModule, database: Database) -> dict[str, object]:
             if not module.params["force"]:
                 overwriting.protect(path, before if old else None, after)
             publish(partial.name, path)
+        else:
+            keep(path)
     return {"changed": changed, "diff": {"before": as_dict(old), "after": as_dict(new)}, **as_dict(new)}
 
 

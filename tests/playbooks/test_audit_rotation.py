@@ -18,7 +18,11 @@ from framework.waiting import until
 
 from ansible_collections.holdfast.raft.plugins.module_utils._host.service import logrotate
 from ansible_collections.holdfast.raft.plugins.modules import holdfast_node
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.release.package import SUPERVISOR, Packages
+from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.release.package import (
+    INSTALLER,
+    SUPERVISOR,
+    Packages,
+)
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import run_module
 from tools.live_server import release
 from tools.local_cluster import free_base
@@ -47,6 +51,7 @@ def test_no_entry_is_lost(tmp_path: pathlib.Path, archive: str, monkeypatch: pyt
         "path": path,
         "release": list(package.release or ()),
         "supervisor": SUPERVISOR,
+        "installer": INSTALLER,
     }
     options = {
         **{name: str(tmp_path / name) for name in ("prefix", "config_dir", "data_dir", "run_dir", "log_dir")},

@@ -12,6 +12,7 @@ from __future__ import annotations
 import contextlib
 import errno
 import os
+import pathlib
 import shutil
 import stat
 import tempfile
@@ -25,6 +26,7 @@ from .errors import KeyStoreError, os_error_as
 CANNOT_SYNC = (errno.EACCES, errno.EINVAL, errno.ENOTSUP, errno.EROFS)
 # A file system commits concurrent syncs together.
 CONCURRENT_SYNCS = 16
+PARTIAL_PREFIX = ".new-"
 
 
 def write(path: str, content: bytes, mode: int = 0o600, owner: tuple[int, int] | None = None) -> None:
@@ -91,7 +93,7 @@ def write_credential(path: str, content: bytes, mode: int) -> None:
 
 
 @contextlib.contextmanager
-def temporary_file_for(path: str, prefix: str = ".new-") -> t.Iterator[t.IO[bytes]]:
+def temporary_file_for(path: str, prefix: str = PARTIAL_PREFIX) -> t.Iterator[t.IO[bytes]]:
     """Yield a new, open file (mode 0600) in the directory of `path`.
 
     It is deleted afterwards unless `publish` has renamed it.
@@ -115,6 +117,13 @@ def sync_existing(path: str) -> None:
     """Sync a file and its name, before relying on it. Whoever wrote it may not have done so. Raises OSError."""
     _sync_if_possible(path)
     sync_name(os.path.realpath(path))
+
+
+def sync_with_parents(path: str) -> None:
+    """Sync a path that another program has changed or removed, and each parent, which may be new. Raises OSError."""
+    for entry in (pathlib.Path(path), *pathlib.Path(path).absolute().parents):
+        if entry.is_file() or entry.is_dir():
+            _sync_if_possible(str(entry))
 
 
 def sync_tree(path: str) -> None:

@@ -99,17 +99,17 @@ class Changes:
 
     def no_file(self, path: str) -> None:
         if os.path.lexists(path):
-            self.do(f"no {path}", lambda: os.unlink(path))
+            self.do(f"no {path}", lambda: _unlink(path))
 
     def _write(self, path: str, content: str, owner: Owner) -> None:
         with durable.temporary_file_for(path) as stream:
             stream.write(content.encode())
             stream.flush()
-            os.fsync(stream.fileno())
             _own(stream.name, owner)
+            durable.sync(stream.name)
             self.module.atomic_move(stream.name, path)  # Unlike a plain rename, it sets the SELinux context.
         _own(path, owner)  # atomic_move copies the old file's attributes
-        durable.sync_name(path)
+        durable.sync_existing(path)
 
     def account(self, user: str, group: str, home: str) -> None:
         """Create a system account without a shell, if it is missing. `home` is not created.
@@ -175,8 +175,14 @@ def _ids(owner: Owner) -> tuple[int, int] | None:
 
 
 def _make(path: str, owner: Owner) -> None:
-    os.makedirs(path, 0o700, exist_ok=True)
+    durable.make_directories(path, 0o700)
     _own(path, owner)
+    durable.sync_directory(path)
+
+
+def _unlink(path: str) -> None:
+    os.unlink(path)
+    durable.sync_name(path)
 
 
 def _own(path: str, owner: Owner) -> None:
@@ -188,8 +194,8 @@ def _own(path: str, owner: Owner) -> None:
 
 def keep(backup_dir: str, files: t.Iterable[str], backup_id: str = "") -> None:
     """Copy `files` to `backup_dir` and record which are missing, for `restore_backup`."""
-    shutil.rmtree(backup_dir, ignore_errors=True)
-    os.mkdir(backup_dir, 0o700)
+    discard(backup_dir)
+    durable.make_directories(backup_dir, 0o700)
     names = {}
     for number, file in enumerate(files):
         names[file] = str(number) if os.path.exists(file) else ""
@@ -197,8 +203,13 @@ def keep(backup_dir: str, files: t.Iterable[str], backup_id: str = "") -> None:
             _copy(file, os.path.join(backup_dir, names[file]))
     durable.write(os.path.join(backup_dir, LIST), json.dumps(names).encode())
     if backup_id:
-        with open(os.path.join(backup_dir, BACKUP_ID), "w", encoding="utf-8") as stream:
-            stream.write(backup_id)
+        durable.write(os.path.join(backup_dir, BACKUP_ID), backup_id.encode())
+
+
+def discard(backup_dir: str) -> None:
+    """Delete a backup. Its list goes first, so that a part of it is never restored."""
+    durable.remove(os.path.join(backup_dir, LIST))
+    durable.remove(backup_dir)
 
 
 def has_backup(backup_dir: str, backup_id: str) -> bool:
@@ -220,8 +231,10 @@ def amend(backup_dir: str, file: str, edit: t.Callable[[str], str]) -> None:
     before = kept_text(backup_dir, file)
     after = edit(before)
     if after != before:
-        with open(os.path.join(backup_dir, name), "w", encoding="utf-8") as stream:
-            stream.write(after)
+        path = os.path.join(backup_dir, name)
+        status = os.stat(path)
+        owner = (status.st_uid, status.st_gid) if os.getuid() == 0 else None
+        durable.write(path, after.encode(), stat.S_IMODE(status.st_mode), owner)
 
 
 def forget(backup_dir: str, files: t.Iterable[str]) -> None:
@@ -239,7 +252,7 @@ def restore_backup(backup_dir: str) -> bool:
     """Restore the files that `keep` backed up, and return whether there was a backup. A second call does nothing."""
     has_files = restore_files(backup_dir)
     if has_files:
-        shutil.rmtree(backup_dir)
+        discard(backup_dir)
     return has_files
 
 
@@ -254,7 +267,7 @@ def restore_files(backup_dir: str) -> bool:
         if name:
             _copy(os.path.join(backup_dir, name), file)
         elif os.path.exists(file):
-            os.unlink(file)
+            _unlink(file)
     return True
 
 

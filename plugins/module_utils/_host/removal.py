@@ -18,6 +18,7 @@ import re
 import stat
 import typing as t
 
+from .._base import durable
 from .facts import LOST_AND_FOUND, text_of
 
 # The entries that a server and a recovery create in a data directory.
@@ -53,6 +54,7 @@ def remove(directory: str, only: t.Sequence[str] = ()) -> list[str]:
         os.close(descriptor)
     if not only:
         drop(directory)
+    durable.sync_with_parents(directory)
     return failures
 
 

@@ -56,14 +56,10 @@ def generate_seal_key(check_mode: bool, dest: str, like: str = "", force: bool =
 
 
 def sync_result(result: t.Mapping[str, t.Any]) -> None:
-    """Sync what Ansible's module file or copy has changed, including the parent directories that it has created."""
+    """Sync what Ansible's module file or copy has changed."""
     path = result.get("dest") or result.get("path")
-    if not (path and result.get("changed")):
-        return
-    if os.path.isfile(path):
-        durable.sync(path)
-    for directory in pathlib.Path(path).absolute().parents:
-        durable.sync_directory(str(directory))
+    if path and result.get("changed"):
+        durable.sync_with_parents(path)
 
 
 OPERATIONS: dict[str, t.Callable[..., bool]] = {"write": write, "copy_key": copy_key, "seal_key": generate_seal_key}

@@ -25,6 +25,7 @@ from ansible import context
 from ansible.errors import AnsibleLookupError
 from ansible.utils.display import Display
 
+from ...module_utils._base import durable
 from ...module_utils._base.ephemeral import in_execution_environment
 from ...module_utils._base.waiter import Waiter
 from ...module_utils._host.facts import text_of
@@ -105,7 +106,7 @@ def _lock_file(home: str) -> str:
     if not in_execution_environment() and not os.path.exists(path):
         return ""
     try:
-        os.makedirs(home, mode=0o700, exist_ok=True)
+        durable.make_directories(home, 0o700)
         with os.fdopen(os.open(path, os.O_RDWR | os.O_CREAT, 0o600), "r+b", buffering=0) as file:
             try:
                 fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)

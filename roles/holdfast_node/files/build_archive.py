@@ -11,8 +11,8 @@ The server's wheel is built from the collection's node/ directory, and pysyncobj
 `make dist` puts both wheels next to this file. They are used as long as they match, so that a controller needs no build
 tools from the index.
 
-The archive's name contains a hash of all its inputs, so an unchanged archive is found in the cache. The script prints
-one JSON object: {"path", "version", "extras", "changed"}.
+The archive's name contains a hash of all its inputs, so an unchanged archive is found in the cache. A damaged one is
+built again. The script prints one JSON object: {"path", "version", "extras", "changed"}.
 """
 
 from __future__ import annotations
@@ -82,12 +82,13 @@ def build(
     version = f"{own_version(source)}-{hashlib.sha256(b''.join(parts)).hexdigest()[:8]}"
     path = cache / f"holdfast-node-{version}-{key}.tar"
     about = {"version": version, "extras": sorted(extras)}
-    if path.exists() or check:
-        return {"path": str(path), **about, "changed": not path.exists()}
+    is_cached = is_intact(path, about)
+    if is_cached or check:
+        return {"path": str(path), **about, "changed": not is_cached}
     cache.mkdir(parents=True, exist_ok=True)
     with open(cache / ".lock", "w") as lock_file, tempfile.TemporaryDirectory(dir=cache, prefix=".build-") as work:
         fcntl.flock(lock_file, fcntl.LOCK_EX)
-        if path.exists():  # another host's task was faster
+        if is_intact(path, about):  # another host's task was faster
             return {"path": str(path), **about, "changed": False}
         wheels = pathlib.Path(work) / "wheels"
         wheels.mkdir()
@@ -96,8 +97,30 @@ def build(
             raise Failed("the node's own wheel is not among those that were built")
         partial = pathlib.Path(work) / "archive.tar"
         pack(partial, wheels, about)
+        sync(partial)
         os.replace(partial, path)
+        with contextlib.suppress(OSError):  # Some file systems cannot sync a directory.
+            sync(cache)
     return {"path": str(path), **about, "changed": True}
+
+
+def sync(path: pathlib.Path) -> None:
+    descriptor = os.open(path, os.O_RDONLY)
+    try:
+        os.fsync(descriptor)
+    finally:
+        os.close(descriptor)
+
+
+def is_intact(path: pathlib.Path, about: dict[str, object]) -> bool:
+    """Return whether a cached archive exists, and has exactly the files that `pack` wrote."""
+    try:
+        with tarfile.open(path, "r:") as tar:
+            files = {member.name: (tar.extractfile(member) or io.BytesIO()).read() for member in tar}
+    except (OSError, tarfile.TarError):
+        return False
+    wheels = {name.removeprefix("wheels/"): content for name, content in files.items() if name.startswith("wheels/")}
+    return bool(wheels) and files == contents(wheels, about)
 
 
 def describe(path: pathlib.Path) -> dict[str, object]:
@@ -269,22 +292,26 @@ def own_version(source: pathlib.Path) -> str:
 
 
 def pack(path: pathlib.Path, wheels: pathlib.Path, about: dict[str, object]) -> None:
-    """Write an uncompressed tar in a fixed order, with a lock file for exactly the wheels in it."""
-    inside = sorted(wheels.iterdir())
-    pinned: dict[str, list[str]] = {}
-    for file in inside:
-        name, version = file.name.split("-")[:2]
-        pinned.setdefault(f"{name}=={version}", []).append(hashlib.sha256(file.read_bytes()).hexdigest())
-    lock = "".join(
-        f"{name} {' '.join('--hash=sha256:' + h for h in hashes)}\n" for name, hashes in sorted(pinned.items())
-    )
+    """Write an uncompressed tar with the wheels in the directory `wheels`."""
+    files = contents({file.name: file.read_bytes() for file in wheels.iterdir()}, about)
     with tarfile.open(path, "w") as tar:
-        for name in ADDED:
-            add(tar, name, (HERE / name).read_bytes())
-        add(tar, "requirements.lock", lock.encode())
-        add(tar, ABOUT, json.dumps(about).encode())
-        for file in inside:
-            add(tar, f"wheels/{file.name}", file.read_bytes())
+        for name, content in files.items():
+            add(tar, name, content)
+
+
+def contents(wheels: dict[str, bytes], about: dict[str, object]) -> dict[str, bytes]:
+    """Return the files of an archive in a fixed order, with a lock file for exactly these wheels."""
+    pinned: dict[str, list[str]] = {}
+    for file, content in sorted(wheels.items()):
+        requirement = "==".join(file.split("-")[:2])
+        pinned.setdefault(requirement, []).append(f"--hash=sha256:{hashlib.sha256(content).hexdigest()}")
+    lock = "".join(f"{requirement} {' '.join(hashes)}\n" for requirement, hashes in sorted(pinned.items()))
+    return {
+        **{name: (HERE / name).read_bytes() for name in ADDED},
+        "requirements.lock": lock.encode(),
+        ABOUT: json.dumps(about).encode(),
+        **{f"wheels/{file}": content for file, content in sorted(wheels.items())},
+    }
 
 
 def add(tar: tarfile.TarFile, name: str, content: bytes) -> None:

@@ -1,16 +1,21 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """A script that installs the node. It needs only Python 3.11 or later: no internet access, pip or ensurepip.
 
-    python3 -I install.py PREFIX VERSION [--archive FILE] [--check]
+    python3 -I install.py PREFIX VERSION [--archive FILE] [--check] [--repair]
 
 Without --archive, it installs from its own directory (an unpacked archive). It creates the environment
 PREFIX/VERSION-SOABI and points PREFIX/current to it. Running it again changes nothing. Older environments are removed,
 except the previous one and any that a process is running from. It prints one JSON object.
+
+With --repair, it replaces the files of an environment that is complete already. A server may be running from it.
 """
 
 from __future__ import annotations
 
 import argparse
+import base64
+import csv
+import errno
 import fcntl
 import hashlib
 import json
@@ -26,8 +31,11 @@ import tarfile
 import tempfile
 import venv
 import zipfile
+from concurrent.futures import ThreadPoolExecutor
 
 MARK = ".complete"
+RECORD = ".record"  # the installed files, in the format of a wheel's RECORD
+CONCURRENT_SYNCS = 16  # a file system commits them together
 LEAST = (3, 11)
 LONGEST_INTERPRETER = 124  # bytes that older kernels accept after #!
 
@@ -36,20 +44,21 @@ class Failed(Exception):
     """An error that ends the script with a one-line message."""
 
 
-def install(prefix: pathlib.Path, version: str, archive: pathlib.Path | None, check: bool) -> bool:
+def install(
+    prefix: pathlib.Path, version: str, archive: pathlib.Path | None, check: bool, repair: bool = False
+) -> bool:
     """Install the version, and return whether anything changed. With `check`, only predict that."""
     if sys.version_info < LEAST:
         raise Failed(f"Python {sys.version.split()[0]} at {sys.executable} is too old: 3.11 or later is needed")
     target = prefix / f"{version}-{sysconfig.get_config_var('SOABI')}"
     current = prefix / "current"
     if check:
-        return not ((target / MARK).exists() and current.resolve() == target)
+        return repair or not ((target / MARK).exists() and current.resolve() == target)
     prefix.mkdir(parents=True, exist_ok=True)
     with open(prefix / ".lock", "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)  # several instances of one host may install at the same time
         changed = False
-        if not (target / MARK).exists():
-            shutil.rmtree(target, ignore_errors=True)  # left over from an interrupted run
+        if repair or not (target / MARK).exists():
             fill(target, prefix, archive)
             changed = True
         if current.resolve() != target:
@@ -58,6 +67,7 @@ def install(prefix: pathlib.Path, version: str, archive: pathlib.Path | None, ch
             temporary.unlink(missing_ok=True)
             temporary.symlink_to(target.name)
             os.replace(temporary, current)
+            sync(prefix)
             prune(prefix, [target, previous])
             changed = True
     return changed
@@ -87,20 +97,104 @@ def command_line(file: pathlib.Path) -> bytes:
 
 
 def fill(target: pathlib.Path, prefix: pathlib.Path, archive: pathlib.Path | None) -> None:
-    """Create the environment, and write its marker file last."""
-    if archive is None:
-        populate(target, pathlib.Path(__file__).resolve().parent)
+    """Create or repair the environment. Its marker file is written after everything else is on disk."""
+    for leftover in prefix.glob(".unpack-*"):  # from an interrupted run
+        shutil.rmtree(leftover, ignore_errors=True)
+    with tempfile.TemporaryDirectory(dir=prefix, prefix=".unpack-") as work:
+        source = pathlib.Path(__file__).resolve().parent
+        if archive is not None:
+            source = pathlib.Path(work, "archive")
+            unpack(archive, source)
+        staged = pathlib.Path(work, target.name)
+        populate(staged, source)
+        relocate(staged, target)
+        write_record(staged)
+        sync_files(staged)
+        move(staged, target)
+    for directory, _subdirectories, _names in os.walk(target):
+        sync(directory)
+    sync(prefix)
+    (target / MARK).touch()
+    sync(target / MARK)
+    sync(target)
+
+
+def unpack(archive: pathlib.Path, directory: pathlib.Path) -> None:
+    try:
+        with tarfile.open(archive) as tar:
+            safe = {"filter": "data"} if hasattr(tarfile, "data_filter") else {}
+            tar.extractall(directory, **safe)  # nosec: the archive is the operator's own, copied by the play
+    except (OSError, tarfile.TarError) as exc:
+        raise Failed(f"{archive} cannot be unpacked: {exc}") from None
+
+
+def relocate(staged: pathlib.Path, target: pathlib.Path) -> None:
+    """Make the scripts of the environment in `staged` name `target`, where it will be."""
+    for file in (staged / "pyvenv.cfg", *staged.glob("bin/[aA]ctivate*")):
+        file.write_bytes(file.read_bytes().replace(os.fsencode(staged), os.fsencode(target)))
+    program = staged / "bin" / "holdfast"
+    program.write_text(launcher(str(target / "bin" / "python")))
+    program.chmod(0o755)
+
+
+def regular_files(directory: pathlib.Path) -> list[str]:
+    paths = [os.path.join(parent, name) for parent, _subdirectories, names in os.walk(directory) for name in names]
+    return sorted(path for path in paths if not os.path.islink(path))
+
+
+def write_record(environment: pathlib.Path) -> None:
+    """List the hash and size of each file, for finding damage later. Python may rewrite bytecode, so omit that."""
+    rows = []
+    for path in regular_files(environment):
+        if not path.endswith(".pyc"):
+            content = pathlib.Path(path).read_bytes()
+            digest = base64.urlsafe_b64encode(hashlib.sha256(content).digest()).decode().rstrip("=")
+            rows.append((path.removeprefix(f"{environment}/"), f"sha256={digest}", len(content)))
+    with open(environment / RECORD, "w", encoding="utf-8", newline="") as stream:
+        csv.writer(stream).writerows(rows)
+
+
+def sync_files(directory: pathlib.Path) -> None:
+    with ThreadPoolExecutor(CONCURRENT_SYNCS) as pool:
+        list(pool.map(sync, regular_files(directory)))
+
+
+def sync(path: str | pathlib.Path) -> None:
+    """Sync a file or a directory. Some file systems cannot sync the latter."""
+    descriptor = os.open(path, os.O_RDONLY)
+    try:
+        os.fsync(descriptor)
+    except OSError as exc:
+        if exc.errno not in (errno.EINVAL, errno.ENOTSUP):
+            raise
+    finally:
+        os.close(descriptor)
+
+
+def move(source: pathlib.Path, target: pathlib.Path) -> None:
+    """Make `target` equal to `source`, renaming file by file. A running server never finds one of its files missing."""
+    if is_directory(source) and is_directory(target):
+        shutil.copymode(source, target)
+        names = os.listdir(source)
+        for name in names:
+            move(source / name, target / name)
+        for name in set(os.listdir(target)) - {*names, MARK}:
+            delete(target / name)
+        return
+    if is_directory(source) or is_directory(target):
+        delete(target)
+    os.replace(source, target)
+
+
+def is_directory(path: pathlib.Path) -> bool:
+    return path.is_dir() and not path.is_symlink()
+
+
+def delete(path: pathlib.Path) -> None:
+    if is_directory(path):
+        shutil.rmtree(path)
     else:
-        with tempfile.TemporaryDirectory(dir=prefix, prefix=".unpack-") as unpacked:
-            try:
-                with tarfile.open(archive) as tar:
-                    safe = {"filter": "data"} if hasattr(tarfile, "data_filter") else {}
-                    tar.extractall(unpacked, **safe)  # nosec: the archive is the operator's own, copied by the play
-            except (OSError, tarfile.TarError) as exc:
-                raise Failed(f"{archive} cannot be unpacked: {exc}") from None
-            populate(target, pathlib.Path(unpacked))
-    with open(target / MARK, "w") as mark:
-        os.fsync(mark.fileno())
+        path.unlink(missing_ok=True)
 
 
 def populate(target: pathlib.Path, source: pathlib.Path) -> None:
@@ -122,9 +216,6 @@ def populate(target: pathlib.Path, source: pathlib.Path) -> None:
         subprocess.run(
             [*compiling, *(str(path) for path in packages.iterdir() if path.name != "holdfast")], check=False
         )
-    program = target / "bin" / "holdfast"
-    program.write_text(launcher(str(target / "bin" / "python")))
-    program.chmod(0o755)
     (target / "libexec").mkdir()
     shutil.copy(source / "supervise.py", target / "libexec" / "supervise.py")
 
@@ -187,10 +278,11 @@ def main() -> None:
     parser.add_argument("version")
     parser.add_argument("--archive", type=pathlib.Path)
     parser.add_argument("--check", action="store_true")
+    parser.add_argument("--repair", action="store_true")
     options = parser.parse_args()
     os.umask(0o022)
     try:
-        changed = install(options.prefix.resolve(), options.version, options.archive, options.check)
+        changed = install(options.prefix.resolve(), options.version, options.archive, options.check, options.repair)
     except (Failed, OSError) as exc:
         sys.exit(f"holdfast was not installed: {exc}")
     print(json.dumps({"changed": changed, "current": str(options.prefix / "current")}))

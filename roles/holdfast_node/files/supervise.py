@@ -117,7 +117,15 @@ def replace(path: pathlib.Path, values: t.Any) -> None:
     partial.unlink(missing_ok=True)
     with open(os.open(partial, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "w", encoding="utf-8") as stream:
         stream.write(json.dumps(values))
+        stream.flush()
+        os.fsync(stream.fileno())
     os.replace(partial, path)
+    directory = os.open(path.parent, os.O_RDONLY)
+    try:
+        with contextlib.suppress(OSError):  # Some file systems cannot sync a directory.
+            os.fsync(directory)
+    finally:
+        os.close(directory)
 
 
 def judge(options: argparse.Namespace) -> None:

@@ -80,6 +80,18 @@ def test_the_archive_has_the_installer_lock_and_wheels(
     assert list(tmp_path.glob(".build-*")) == []
 
 
+def test_a_damaged_archive_in_the_cache_is_built_again(
+    builder: types.ModuleType, built: dict[str, t.Any], tmp_path: pathlib.Path
+) -> None:
+    path = pathlib.Path(built["path"])
+    content = path.read_bytes()
+    without_last_wheel = content[: content.index(b"wheels/holdfast-2")]
+    for damaged in (b"", without_last_wheel, content.replace(b"\0a-1-cp311", b"\0b-1-cp311")):
+        path.write_bytes(damaged)
+        assert builder.build(["cp311-x86_64-glibc2.36"], tmp_path, SOURCE, False)["changed"]
+        assert path.read_bytes() == content
+
+
 @pytest.mark.slow
 def test_the_wheel_has_all_of_the_source(builder: types.ModuleType, tmp_path: pathlib.Path) -> None:
     """The collection may be installed inside a user's repository.

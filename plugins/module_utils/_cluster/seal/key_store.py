@@ -61,7 +61,7 @@ class FileKeyStore:
             return
         try:
             if change:
-                os.makedirs(self._directory, mode=0o700, exist_ok=True)
+                durable.make_directories(self._directory, 0o700)
             flags = os.O_RDWR | os.O_CREAT if change else os.O_RDONLY
             self._lock = os.open(f"{self.path}.lock", flags | os.O_NOFOLLOW | os.O_CLOEXEC, 0o600)
             lock_type = fcntl.LOCK_EX if change else fcntl.LOCK_SH
@@ -127,7 +127,7 @@ class FileKeyStore:
             raise KeyStoreError(error)
         try:
             if not self._exclusive:
-                os.makedirs(self._directory, mode=0o700, exist_ok=True)
+                durable.make_directories(self._directory, 0o700)
                 self.lock()
             if not self._exclusive:
                 raise KeyStoreError(

@@ -16,7 +16,7 @@ import subprocess
 import textwrap
 import typing as t
 
-from ..._base import ephemeral
+from ..._base import durable, ephemeral
 from ..._base.errors import KeyStoreError, os_error_as
 
 KEY = "PUBLIC KEY BLOCK"
@@ -88,13 +88,14 @@ def decrypted(content: bytes, source: str) -> bytes:
 def write(directory: str, keys: t.Sequence[str], shares: t.Sequence[str]) -> list[str]:
     """Write each encrypted share (base64) to a file named after its PGP key, and return the paths. Raises OSError."""
     paths = files(directory, keys)
-    os.makedirs(directory, mode=0o700, exist_ok=True)
+    durable.make_directories(directory, 0o700)
     for path, share in zip(paths, shares):
         descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL | os.O_CLOEXEC, 0o600)
         with os.fdopen(descriptor, "w", encoding="ascii") as stream:
             stream.write(message(share))
             stream.flush()
             os.fsync(stream.fileno())
+        durable.sync_name(path)
     return paths
 
 

@@ -38,6 +38,12 @@ def publish(partial: str, path: str) -> None:
         durable.publish(partial, path)
 
 
+def keep(path: str) -> None:
+    """Sync an existing file that has the wanted content already."""
+    with os_error_as(ArchiveError, f"{path} could not be written"):
+        durable.sync_existing(path)
+
+
 def save(cluster: Cluster, path: str, force: bool = False) -> tuple[bool, archive.Archive]:
     """Download a snapshot from the leader, verify it, and rename it to `path` (mode 0600).
 
@@ -55,6 +61,7 @@ def save(cluster: Cluster, path: str, force: bool = False) -> tuple[bool, archiv
                     leader.download(f"{RAFT}/snapshot", partial.write)
                 new = archive.check(partial.name, new_contents.glance)
         if old is not None and old.state_sha256 == new.state_sha256:
+            keep(path)
             return False, old
         if not force:
             overwriting.protect(path, old_contents if old else None, new_contents)

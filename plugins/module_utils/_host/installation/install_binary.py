@@ -6,9 +6,10 @@
 
 from __future__ import annotations
 
+import contextlib
+import glob
 import os
 import platform
-import shutil
 import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
@@ -16,11 +17,12 @@ from ansible.module_utils.basic import AnsibleModule
 from ..._base import durable
 from ..._base.errors import RaftError, Refused
 from ..._base.products import KINDS
+from ..._base.reading import file_digest
 from ..facts import Installed, in_use, text_of
 from .installer import locked, make_current
+from .integrity import MARK, RECORD, SUPERVISOR, record_line
 from .release import Release, read
 
-MARK = ".complete"
 CHECKSUM = ".checksum"
 
 
@@ -40,7 +42,6 @@ class Program:
         package = module.params["_given"]
         self._release = Release(*package["release"])
         self._kind = KINDS[self._release.server]
-        self._module = module
         self._prefix = prefix
         self._supervisor = package.get("supervisor", "")
 
@@ -55,46 +56,56 @@ class Program:
                 "it to the file for this host's processor, as a host variable. Nothing was changed"
             )
         name = f"{self._kind.word}-{wanted.version}"
-        if text_of(f"{self._prefix}/{name}/{MARK}") not in ("", wanted.digest):
+        if self._holds_another_build(f"{self._prefix}/{name}"):
             raise Refused(
                 f"holdfast_release is another build of {title} than the one in {self._prefix}/{name}: add something to "
                 f"the version in the name of the file, such as {wanted.version}+2. Nothing was changed"
             )
         return name
 
-    def works(self, home: str) -> bool:
-        return os.access(f"{home}/bin/{self._kind.program}", os.X_OK)
+    def _holds_another_build(self, home: str) -> bool:
+        """Return whether `home` has an undamaged binary that differs from the wanted one."""
+        digest = text_of(f"{home}/{MARK}")
+        if digest not in ("", self._release.digest):
+            with contextlib.suppress(OSError):
+                return file_digest(f"{home}/bin/{self._kind.program}") == digest
+        return False
 
     def install(self, archive: str, home: str) -> None:
         prefix = os.path.dirname(home)
+        repairs = bool(archive) and os.path.exists(f"{home}/{MARK}")
         with locked(prefix):
-            if not os.path.exists(f"{home}/{MARK}"):
+            if repairs or not os.path.exists(f"{home}/{MARK}"):
                 self._fill(archive, home)
             before = Installed.below(prefix)
             if before.current != os.path.basename(home):
                 make_current(home)
                 for name in before.complete:
                     if name not in (os.path.basename(home), before.current) and not in_use(f"{prefix}/{name}"):
-                        shutil.rmtree(f"{prefix}/{name}")
+                        durable.remove(f"{prefix}/{name}")
 
     def _fill(self, archive: str, home: str) -> None:
-        shutil.rmtree(home, ignore_errors=True)  # left over from an interrupted run
-        for directory in ("bin", "libexec"):
-            os.makedirs(f"{home}/{directory}")
-        program = f"{home}/bin/{self._kind.program}"
-        digest = self._extract(archive, program)
-        os.chmod(program, 0o755)
-        durable.sync(program)
-        shutil.copyfile(self._supervisor, f"{home}/libexec/supervise.py")
+        for directory in (home, f"{home}/bin", f"{home}/libexec"):
+            durable.make_directories(directory, 0o755)
+            os.chmod(directory, 0o755)
+            for leftover in glob.glob(f"{glob.escape(directory)}/{durable.PARTIAL_PREFIX}*"):
+                os.unlink(leftover)
+        name = f"bin/{self._kind.program}"
+        digest = self._extract(archive, home, name)
+        durable.copy(self._supervisor, f"{home}/{SUPERVISOR}", 0o644)
+        record = record_line(home, name, digest) + record_line(home, SUPERVISOR, file_digest(self._supervisor))
+        durable.write(f"{home}/{RECORD}", record.encode(), 0o644)
         durable.write(f"{home}/{MARK}", digest.encode(), 0o644)
 
-    def _extract(self, archive: str, program: str) -> str:
-        """Write the executable `program`, and return its hash."""
-        if read(archive, program).digest != self._release.digest:
-            raise RaftError(f"{archive} has changed since the controller inspected this release file: run again")
-        home = os.path.dirname(os.path.dirname(program))
-        with open(f"{home}/{CHECKSUM}", "w", encoding="utf-8") as record:
-            record.write(self._module.sha256(archive))
+    def _extract(self, archive: str, home: str, name: str) -> str:
+        """Write the executable `name`, and return its hash."""
+        with durable.temporary_file_for(f"{home}/{name}") as partial:
+            partial.close()  # A file that is open for writing cannot be executed.
+            if read(archive, partial.name).digest != self._release.digest:
+                raise RaftError(f"{archive} has changed since the controller inspected this release file: run again")
+            os.chmod(partial.name, 0o755)
+            durable.publish(partial.name, f"{home}/{name}")
+        durable.write(f"{home}/{CHECKSUM}", file_digest(archive).encode(), 0o644)
         return self._release.digest
 
 
@@ -105,6 +116,6 @@ class CopiedProgram(Program):
     def name(self) -> str:
         return f"{self._kind.word}-{self._release.version}"
 
-    def _extract(self, archive: str, program: str) -> str:
-        shutil.copyfile(archive, program)
-        return str(self._module.sha256(program))
+    def _extract(self, archive: str, home: str, name: str) -> str:
+        durable.copy(archive, f"{home}/{name}", 0o755)
+        return file_digest(f"{home}/{name}")

@@ -2,7 +2,7 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""Installation of holdfast into a Python environment, using the installer in its archive."""
+"""Installation of holdfast into a Python environment, with the role's script install.py."""
 
 from __future__ import annotations
 
@@ -12,14 +12,13 @@ import functools
 import json
 import os
 import shutil
-import tarfile
-import tempfile
 import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
 from ..._base.errors import RaftError
 from .installer import locked, make_current
+from .integrity import MARK
 
 MIN_PYTHON = (3, 11)
 DEFAULT_PYTHON = "python3"
@@ -145,33 +144,20 @@ class Holdfast:
     def needs(self) -> t.Sequence[str]:
         return self._python.places
 
-    def works(self, home: str) -> bool:
-        """Return whether the installation can import holdfast.
-
-        A system upgrade may have removed or replaced its interpreter.
-        """
-        command = [f"{home}/bin/python", "-I", "-c", "import holdfast"]
-        try:
-            status, _output, _error = self._module.run_command(command, handle_exceptions=False)
-        except OSError:
-            return False
-        return bool(status == 0)
-
     def install(self, archive: str, home: str) -> None:
-        """Run the archive's installer with the interpreter that the node will use."""
+        """Run the script with the interpreter that the node will use.
+
+        The copy of the script in an archive is not used, because that of an old version syncs and repairs nothing.
+        """
         prefix = os.path.dirname(home)
         if not archive:
             with locked(prefix):
                 make_current(home)
             return
-        with tempfile.TemporaryDirectory(dir=prefix, prefix=".installer-") as directory:
-            with tarfile.open(archive) as tar:
-                source = tar.extractfile("install.py")
-                if source is None:
-                    raise RaftError(f"{archive} is not a holdfast node archive")
-                with open(os.path.join(directory, "install.py"), "wb") as target:
-                    target.write(source.read())
-            command = [self._python.path, "-I", os.path.join(directory, "install.py"), prefix, self._version]
-            status, output, error = self._module.run_command([*command, "--archive", archive])
+        script = self._module.params["_given"]["installer"]
+        command = [self._python.path, "-I", script, prefix, self._version, "--archive", archive]
+        if os.path.exists(f"{home}/{MARK}"):
+            command.append("--repair")
+        status, output, error = self._module.run_command(command)
         if status:
             raise RaftError(" ".join((error or output).split()))

@@ -11,6 +11,8 @@ import fcntl
 import os
 import typing as t
 
+from ..._base import durable
+
 
 class Server(t.Protocol):
     """The interface of an installer for one version of holdfast, OpenBao or Vault on this host.
@@ -30,13 +32,11 @@ class Server(t.Protocol):
     def needs(self) -> t.Sequence[str]:
         """Return the paths outside its own directory that the server must be able to read."""
 
-    def works(self, home: str) -> bool:
-        """Return whether the installation in `home` can run."""
-
     def install(self, archive: str, home: str) -> None:
-        """Install into `home`, write the marker file `.complete` last, and point the link `current` to it.
+        """Install into `home`, and point the link `current` to it. The marker file `.complete` is written last.
 
-        A version that is complete already needs no `archive`.
+        An installation that exists is repaired: each file is replaced atomically, because a server may run from it.
+        With an empty `archive`, it is known to be intact, and only the link changes.
         """
 
 
@@ -51,8 +51,4 @@ def locked(prefix: str) -> t.Iterator[None]:
 def make_current(home: str) -> None:
     """Point the link `current` beside an installation to it atomically."""
     prefix, name = os.path.split(home)
-    partial = f"{prefix}/current.new"
-    if os.path.lexists(partial):
-        os.unlink(partial)
-    os.symlink(name, partial)
-    os.replace(partial, f"{prefix}/current")
+    durable.link(name, f"{prefix}/current")

@@ -62,7 +62,7 @@ class Record:
 
     def write(self, path: str) -> None:
         if self != Record.read(path):
-            os.makedirs(RECORDS, 0o755, exist_ok=True)
+            durable.make_directories(RECORDS, 0o755)
             durable.write(path, json.dumps(vars(self)).encode(), 0o644)
 
     def update(self, port_pairs: list[list[int]], members: dict[str, list[str]], keep_old: bool) -> None:
@@ -140,7 +140,7 @@ def reconcile(module: AnsibleModule) -> dict[str, t.Any]:
             if not module.check_mode:
                 _apply_changes(firewall, changes, record, path)
         if state == "absent" and not module.check_mode:
-            os.unlink(path)
+            durable.remove(path)
             with contextlib.suppress(OSError):  # Another server has a record.
                 os.rmdir(RECORDS)
     return result

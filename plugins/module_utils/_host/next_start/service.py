@@ -16,6 +16,7 @@ import typing as t
 
 from ..._base.results import Obstacle
 from ..facts import text_of
+from ..installation import integrity
 from . import permissions
 from .configuration import run_program
 from .launch import Launch, obstacle
@@ -70,15 +71,28 @@ def check_program(launch: Launch) -> t.Iterator[Obstacle]:
     faults = list(permissions.check_parents(launch, program))
     yield from faults
     if permissions.is_missing(program):
-        yield _reinstall(launch, home, f"its program {program} is missing")
+        yield _reinstall(launch, f"its program {program} is missing")
     elif os.statvfs(program).f_flag & os.ST_NOEXEC:
         yield obstacle("host", f"its program {program} is on a file system with noexec", "Change the mount options")
     elif not launch.identity.may(program, os.X_OK | (os.R_OK if launch.is_holdfast else 0)):
         cause = f"the account {launch.identity.user} may not run its program {program}"
         yield obstacle("host", cause, "Make it executable", f"chmod a+rx {shlex.quote(program)}")
-    elif not faults and launch.has_changed(program, *_python_files(launch, program, home)):
-        if error := _run_error(launch):
-            yield _reinstall(launch, home, f"its program {program} does not run ({error})")
+    elif not faults:
+        yield from _check_content(launch, program, home)
+
+
+def _check_content(launch: Launch, program: str, home: str) -> t.Iterator[Obstacle]:
+    """Test the files as the playbook build does, if it has installed them. Then run a program that has changed."""
+    is_ours = bool(launch.server.paths) and os.path.exists(f"{home}/{integrity.MARK}")
+    if is_ours and (damage := integrity.damage(home, os.path.basename(program), launch.pid)):
+        yield _reinstall(launch, f"its program {program} is damaged ({damage})")
+    elif launch.has_changed(program, *_python_files(launch, program, home)) and (error := _run_error(launch)):
+        cause = f"its program {program} does not run ({error})"
+        if is_ours:
+            remedy = f"Its files are intact, so run it as {launch.identity.user}, and correct the cause that it names"
+            yield obstacle("host", cause, remedy)
+        else:
+            yield _reinstall(launch, cause)
 
 
 def _python_files(launch: Launch, program: str, home: str) -> list[str]:
@@ -99,9 +113,7 @@ def _run_error(launch: Launch) -> str:
     return f"status {status}" if status else ""
 
 
-def _reinstall(launch: Launch, home: str, cause: str) -> Obstacle:
+def _reinstall(launch: Launch, cause: str) -> Obstacle:
     if not launch.server.paths:
         return obstacle("host", cause, "Install the same version again")
-    mark = f"{home}/.complete"  # The playbook build keeps an installation that has it.
-    commands = [f"rm -f {shlex.quote(mark)}"] if os.path.exists(mark) else []
-    return obstacle("installed", cause, "Install it again", *commands)
+    return obstacle("installed", cause, "Install it again")

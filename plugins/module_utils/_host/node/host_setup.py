@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import os
 
+from ..._base import durable
 from .. import facts
 from ..changes import Owner
 from ..checks.access import Account
@@ -104,7 +105,7 @@ def _link_command(instance: Instance) -> None:
     exists = any(os.path.lexists(f"{directory}/{instance.kind.program}") for directory in (COMMANDS, "/usr/bin"))
     if not exists and os.path.isdir(COMMANDS):
         link = command_link(instance)
-        instance.changes.do(link, lambda: os.symlink(current_program(instance), link))
+        instance.changes.do(link, lambda: durable.link(current_program(instance), link))
 
 
 def current_program(instance: Instance) -> str:

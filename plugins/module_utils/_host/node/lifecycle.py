@@ -18,6 +18,7 @@ import os
 import re
 import typing as t
 
+from ..._base import durable
 from ..._base.errors import Refused
 from ..._base.products import HOLDFAST
 from ..._base.results import Inspection
@@ -73,7 +74,7 @@ class Node:
         reload_owed = running and os.path.exists(instance.paths.owed)
         if reload_owed and not instance.changes.dry:
             self._switch.restore()
-            os.unlink(instance.paths.owed)
+            durable.remove(instance.paths.owed)
         for warning in hardening.warnings(instance.kind, rendering.audit_directories(instance.options)):
             instance.module.warn(warning)
         if not self.version.is_current():

@@ -6,15 +6,13 @@
 
 from __future__ import annotations
 
-import os
-import shutil
 import typing as t
 
-from ..._base import progress
+from ..._base import durable, progress
 from ..._base.errors import RaftError
 from ..._cluster.seal import blocks
 from .. import facts
-from ..changes import Owner, amend, forget, keep, kept_text, restore_backup
+from ..changes import Owner, amend, discard, forget, keep, kept_text, restore_backup
 from ..checks import hardening
 from ..configuration import config
 from ..configuration.config_file import ConfigFile
@@ -69,19 +67,18 @@ class Switch:
         """Write and validate the new files, then reload the server. The old files are restored if validation fails."""
         paths = self._instance.paths
         self._back_up(texts)
-        with open(paths.owed, "w", encoding="utf-8"):
-            pass
+        durable.write(paths.owed, b"", 0o644)
         try:
             self.write_change(texts)
             self._instance.process.check(start)
         except (RaftError, OSError) as exc:
             self.restore()
-            os.unlink(paths.owed)
+            durable.remove(paths.owed)
             raise RaftError(f"{NOT_SWITCHED}, and runs with the old ones. The reason: {exc}") from exc
         progress.record(f"file {paths.configuration}")
         self._instance.service.reload()
-        os.unlink(paths.owed)
-        shutil.rmtree(paths.kept)  # there was no restart, so there is nothing to roll back
+        durable.remove(paths.owed)
+        discard(paths.kept)  # there was no restart, so there is nothing to roll back
 
     def write_change(self, texts: t.Mapping[str, str]) -> None:
         """Write the files that a running server gets only with a restart or a reload."""

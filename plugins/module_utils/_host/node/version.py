@@ -7,12 +7,15 @@
 from __future__ import annotations
 
 import contextlib
+import functools
 import os
 import tempfile
 import typing as t
 
+from ..._base import durable
 from .. import facts
 from ..checks import hardening
+from ..installation import integrity
 from ..installation.installer import Server
 from .instance import Instance
 
@@ -46,12 +49,15 @@ class Version:
 
     def is_installed(self) -> bool:
         """Return whether it is complete and works. It may be the one before the current one."""
-        return self.name in facts.Installed.below(self._instance.prefix).complete and self._works()
+        return self.name in facts.Installed.below(self._instance.prefix).complete and self._works
 
+    @functools.cached_property
     def _works(self) -> bool:
-        """Return whether the server can run. Its Python interpreter may be gone, or inaccessible to the server."""
-        interpreter = [f"{self.home}/bin/python"]
-        return self.installer.works(self.home) and not self._instance.access_error(self.home, interpreter)
+        """Return whether its files are intact, and accessible to the server."""
+        instance = self._instance
+        if integrity.damage(self.home, instance.kind.program, instance.service.pid):
+            return False
+        return not instance.access_error(self.home, [f"{self.home}/bin/python"])
 
     def install(self, archive: str) -> None:
         """Make it the current version. May raise ArchiveNeeded."""
@@ -63,13 +69,10 @@ class Version:
         instance.changes.do(f"version {self.name}", lambda: self._run_installer(archive))
 
     def _run_installer(self, archive: str) -> None:
-        """Install the server. A broken installation is first marked incomplete, so that it is rebuilt."""
-        mark = f"{self.home}/.complete"
-        if os.path.exists(mark) and not self._works():
-            with contextlib.suppress(FileNotFoundError):  # another instance of this host was faster
-                os.unlink(mark)
-        os.makedirs(self._instance.prefix, 0o755, exist_ok=True)
-        self.installer.install(archive, self.home)
+        """Install or repair the server. Another instance of this host may have done that already."""
+        durable.make_directories(self._instance.prefix, 0o755)
+        self.installer.install("" if self.is_installed() else archive, self.home)
+        self._works = True
 
     @contextlib.contextmanager
     def program(self, archive: str) -> t.Iterator[str]:

@@ -14,7 +14,7 @@ import datetime
 import os
 import typing as t
 
-from ..._base import secret_files
+from ..._base import durable, secret_files
 from ..._base.durable import write_credential
 from ..._base.errors import RaftError
 from . import certificate
@@ -102,8 +102,8 @@ class Rotation:
         other_cas = [ca for ca in trusted if ca != next_ca]
         write_credential(self._ca, certificate.pem_of([next_ca, *other_cas]), 0o644)
         secret_files.copy(self._next_key, self._key)
-        os.unlink(self._next)
-        os.unlink(self._next_key)
+        durable.remove(self._next)
+        durable.remove(self._next_key)
 
     def _trusted(self) -> list[t.Any]:
         return self._read(self._ca)

@@ -13,7 +13,7 @@ import typing as t
 
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
 
-from ..._base import ephemeral, secret_files
+from ..._base import durable, ephemeral, secret_files
 from ..._base.errors import RaftError
 from . import ca_checks, x509
 from . import certificate as pki_certificate
@@ -91,7 +91,7 @@ def _keep(params: t.Mapping[str, t.Any], check_mode: bool) -> dict[str, t.Any]:
     _check_passwords(directory, ["ca-next", *(name for name, _spec in specs)])
     missing = not os.path.isdir(directory)
     if missing and not check_mode:
-        os.makedirs(directory, 0o700)
+        durable.make_directories(directory, 0o700)
     now = datetime.datetime.now(datetime.timezone.utc)
     issued: dict[str, list[str]] = {}
     diff = []

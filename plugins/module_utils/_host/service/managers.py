@@ -16,6 +16,7 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
+from ..._base import durable
 from ..._base.errors import NotPossible, RaftError
 from ..configuration.config import InstancePaths
 from ..configuration.unit_file import check, command
@@ -201,6 +202,7 @@ class Systemd:
                 f"{exc}. It was stopped, and will not start by itself: correct the cause, and run again"
             ) from exc
         self._call("enable", self._paths.unit)
+        self._sync_links()
         self._state = {}
 
     def restart(self, start: Start) -> None:
@@ -217,8 +219,13 @@ class Systemd:
     def stop(self) -> None:
         if text_of(self._paths.unit_file):
             self._call("disable", "--now", self._paths.unit)
-            os.unlink(self._paths.unit_file)
+            self._sync_links()
+            durable.remove(self._paths.unit_file)
             self._call("daemon-reload")
+
+    def _sync_links(self) -> None:
+        """Sync the links that enable units. systemctl does not."""
+        durable.sync_with_parents(f"{os.path.dirname(self._paths.unit_file)}/multi-user.target.wants")
 
     def recent_log(self, strict: bool = False) -> str:
         status, output, error = self._module.run_command(

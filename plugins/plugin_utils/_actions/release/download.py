@@ -99,10 +99,10 @@ def fetch(source: Source, processor: str, cache: str) -> str:
             own_key = pathlib.Path(source.key).expanduser().read_bytes()
         identity = repr((_redacted(url), source.checksum, own_key))
         directory = pathlib.Path(cache, "releases", hashlib.sha256(identity.encode()).hexdigest()[:16])
-        os.makedirs(cache, mode=0o700, exist_ok=True)
-        (directory / "partial").mkdir(parents=True, exist_ok=True)
+        durable.make_directories(cache, 0o700)
+        durable.make_directories(str(directory / "partial"), 0o777)
         earlier_failure = text_of(f"{directory}/failure")
-        with open(directory / "verified", "a+", encoding="utf-8") as record:
+        with open(directory / "verified", "a+", encoding="utf-8", errors="replace") as record:
             fcntl.flock(record, fcntl.LOCK_EX)  # The workers of all hosts come here at once.
             record.seek(0)
             if not (directory / name).is_file() or record.read() != file_digest(directory / name):
@@ -113,6 +113,8 @@ def fetch(source: Source, processor: str, cache: str) -> str:
                     _download(url, directory / name, expected, source.checksum)
                 record.truncate(0)
                 record.write(file_digest(directory / name))
+                record.flush()
+                durable.sync_existing(record.name)
         return str(directory / name)
 
 
@@ -239,8 +241,6 @@ def _download(url: str, path: pathlib.Path, expected: str, own_checksum: str) ->
     try:
         with partial.open("wb") as stream:
             actual = _transfer(url, stream, LARGEST_ARCHIVE, "Check the URL, and run again")
-            stream.flush()
-            os.fsync(stream.fileno())
         if expected not in ("", actual):
             raise RaftError(
                 f"{_redacted(url)} has the checksum {actual}, and the signed list says {expected}. Run again, or use "
@@ -248,7 +248,7 @@ def _download(url: str, path: pathlib.Path, expected: str, own_checksum: str) ->
             )
         if own_checksum:
             checksum.verify(str(partial), own_checksum)
-        partial.replace(path)
+        durable.publish(str(partial), str(path))
     finally:
         partial.unlink(missing_ok=True)
     _show_progress(f"Verified {path.name} ({path.stat().st_size // MIB} MiB)")

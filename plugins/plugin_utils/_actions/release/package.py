@@ -18,6 +18,7 @@ import re
 import types
 import typing as t
 
+from ....module_utils._base import durable
 from ....module_utils._base.errors import RaftError
 from ....module_utils._base.lists import UNKNOWN_HOME
 from ....module_utils._host.installation.release import Release, is_release, read
@@ -25,6 +26,7 @@ from ....module_utils._host.installation.release import Release, is_release, rea
 COLLECTION = pathlib.Path(__file__).resolve().parents[4]
 # Needed for release files. The holdfast archive includes it.
 SUPERVISOR = str(COLLECTION / "roles" / "holdfast_node" / "files" / "supervise.py")
+INSTALLER = str(COLLECTION / "roles" / "holdfast_node" / "files" / "install.py")
 
 
 class Package(t.NamedTuple):
@@ -76,15 +78,17 @@ class Packages:
         try:
             status = os.stat(self._archive)
             key = hashlib.sha256(f"{self._archive} {status.st_size} {status.st_mtime_ns}".encode()).hexdigest()[:16]
-            self._cache.mkdir(mode=0o700, parents=True, exist_ok=True)
+            durable.make_directories(str(self._cache), 0o700)
             with open(self._cache / f"release-{key}.json", "a+", encoding="utf-8") as cache_file:
                 fcntl.flock(cache_file, fcntl.LOCK_EX)
                 cache_file.seek(0)
-                with contextlib.suppress(ValueError, TypeError):  # The cache file is new or truncated.
-                    return Release(*json.load(cache_file))
+                with contextlib.suppress(ValueError, TypeError):  # The cache file is new or damaged.
+                    *fields, checksum = json.load(cache_file)
+                    if checksum == _checksum_of(fields):
+                        return Release(*fields)
                 release = read(self._archive)
                 cache_file.truncate(0)
-                json.dump(release, cache_file)
+                json.dump([*release, _checksum_of(release)], cache_file)
                 return release
         except OSError as exc:
             raise RaftError(f"{exc.filename} cannot be used: {exc.strerror}") from None
@@ -99,6 +103,10 @@ class Packages:
     def _build(self, targets: list[str], check: bool) -> Package:
         self._check_cache()
         return _package(lambda: _builder().build(targets, self._cache, _builder().SOURCE, check, self._extras))
+
+
+def _checksum_of(fields: t.Sequence[str]) -> str:
+    return hashlib.sha256(" ".join(fields).encode()).hexdigest()
 
 
 def extras_among(files: t.Iterable[str]) -> list[str]:

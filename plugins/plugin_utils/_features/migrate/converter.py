@@ -14,17 +14,17 @@ import subprocess
 import sys
 
 from ....module_utils._base.errors import RaftError
+from ....module_utils._base.products import HOLDFAST
+from ....module_utils._host.installation import integrity
 from ....module_utils._host.installation.install_holdfast import MIN_PYTHON, PROBE_SCRIPT
 from ....module_utils._host.installation.release import is_release
-from ..._actions.release.package import COLLECTION, Packages
+from ..._actions.release.package import INSTALLER, Packages
 from ..._plan.inventory.cache import DEFAULT_CACHE, prepare_cache
 from ..._plan.inventory.values import RunVariables
 
-INSTALLER = str(COLLECTION / "roles" / "holdfast_node" / "files" / "install.py")
-
 
 def install(variables: RunVariables) -> str:
-    """Install the program in the archive cache unless it is there, and return its path. Raise RaftError on failure."""
+    """Install the program in the archive cache unless it is intact, and return its path. Raise RaftError on failure."""
     if sys.version_info < MIN_PYTHON:
         raise RaftError(
             f"converting a snapshot needs Python {'.'.join(map(str, MIN_PYTHON))} or later on the controller"
@@ -38,8 +38,12 @@ def install(variables: RunVariables) -> str:
     python = json.loads(_python("-c", PROBE_SCRIPT))
     # A job keeps only the archive in the home. The installation depends on the Python of its image.
     package = Packages(archive, [], prepare_cache(variables, cache)).built(python["target"])
-    _python(INSTALLER, f"{cache}/converter", package.version, "--archive", package.path)
-    return f"{cache}/converter/{package.version}-{python['soabi']}/bin/holdfast"
+    home = f"{cache}/converter/{package.version}-{python['soabi']}"
+    arguments = [INSTALLER, f"{cache}/converter", package.version, "--archive", package.path]
+    if integrity.damage(home, HOLDFAST.program):
+        arguments.append("--repair")
+    _python(*arguments)
+    return f"{home}/bin/{HOLDFAST.program}"
 
 
 def _python(*arguments: str) -> str:

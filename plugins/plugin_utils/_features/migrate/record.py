@@ -84,5 +84,5 @@ def read(path: str) -> str:
 
 def write(path: str, text: str) -> None:
     """Replace a private file atomically and durably."""
-    os.makedirs(os.path.dirname(path), mode=0o700, exist_ok=True)
+    durable.make_directories(os.path.dirname(path), 0o700)
     durable.write(path, f"{text}\n".encode())

@@ -12,7 +12,7 @@ import pathlib
 
 from ansible.errors import AnsibleError
 
-from ....module_utils._base import ephemeral
+from ....module_utils._base import durable, ephemeral
 from .paths import export_persistent_paths, home_of
 from .values import RunVariables
 
@@ -40,7 +40,7 @@ def prepare_cache(variables: RunVariables, configured: str) -> str:
         cache.mkdir(mode=0o700, exist_ok=True)
         for name, content in MARKERS.items():
             if not (cache / name).exists():
-                (cache / name).write_text(content, encoding="utf-8")
+                durable.write(str(cache / name), content.encode(), 0o644)
         if os.access(cache, os.W_OK):
             return str(cache)
     return configured

@@ -12,6 +12,7 @@ import sys
 import traceback
 import typing as t
 
+from ....module_utils._base import durable
 from .paths import DEFAULT_HOMES
 
 PASSWORD_LOOKUP = os.path.join("lookup", "password.py")
@@ -33,6 +34,11 @@ class GeneratedFiles:
 
     def by_password_lookup(self) -> set[str]:
         return set(filter(os.path.isfile, self._opened))
+
+    def sync(self) -> None:
+        """Sync the generated passwords before a server gets them. The lookup does not."""
+        for path in self.by_password_lookup():
+            durable.sync_with_parents(path)
 
     @contextlib.contextmanager
     def paused(self) -> t.Iterator[None]:

@@ -24,6 +24,7 @@ from ansible.module_utils.basic import AnsibleModule
 from ansible_collections.holdfast.raft.plugins.module_utils._host import changes
 from ansible_collections.holdfast.raft.plugins.module_utils._host.checks import conflicts
 from ansible_collections.holdfast.raft.plugins.module_utils._host.configuration import config as files
+from ansible_collections.holdfast.raft.plugins.module_utils._host.installation import integrity
 from ansible_collections.holdfast.raft.plugins.module_utils._host.node import host_setup
 from ansible_collections.holdfast.raft.plugins.module_utils._host.node import instance as host_instance
 from ansible_collections.holdfast.raft.plugins.module_utils._host.pki.served import certificate_digest, served
@@ -82,6 +83,8 @@ class Host:
         (home / ".complete").touch()
         (home / "bin" / "python").symlink_to(sys.executable)
         (home / "libexec" / "supervise.py").write_text(SUPERVISE.replace("PID", str(os.getpid())))
+        (home / "bin" / "holdfast").touch(0o755)
+        (home / ".record").write_text(integrity.record_line(str(home), "bin/holdfast", hashlib.sha256().hexdigest()))
         (root / "opt" / "current").symlink_to(home.name)
 
     def run(self, state: str = "present", check: bool = False, instance: str = "a", **given: t.Any) -> dict[str, t.Any]:

@@ -5,17 +5,16 @@ from __future__ import annotations
 
 import os
 import pathlib
-import tarfile
 
 import pytest
 
 from ansible_collections.holdfast.raft.tests.unit.plugins.modules.test_holdfast_node import GIVEN, Host
 
-# A fake installer that skips a directory if it has the marker file.
+# A fake installer that skips a directory if it has the marker file, unless it is to repair it.
 INSTALL = """
 import pathlib, sys
 home = (pathlib.Path(sys.argv[1]) / "current").resolve()
-if not (home / ".complete").exists():
+if "--repair" in sys.argv or not (home / ".complete").exists():
     (home / "bin" / "python").unlink(missing_ok=True)
     (home / "bin" / "python").symlink_to(sys.executable)
     for other in (home / "lib").glob("other"): other.rename(home / "lib" / ("python%d.%d" % sys.version_info[:2]))
@@ -41,10 +40,9 @@ def test_an_installation_that_lost_its_python_is_rebuilt(tmp_path: pathlib.Path,
     assert host.run("planned")["planned"] == [f"version {home.name}"]
     assert "archive_for" in host.run()
     (tmp_path / "install.py").write_text(INSTALL)
-    with tarfile.open(tmp_path / "archive", "w") as archive:
-        archive.add(tmp_path / "install.py", "install.py")
+    given = {**GIVEN, "path": str(tmp_path / "archive"), "installer": str(tmp_path / "install.py")}
     for done in ([f"version {home.name}"], []):
-        assert host.run(_given={**GIVEN, "path": str(tmp_path / "archive")})["done"] == done
+        assert host.run(_given=given)["done"] == done
     lose()
     assert host.run("absent")["done"][0] == "stop"
     assert not home.exists()

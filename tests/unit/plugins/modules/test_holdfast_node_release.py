@@ -76,6 +76,30 @@ def test_from_a_bare_host_to_an_upgrade_and_back_to_a_bare_host(host: Host) -> N
     )
 
 
+@pytest.mark.parametrize(
+    ("name", "edit"),
+    [
+        ("bin/bao", lambda content: content[:-1]),
+        ("bin/bao", lambda content: bytes(len(content))),
+        ("libexec/supervise.py", lambda content: b""),
+        (".complete", lambda content: content[:9]),
+        (".record", lambda content: b""),
+    ],
+)
+def test_a_damaged_installation_is_repaired_without_a_restart(
+    host: Host, name: str, edit: t.Callable[[bytes], bytes]
+) -> None:
+    given = release(host)
+    host.run(_given=given)
+    host.calls()
+    path = pathlib.Path(host.prefix, "current", name)
+    content = path.read_bytes()
+    path.write_bytes(edit(content))
+    assert "archive_for" in host.run(_given={**given, "path": ""})
+    assert host.run(_given=given)["done"] == ["version openbao-2.6.2"]
+    assert (path.read_bytes(), host.calls()) == (content, [])
+
+
 def test_a_failed_server_stays_down_when_rollback_is_disabled(host: Host) -> None:
     """The new version already leads the cluster, and the old version could not follow it."""
     host.run(_given=release(host))

@@ -22,7 +22,7 @@ from ...._actions import forecast
 from ...._actions.controller import Templated, Values
 from ...._actions.host_python import explain_old_python
 from ...._actions.release import download
-from ...._actions.release.package import SUPERVISOR, Package
+from ...._actions.release.package import INSTALLER, SUPERVISOR, Package
 from ...._plan.inventory.cache import prepare_cache
 from ...._plan.inventory.extra_vars import cut_value_errors
 from ...._plan.inventory.templates import check_templates
@@ -195,6 +195,7 @@ class NodeTask:
                 controller_inputs.update(_description(package))
                 controller_inputs["path"] = self.host.upload(package.path) if package.path else ""
                 controller_inputs["supervisor"] = self.host.upload(SUPERVISOR) if package.release else ""
+                controller_inputs["installer"] = "" if package.release else self.host.upload(INSTALLER)
             else:
                 break
             result = self._call(arguments)

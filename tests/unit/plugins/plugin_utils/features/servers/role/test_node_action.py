@@ -53,9 +53,9 @@ def calls(task):
     ("response", "arguments", "real_run", "dry_run"),
     [
         ({}, {}, "execute", "execute"),
-        (NEEDS_ARCHIVE, {}, "execute upload execute", "execute"),
-        ({"archive_for": ""}, {}, "execute upload execute", "execute"),
-        ({}, {"seen": NEEDS_ARCHIVE}, "upload execute", "execute"),
+        (NEEDS_ARCHIVE, {}, "execute upload upload execute", "execute"),
+        ({"archive_for": ""}, {}, "execute upload upload execute", "execute"),
+        ({}, {"seen": NEEDS_ARCHIVE}, "upload upload execute", "execute"),
         (NEEDS_ARCHIVE, {"state": "planned"}, "execute", "execute"),
         ({}, {"state": "absent", "storage": "postgresql"}, "execute", "execute"),
         ({}, {"state": "previous", "storage": "postgresql"}, "execute", "execute"),
@@ -212,5 +212,5 @@ def test_a_new_version_gets_the_mounts_and_the_archive_for_its_check(check_mode)
     task.host.execute.side_effect = [{"needs_mounts": True}, NEEDS_ARCHIVE, {}]
     task.host.read_mounts.return_value = {"mounts": [{"name": "ldap"}], "notes": []}
     run(task, state="restarted", api_addr="https://127.0.0.1:8200")
-    assert calls(task) == "execute read_mounts execute upload execute"
+    assert calls(task) == "execute read_mounts execute upload upload execute"
     assert task.host.execute.call_args.args[0]["_given"]["mounts"] == [{"name": "ldap"}]
