@@ -13,7 +13,7 @@ from tests.sim.mutants.registry import Patch, mutant
 @mutant("repair")
 def a_repair_deletes_the_old_segments_first(patch: Patch) -> None:
     delete = "[self._disk.remove(segment_name(old.sequence)) for old in self._segments]"
-    edit(patch, writer.Wal, "_rewrite", "publish(self._disk,", f"{delete}; publish(self._disk,")
+    edit(patch, writer.Wal, "_rewrite", "pieces = ", f"{delete}; pieces = ")
 
 
 @mutant("repair")

@@ -158,7 +158,8 @@ class FileDisk:
         The directory stays open, so that a shortage of file descriptors cannot leave the durability of a rename in
         doubt.
         """
-        os.fsync(self.open_directory())
+        descriptor = self.open_directory()
+        os.fsync(descriptor)
 
     def open_directory(self) -> int:
         """Return the descriptor that `sync_dir` uses, opening it if necessary."""

@@ -35,7 +35,7 @@ import msgpack
 
 from holdfast.consensus.interfaces import STRAY, Disk
 from holdfast.consensus.types import BASE, Entry, Snapshot
-from holdfast.consensus.wal.atomic_file import NotPublishedError, publish
+from holdfast.consensus.wal import atomic_file
 from holdfast.consensus.wal.resource_errors import (
     RESERVE,
     ResourceExhaustedError,
@@ -313,7 +313,7 @@ class Wal:
         """Replace the segments and the tail marker, or set `rewrite_error`. A failed sync raises OSError."""
         try:
             self._rewrite(log)
-        except NotPublishedError as error:
+        except atomic_file.NotPublishedError as error:
             self.rewrite_error = error.strerror or str(error)
         else:
             self.rewrite_error = ""
@@ -332,8 +332,9 @@ class Wal:
             for name in self.stray_files():
                 self._disk.rename(name, STRAY + name)
         except OSError as error:
-            raise NotPublishedError(error.errno, error.strerror) from None
-        publish(self._disk, segment_name(sequence), _whole_segment(segment, head, log.entries), segment.size)
+            raise atomic_file.NotPublishedError(error.errno, error.strerror) from None
+        pieces = _whole_segment(segment, head, log.entries)
+        atomic_file.publish(self._disk, segment_name(sequence), pieces, segment.size)
         self.superseded += [segment_name(old.sequence) for old in self._segments]
         self._segments = [segment]
         self._newest.replace(TailMarker(sequence, segment.end, segment.size))
@@ -378,7 +379,7 @@ class Wal:
         records = [(HEAD, batch.head.pack(sequence)), *batch.records]
         data = b"".join(record(sequence, kind, payload) for kind, payload in records)
         size = max(self._segment_size, len(data))
-        publish(self._disk, segment_name(sequence), [data], size)
+        atomic_file.publish(self._disk, segment_name(sequence), [data], size)
         self._segments.append(Segment(sequence, batch.head.prev_index, len(data), size, zlib.crc32(data)))
         self._under_way -= batch.size
         self.note_end()
@@ -533,7 +534,7 @@ def create(
     parts += [record(1, ENTRY, ENTRY_HEAD.pack(e.index, e.term) + e.command) for e in entries]
     data = b"".join(parts)
     TailMarkerFile(disk).create(TailMarker(1, len(data), segment_size))
-    publish(disk, segment_name(1), [data], segment_size)
+    atomic_file.publish(disk, segment_name(1), [data], segment_size)
 
 
 def exists(disk: Disk) -> bool:
