@@ -11,6 +11,7 @@
     members: "{{ holdfast_plan.url_of }}"
     node_id: "{{ _hf_member.node_id }}"
     state: dispensable
+    allow_damage: "{{ _hf_force }}"
     wait_timeout: "{{ _hf_wait_timeout }}"
   register: _hf_gate
   # In check mode the predicted changes do not exist, so the check in the plan has to suffice.
@@ -57,5 +58,6 @@
     members: "{{ holdfast_plan.url_of }}"
     node_id: "{{ _hf_member.node_id }}"
     state: dispensable
+    verify_files: false  # The lock could expire meanwhile.
     wait_timeout: "{{ holdfast_plan.turn.seconds | int // 2 }}"
   when: _hf_restart_lock is unreachable or _hf_restart_lock.stdout | default('') == 'waited'

@@ -14,6 +14,10 @@ description:
   - Before a restart (O(state=dispensable)), waits until the cluster keeps its quorum without the server. A majority of
     the voters, not counting this server, must be reachable at their API addresses, unsealed, and healthy according to
     autopilot. In a cluster of one or two voters, this applies to all other voters.
+  - Before a restart, an unsealed holdfast server also verifies its Raft files, and repairs them from its memory. The
+    task fails if damage remains or the verification fails, and no healthy member has the data. This needs C(update) on
+    C(sys/storage/raft/verify). Without it, or with holdfast 0.5.0 and earlier, the task only warns. The files of
+    OpenBao and Vault are not checked.
   - After a restart (O(state=serving)), waits until the server is reachable, unsealed and healthy, and receives
     replication at its configured cluster address.
   - In both cases, the module writes a log entry and requires every reachable voter to have it. This is needed because
@@ -23,7 +27,7 @@ description:
   - The server is identified by its API address in O(members), or else by O(node_id). The task fails if it is not a
     member.
   - Fails if the wait times out or the membership cannot be read. An unknown state is never treated as safe.
-  - Changes nothing.
+  - Changes no data.
 author:
   - The holdfast developers (@holdfast)
 extends_documentation_fragment:
@@ -53,6 +57,18 @@ options:
     description: With O(state=serving), only wait until the server responds. Use this if it is unsealed by other means.
     type: bool
     default: false
+  verify_files:
+    description: With O(state=dispensable), whether the server verifies its files. Disable it to repeat the check
+      quickly.
+    type: bool
+    default: true
+    version_added: 0.6.0
+  allow_damage:
+    description: With O(verify_files), only warn if the server may not come back and no healthy member has the data. The
+      restart can then lose everything since the last snapshot.
+    type: bool
+    default: false
+    version_added: 0.6.0
 seealso:
   - module: holdfast.raft.raft_step_down
   - module: holdfast.raft.raft_peer
@@ -104,12 +120,23 @@ way_back:
   sample: true
 """
 
+import time
+
 from ansible.module_utils.basic import AnsibleModule
 
 from ..module_utils._base.waiter import Waiter
 from ..module_utils._cluster import forecasting, module_base
-from ..module_utils._cluster.raft.restart_check import name_of, observe, wait_until_back, wait_until_dispensable
+from ..module_utils._cluster.raft import last_copy
+from ..module_utils._cluster.raft.restart_check import (
+    ClusterObservation,
+    name_of,
+    observe,
+    wait_until_back,
+    wait_until_dispensable,
+)
 from ..module_utils._cluster.session import Cluster
+
+VALID_S = 2.0  # After a longer verification, the quorum is checked again.
 
 
 def _waiting_servers(module: AnsibleModule, cluster: Cluster) -> list[str]:
@@ -117,6 +144,25 @@ def _waiting_servers(module: AnsibleModule, cluster: Cluster) -> list[str]:
     forecast = forecasting.Forecast.of(module)
     urls = [*cluster.urls, *map(str, module.params["members"].values())]
     return [node.url for node in forecast.waiting(urls, cluster.settings)] or forecast.joined
+
+
+def _check_restart(module: AnsibleModule, cluster: Cluster, waiter: Waiter) -> ClusterObservation:
+    """Wait until the server can be restarted without losing the quorum or the data. Raise Refused otherwise."""
+    members = module.params["members"]
+    node_id = module.params["node_id"]
+    write = not module.check_mode
+    observed = wait_until_dispensable(cluster, members, node_id, waiter, write)
+    if not module.params["verify_files"]:
+        return observed
+
+    began = time.monotonic()
+    member_id = name_of(observed.view, node_id, members.get(node_id))
+    warnings = last_copy.check(observed, member_id, cluster.settings, waiter.timeout, module.params["allow_damage"])
+    for warning in warnings:
+        module_base.warn(module, warning)
+    if time.monotonic() - began > VALID_S:
+        return wait_until_dispensable(cluster, members, node_id, Waiter(waiter.timeout), write)
+    return observed
 
 
 def gate(module: AnsibleModule) -> dict[str, object]:
@@ -129,7 +175,7 @@ def gate(module: AnsibleModule) -> dict[str, object]:
     if waiting:
         observed = observe(cluster, params["members"], waiter)  # This still checks the token.
     elif params["state"] == "dispensable":
-        observed = wait_until_dispensable(cluster, params["members"], params["node_id"], waiter, write)
+        observed = _check_restart(module, cluster, waiter)
     else:
         address = params["cluster_addr"] or ""
         observed = wait_until_back(
@@ -154,6 +200,8 @@ def main() -> None:
         "state": {"type": "str", "choices": ["dispensable", "serving"], "required": True},
         "cluster_addr": {"type": "str"},
         "leave_sealed": {"type": "bool", "default": False},
+        "verify_files": {"type": "bool", "default": True},
+        "allow_damage": {"type": "bool", "default": False},
     }
     module = module_base.api_module(options)
     module_base.run(module, gate)

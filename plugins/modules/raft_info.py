@@ -50,6 +50,8 @@ options:
         elections, and C(holdfast/snapshot) for the state of the scheduled snapshots.
       - It also decides whether the CAs and CRLs of PKI mounts are checked, and whether the policies and transit keys
         of OpenBao's standbys are compared with the leader's.
+      - Each unsealed holdfast server is then also asked to verify its Raft files. It repairs the damage that it finds,
+        as it does in the background.
     type: bool
     default: true
     version_added: 0.3.0

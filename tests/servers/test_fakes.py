@@ -24,6 +24,8 @@ REQUESTS: list[tuple[str, str, t.Any]] = [
     ),
     *(("GET", f"{RAFT}/{path}", None) for path in ("configuration", "autopilot/state", "autopilot/configuration")),
     *(("GET", f"{RAFT}/{path}", None) for path in ("upgrade", "tls", "snapshot-status", "join-status")),
+    ("PUT", f"{RAFT}/verify", {"max_age": 0, "wait": 60}),
+    ("GET", f"{RAFT}/verify", None),
     ("PUT", "sys/init", {"secret_shares": 1, "secret_threshold": 1}),
     ("PUT", "sys/unseal", {"reset": True}),
     ("PUT", "sys/capabilities-self", {"paths": ["sys/seal"]}),

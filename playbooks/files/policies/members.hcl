@@ -22,6 +22,11 @@ path "sys/storage/raft/snapshot" {
   capabilities = ["read"]
 }
 
+# To let a holdfast server verify its files before it restarts.
+path "sys/storage/raft/verify" {
+  capabilities = ["update"]
+}
+
 # To refuse what the token could not finish, also if it lacks the policy default.
 path "sys/capabilities-self" {
   capabilities = ["update"]

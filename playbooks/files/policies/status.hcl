@@ -21,6 +21,11 @@ path "sys/metrics" {
   capabilities = ["read"]
 }
 
+# To let each holdfast server verify its own files.
+path "sys/storage/raft/verify" {
+  capabilities = ["read", "update"]
+}
+
 # To find the mounts. Their help, and the CAs and CRLs of PKI mounts, need no permission.
 path "sys/mounts" {
   capabilities = ["read"]

@@ -145,6 +145,10 @@ class FakeNode:
         self.timeouts: list[float] = []  # The timeouts of those requests.
         self.redirect_to = ""
         self.stale = False  # It answers from the state before a restore.
+        self.damage = ""  # A problem of its snapshot file, which it cannot repair.
+        self.repairs = 0
+        self.file_bytes = 4096
+        self.verifying = 0.0  # The number of requests before a verification of its files ends.
         self.cut_download = False
         self.drop_init_answer = False
         self.stuck_at: float = math.inf  # The last log index that it receives.
@@ -364,6 +368,8 @@ class FakeNode:
         if path.startswith("cubbyhole/"):
             cluster.index += 1
             return 204, None
+        if path == f"{RAFT}/verify" and cluster.holdfast:
+            return 200, {"data": self._verification(update)}
         if update:
             cluster.calls.append(path.rsplit("/", 1)[-1] + (f" {body['server_id']}" if "server_id" in body else ""))
         if path == f"{RAFT}/configuration":
@@ -413,6 +419,20 @@ class FakeNode:
         if path in (f"{RAFT}/snapshot", f"{RAFT}/snapshot-force"):
             return self._snapshot(update, path.endswith("force"), raw)
         return 404, ["unsupported path"]
+
+    def _verification(self, update: bool) -> dict[str, t.Any]:
+        is_running = update and self.verifying > 0
+        self.verifying -= is_running
+        return {
+            "node_id": self.node_id,
+            "state": "damaged" if self.damage else "intact",
+            "current": not is_running,
+            "age": 600.0 if is_running or not update else 0.0,
+            "bytes": self.file_bytes,
+            "damage": [{"file": "raft/snap-1.state", "problem": self.damage}] if self.damage else [],
+            "repair_error": "No space left on device" if self.damage else "",
+            "repairs": self.repairs,
+        }
 
     def _authorities(self, update: bool) -> tuple[int, t.Any]:
         cluster = self.cluster

@@ -305,19 +305,6 @@ def outage(evidence: Evidence) -> str:
     return ""
 
 
-def damaged_data(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
-    """Find a server that cannot start, because its Raft files are damaged."""
-    line = server.report.logged("wipe this server", "invalid database", last=EXIT_LINES)
-    if not server.stopped or not line:
-        return None
-    cause = f"{server.label} cannot start, because its data is damaged ({line[:MAX_QUOTE]})"
-    if not evidence.observed.leader:
-        return Diagnosis(server.name, cause, f"Keep its files, and bring the other servers back. {NO_QUORUM}")
-    return Diagnosis(
-        server.name, cause, "Move its data aside, and let it join again", remedies.rejoin(evidence, server)
-    )
-
-
 def stopped(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
     """Find a host that is up while its server is not."""
     if not server.stopped:

@@ -35,6 +35,7 @@ class Probe:
     - `seal_error`: the error from testing its seal now. `seal_metric_fails`: its own periodic test has failed.
     - `client_error`: how a standby fails requests that the leader serves, or "" if it does not. `is_stale`: it works,
       but with other data than the leader.
+    - `file_damage`: the damage in its Raft files that it cannot repair. `file_repairs`: its repairs since it started.
     """
 
     port: Port = "open"
@@ -47,6 +48,8 @@ class Probe:
     seal_metric_fails: bool = False
     client_error: str | None = None
     is_stale: bool = False
+    file_damage: str = ""
+    file_repairs: int = 0
 
 
 @dataclasses.dataclass(frozen=True)

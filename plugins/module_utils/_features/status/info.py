@@ -100,8 +100,8 @@ def read(
     """Return the status of each address, the membership and the findings.
 
     - `hint`: is added to the error if the membership cannot be read.
-    - `probe`: whether to run the extra checks of a diagnosis. `read_metrics`: whether they include metrics, snapshots
-      and CAs.
+    - `probe`: whether to run the extra checks of a diagnosis. `read_metrics`: whether they include metrics, snapshots,
+      CAs and the servers' files.
     - `timeout`: seconds to wait for a server's status, if that is shorter than the timeout of `settings`.
     - `verify_keys`: returns the entry `stored_keys` for a leader.
     """

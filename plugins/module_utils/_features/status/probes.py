@@ -25,7 +25,7 @@ from ..._host.probing import Probes
 from ..._http.client import Client, Settings
 from ..._http.proxy.connect import connect
 from ..._http.tls import unverified_context
-from . import issuers, metrics, mounts, standbys
+from . import file_probe, issuers, metrics, mounts, standbys
 from .evidence import Observation, Probe, lagging
 
 LISTENER_TIMEOUT_S = 5.0
@@ -73,7 +73,7 @@ def examine(
     view = observed.view
     subjects = "the log, the seal, the mounts, the standbys"
     if read_metrics:
-        subjects = f"the metrics, the scheduled snapshots, the CAs, {subjects}"
+        subjects = f"the metrics, the scheduled snapshots, the CAs, the files, {subjects}"
     if view is None:
         probes.not_checked.append(f"{subjects}: {NO_MEMBERSHIP}")
         return observed
@@ -116,6 +116,8 @@ def examine(
     if not read_metrics:
         return observed
 
+    with probes.attempt("the files"):
+        observed = file_probe.examine(observed, view, [leader, *standby_nodes], cluster.settings, probes)
     with probes.attempt("the scheduled snapshots"):
         observed = _with_snapshots(observed, client)
     with probes.attempt("the metrics"):

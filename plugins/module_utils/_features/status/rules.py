@@ -16,6 +16,7 @@ from . import (
     availability,
     certificate_names,
     connections,
+    damage,
     former_members,
     membership,
     plugins,
@@ -53,6 +54,7 @@ OUT_OF_SERVICE = (
     *_FAILING,
     "out_of_memory",
     "damaged_data",
+    "damaged_files",
     "cannot_start",
     "seal_prevents_start",
     "port_blocked",
@@ -82,6 +84,7 @@ RULES = (
     Rule("out_of_descriptors", "problem", _each(availability.out_of_descriptors)),
     Rule("cannot_start", "problem", _each(startup.cannot_start), ("port_blocked",)),
     Rule("restart_would_fail", "problem", _each(startup.restart_would_fail)),
+    Rule("damaged_files", "problem", _each(damage.damaged_files)),
     Rule("certificate_lacks_address", "problem", _each(certificate_names.certificate_lacks_address)),
     Rule(
         "certificate_not_loaded",
@@ -109,7 +112,7 @@ RULES = (
     Rule(
         "damaged_data",
         "problem",
-        _each(availability.damaged_data),
+        _each(damage.damaged_data),
         ("quorum_lost", "port_blocked", *_OUTSIDE, "disk_full"),
     ),
     Rule("seal_prevents_start", "problem", _each(seal.prevents_start), ("quorum_lost", "port_blocked", *_OUTSIDE)),
@@ -185,6 +188,7 @@ RULES = (
         "probe_failed", "problem", risks.probe_failed, (*OUT_OF_SERVICE, "audit_blocked", "seal_failing", "unhealthy")
     ),
     Rule("snapshot_failing", "warning", risks.snapshot_failing, ("snapshot_overdue",)),
+    Rule("files_repaired", "warning", _each(damage.files_repaired), ("damaged_files",)),
     Rule("restart_in_doubt", "warning", _each(startup.restart_in_doubt), ("restart_would_fail",)),
     Rule("one_way_connection", "warning", connections.one_way_connection, (*_FAILING, "old_address", "no_log")),
     Rule("plugin_in_doubt", "warning", plugins.plugin_in_doubt, ("restart_would_fail",)),

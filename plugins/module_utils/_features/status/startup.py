@@ -62,7 +62,7 @@ def restart_would_fail(evidence: Evidence, server: ServerFacts) -> Diagnosis | N
     obstacles = [fault for fault in obstacles if fault["kind"] != "stale"]
     cause, remedy, commands = _repair(server, obstacles)
     kinds = {fault["kind"] for fault in obstacles}
-    if "data" in kinds and _is_dispensable(evidence, server):
+    if "data" in kinds and is_dispensable(evidence, server):
         remedy = "Let it join again, so that it gets the data from the others"
         commands += remedies.rejoin(evidence, server)
     elif "data" in kinds:
@@ -115,10 +115,10 @@ def _is_down(server: ServerFacts) -> bool:
     return server.stopped or not report.pid or (has_lost_port and not report.next_start.get("listening"))
 
 
-def _is_dispensable(evidence: Evidence, server: ServerFacts) -> bool:
+def is_dispensable(evidence: Evidence, server: ServerFacts) -> bool:
     """Return whether the other voters are all intact, and form a quorum."""
     peers = [voter for voter in evidence.voters if voter.name != server.name]
-    are_intact = all(peer.unsealed and not _host_obstacles(peer) for peer in peers)
+    are_intact = all(peer.unsealed and not _host_obstacles(peer) and not peer.probe.file_damage for peer in peers)
     return bool(evidence.observed.view) and are_intact and len(peers) >= evidence.quorum
 
 

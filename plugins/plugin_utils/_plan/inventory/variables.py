@@ -279,7 +279,8 @@ SETTINGS = {
         "replace certificates younger than a day. build: accept external certificates that are older than the "
         "installed ones, and a changed seal that cannot be verified. rekey: cancel another rekey that is in progress. "
         "recover_quorum: fail over although the lost site could reach the recovered one. "
-        "Any restart: go on although the seal does not work. build, grow, recover_quorum: go on although a "
+        "Any restart: go on although the seal does not work, or the files of the only server with the data are "
+        "damaged. build, grow, recover_quorum: go on although a "
         "port between two hosts is closed. upgrade, and every playbook that changes the version: skip the check that "
         "the new one has the types of all mounts and of the seal. adopt: go on although status finds a problem.",
         default="false",

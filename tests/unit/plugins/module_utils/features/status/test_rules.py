@@ -45,7 +45,8 @@ NO_LOGIN = {**LOST, "node": {**DOWN, "error": "the SSH connection to it cannot b
 WIPED = {**STOPPED, "report": {"has_data": False}}
 HANGING = {**LOST, "node": {**DOWN, "error": "no response in time; the request may have taken effect"}, "probe": {}}
 AUTO_SEALED = {"node": {**SEALED["node"], "seal_type": "static"}}
-DAMAGED = {**STOPPED, "report": {"log": ["Error: wal-1 is damaged; wipe this server and join it again"]}}
+DAMAGED = {**STOPPED, "report": {"log": ["Error: error_code=damaged_data: any words"]}}
+FILES_DAMAGED = {"probe": {"file_damage": "raft/snap-1.state: wrong checksum", "file_repairs": 1}}
 SOON = {"probe": {"certificate_expiry": NOW + 3 * DAY}}
 NAMED = {"probe": {"certificate_names": ["10.0.0.3", "127.0.0.1"]}}
 LOCAL_ONLY = {"certificate_names": ["127.0.0.1"]}
@@ -60,6 +61,10 @@ RECOVER = "recover_quorum -e holdfast_confirm=prod"
 
 def untrusted(error: str, **probe: object) -> dict[str, object]:
     return {"node": {**DOWN, "error": error, "untrusted": True}, "probe": probe}
+
+
+def exited(error: str) -> dict[str, object]:
+    return {**STOPPED, "report": {"log": [f"Error: {error}"]}}
 
 
 def advertising(address: str, port: str = "open") -> dict[str, object]:
@@ -300,6 +305,24 @@ CASES = {
         [],
     ),
     "damaged data": ({"n3": DAMAGED}, ["damaged_data n3"], REJOIN),
+    "damaged data of 0.5.0": ({"n3": exited("wipe this server and join it again")}, ["damaged_data n3"], REJOIN),
+    "0.5.0 takes itself for the only voter": (
+        {"n3": exited("this server was the cluster's only voter, so nothing else may hold the data")},
+        ["damaged_data n3"],
+        REJOIN,
+    ),
+    "damaged files of a running server": ({"n3": FILES_DAMAGED}, ["damaged_files n3"], REJOIN),
+    "damaged files on two servers": (
+        {"n2": FILES_DAMAGED, "n3": FILES_DAMAGED},
+        ["damaged_files n2", "damaged_files n3"],
+        ["snapshot"],
+    ),
+    "damaged files beside a stopped server": (
+        {"n2": STOPPED, "n3": FILES_DAMAGED},
+        ["damaged_files n3", "stopped n2"],
+        ["snapshot", "build"],
+    ),
+    "repaired files": ({"n3": {"probe": {"file_repairs": 2}}}, ["files_repaired n3"], []),
     "damaged data, and no leader": (
         {"n2": DAMAGED, "n3": STOPPED, "observed": NO_LEADER},
         ["damaged_data n2", "stopped n3"],
@@ -752,6 +775,8 @@ def test_a_rule_is_hidden_only_by_earlier_ones() -> None:
         (autopilot(failure_tolerance=2), 1),
         ({"n3": {**STOPPED, "member": {}}}, 0),
         ({"n3": SOON}, 1),
+        ({"n3": FILES_DAMAGED}, 0),
+        ({"n3": {"probe": {"file_repairs": 1}}}, 1),
         ({"n3": {"member": {"healthy": None}}}, 1),
         ({"hosts": ["n1"], "n3": {"member": {"healthy": None}}}, -1),
         ({"observed": NO_LEADER}, -1),
@@ -785,6 +810,9 @@ def test_a_name_stays_text_in_a_command(name: str) -> None:
     [
         ({"n1": {**FOLLOWER, "report": {"errors": ["a cause"]}}, "observed": NO_LEADER}, "The log of n1 says: a cause"),
         ({"n1": STOPPED, "n2": STOPPED, "observed": NO_LEADER}, "recover_quorum"),
+        ({"hosts": ["n1"], "n1": DAMAGED, "observed": NO_LEADER}, "No other server has the data"),
+        ({**dict.fromkeys(["n1", "n2", "n3"], DAMAGED), "observed": NO_LEADER}, "playbook rebuild"),
+        ({"n1": DAMAGED, "n2": DAMAGED, "n3": FOLLOWER, "observed": NO_LEADER}, "recover_quorum"),
         ({"n3": untrusted("tlsv13 alert certificate required")}, "BAO_CLIENT_CERT"),
         ({"n3": STOPPED | edited()}, "holdfast_proxy: ssh"),
     ],
