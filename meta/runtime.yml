@@ -29,6 +29,7 @@ action_groups:
     - raft_tls
     - raft_unseal
     - raft_upgrade
+    - snapshot_history
     - snapshot_token
     - standby_reload
 # Released names are never removed. ansible-test demands a removal date for a deprecation, so each has the last possible
@@ -124,6 +125,8 @@ plugin_routing:
     raft_unseal:
       action_plugin: holdfast.raft.api_action
     raft_upgrade:
+      action_plugin: holdfast.raft.api_action
+    snapshot_history:
       action_plugin: holdfast.raft.api_action
     snapshot_token:
       action_plugin: holdfast.raft.api_action

@@ -28,6 +28,18 @@
       register: _hf_data
       become: "{{ _hf_become }}"
 
+    # A real run does this at the beginning of the build.
+    - name: Check the hosts that must have their own certificate
+      ansible.builtin.include_role:
+        name: holdfast.raft.holdfast_node
+        tasks_from: server
+        rolespec_validate: false
+      vars:
+        holdfast_node_state: planned
+      when:
+        - ansible_check_mode
+        - inventory_hostname in holdfast_plan.own_certificates
+
     - name: Plan the rebuild
       run_once: true
       block:
@@ -57,6 +69,12 @@
               path: "{{ holdfast_plan.rebuild.directory }}"
               state: absent
           when: holdfast_plan.rebuild.starts_over
+
+    # A host that has only lost its data still has its job, whose token the restore brings back.
+    - name: Keep the snapshot jobs out of the old history
+      ansible.builtin.import_tasks: tasks/fork_history.yml
+      vars:
+        _hf_history: "{{ holdfast_plan.rebuild.history }}"
 
 - name: Load the data that an interrupted run has restored on the standbys
   ansible.builtin.import_playbook: steps/reload_standbys.yml
@@ -124,6 +142,7 @@
   ansible.builtin.import_playbook: restore.yml
   vars:
     _hf_replaced: "{{ _hf_rebuild.variables.restore }}"
+    _hf_history: "{{ _hf_rebuild.history }}"
     _hf_nested: true
   when: "'restore' in _hf_rebuild.phases"
 
@@ -131,6 +150,7 @@
   ansible.builtin.import_playbook: build.yml
   vars:
     _hf_rebuilt: true
+    _hf_history: "{{ _hf_rebuild.history }}"
     _hf_nested: true
   when: "'finish' in _hf_rebuild.phases"
 
@@ -140,6 +160,16 @@
   gather_facts: false
   any_errors_fatal: true
   tasks:
+    # The restore has done this, unless an earlier run was interrupted after it.
+    - name: Record the new history of the snapshots
+      holdfast.raft.cluster_plan:
+        playbook: rebuild
+        step: start_history
+        result:
+          history: "{{ _hf_rebuild.history }}"
+      run_once: true
+      when: "'finish' in _hf_rebuild.phases"
+
     - name: Remove the temporary keys
       holdfast.raft.on_controller:
         file:
@@ -155,4 +185,6 @@
 
 - name: Check the rebuilt cluster
   ansible.builtin.import_playbook: status.yml
+  vars:
+    _hf_shown: true
   when: "'finish' in _hf_rebuild.phases"

@@ -120,6 +120,12 @@
         - inventory_hostname in holdfast_plan.managed_hosts
         - inventory_hostname in holdfast_plan.stopping
 
+    - name: Keep the snapshot jobs out of the old history
+      ansible.builtin.import_tasks: tasks/fork_history.yml
+      vars:
+        _hf_history: "{{ holdfast_plan.history }}"
+      when: inventory_hostname in holdfast_plan.starting
+
     - name: Copy the survivor's data
       holdfast.raft.raft_data:
         location: "{{ _hf_location }}"
@@ -142,6 +148,7 @@
         node_id: "{{ holdfast_plan.survivor.node_id }}"
         address: "{{ holdfast_plan.survivor.address }}"
         absent: "{{ holdfast_plan.survivor.absent }}"
+        history: "{{ holdfast_plan.history }}"
         ignore_quorum: "{{ holdfast_recover_despite_quorum | default('') | holdfast.raft.flag(false) }}"
       become: "{{ _hf_become }}"
       when: inventory_hostname in holdfast_plan.recovering
@@ -209,6 +216,11 @@
           holdfast.raft.cluster_plan:
             step: check_members
           run_once: true
+
+        - name: Record the new history of the snapshots
+          holdfast.raft.cluster_plan:
+            step: start_history
+          run_once: true
       rescue:
         - name: Fail with the errors in the logs
           ansible.builtin.import_tasks: tasks/fail.yml
@@ -250,6 +262,8 @@
 
     - name: Schedule the snapshots, also on hosts that were replaced
       ansible.builtin.import_tasks: tasks/schedule.yml
+      vars:
+        _hf_history: "{{ holdfast_plan.history }}"
       when:
         - inventory_hostname in holdfast_plan.starting
         - not (ansible_check_mode or holdfast_plan.leave_sealed)

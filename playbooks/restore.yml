@@ -85,6 +85,8 @@
         seal: "{{ holdfast_seal | default(omit, true) }}"
         backup: "{{ holdfast_plan.backup }}"
         backup_dir: "{{ holdfast_plan.snapshots }}"
+        backup_name: "{{ _hf_begun.backup_name }}"
+        keys_were_stored: "{{ _hf_replaced is defined }}"
         allow_ephemeral: "{{ _hf_allow_ephemeral }}"
         shares_file: "{{ holdfast_plan.other_shares }}"
         seal_key_file: "{{ holdfast_plan.stored_seal_key or omit }}"
@@ -120,6 +122,7 @@
         state: restored
         force: "{{ holdfast_plan.forced }}"
         backup_dir: "{{ holdfast_plan.dump_backup_dir or omit }}"
+        backup_name: "{{ _hf_begun.backup_name }}"
         allow_ephemeral: "{{ _hf_allow_ephemeral }}"
         wait_timeout: "{{ _hf_restore_timeout }}"
       register: _hf_loaded
@@ -134,7 +137,7 @@
 
     - name: Show where the state before the restore was saved
       ansible.builtin.debug:
-        msg: "the state before the restore is in {{ _hf_outcome.backup_file }}"
+        msg: "{{ _hf_outcome.summary }}"
       when: _hf_outcome.backup_file | length > 0
 
     - name: Replace the stored keys with those of the snapshot
@@ -182,6 +185,13 @@
           stale_standbys: "{{ _hf_restored.stale_standbys | default([]) }}"
       register: holdfast_plan
 
+    - name: Keep the history of the snapshots, or start a new one for another cluster's data
+      holdfast.raft.cluster_plan:
+        playbook: restore
+        step: keep_history
+        result: "{{ _hf_begun.history }}"
+      register: _hf_kept
+
     - name: Give the members the roles that they had before
       holdfast.raft.raft_peer:
         node_ids: "{{ holdfast_plan.roles_before.voter }}"
@@ -225,6 +235,7 @@
       ansible.builtin.import_tasks: tasks/schedule.yml
       vars:
         _hf_snapshot_now: true
+        _hf_history: "{{ _hf_kept.history }}"
 
 - name: Check the standbys
   ansible.builtin.import_playbook: steps/check_standbys.yml

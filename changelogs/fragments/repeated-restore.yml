@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
 bugfixes:
-  - restore - a run that repeats an interrupted restore of a snapshot from before a rekey no longer names the replaced
-    keys after a backup that they do not open. It warns that the first run's backup is the one for a rollback.
+  - restore - show the name of the backup before the upload. A run that repeats an interrupted one names the first run's
+    backup as the state before the restore, and names the replaced keys after it.

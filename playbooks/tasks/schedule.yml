@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
 # Installs or removes this host's snapshot job, and runs it once. With _hf_snapshot_now, the leader stores a snapshot
-# even if none is due.
+# even if none is due. _hf_history is the ID of a history that this run has started.
 - name: Schedule the snapshots
   holdfast.raft.snapshot_job:
     cluster_name: "{{ holdfast_plan.name }}"
@@ -11,6 +11,7 @@
     schedule: "{{ holdfast_snapshot_schedule if holdfast_plan.schedule == 'present' else omit }}"
     state: "{{ holdfast_plan.schedule }}"
     snapshot_now: "{{ _hf_snapshot_now | default(false) }}"
+    history: "{{ _hf_history | default('') }}"
     replaces: "{{ holdfast_plan.empty_cluster_id | default('') }}"
   become: "{{ _hf_become }}"
   register: _hf_job

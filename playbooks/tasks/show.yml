@@ -37,7 +37,9 @@
   ansible.builtin.debug:
     msg: "{{ _hf_summary.said }}"
   run_once: true
-  when: _hf_replaced is undefined  # During a rebuild, it would name the temporary keys.
+  when:
+    - _hf_replaced is undefined  # During a rebuild, it would name the temporary keys.
+    - _hf_shown is undefined or _hf_summary.findings | length > 0  # A rebuild has just shown the cluster.
 
 - name: Fail when the stored keys are not the cluster's
   ansible.builtin.fail:

@@ -50,6 +50,11 @@ options:
     type: list
     elements: str
     default: []
+  history:
+    description: Private. With O(state=recovered), the ID of the snapshots' new history. It is kept in RV(recovery).
+    type: str
+    default: ""
+    version_added: 0.6.0
   ignore_quorum:
     description: With O(state=recovered), recover a holdfast server although a quorum of the old voters accepts
       connections.
@@ -364,7 +369,9 @@ class Host:
                 return {"changed": False}
             raise Refused(f"{self._path} has no copy of its current data. Make one with state=copied first")
         if not self._check_mode:
-            record = Record(position=list(log.position), absent=params["absent"], finished=False)
+            record = Record(
+                position=list(log.position), absent=params["absent"], finished=False, history=params["history"]
+            )
             self._data.write_record(record, copy_dir)
             progress.record("recorded the start of the recovery")
             if log.cluster_id:
@@ -442,6 +449,7 @@ def main() -> None:
             "node_id": {"type": "str"},
             "address": {"type": "str"},
             "absent": {"type": "list", "elements": "str", "default": []},
+            "history": {"type": "str", "default": ""},
             "ignore_quorum": {"type": "bool", "default": False},
             "audit_devices": {"type": "dict", "default": {}},
         },

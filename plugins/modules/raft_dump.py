@@ -81,6 +81,11 @@ options:
     description: With O(state=restored), the directory for the backup of the current data (a new file, mode 0600).
       Defaults to the directory of O(path).
     type: path
+  backup_name:
+    description: Private. The name for that backup, so that a playbook can show it first.
+    type: str
+    default: ""
+    version_added: 0.6.0
   allow_ephemeral:
     description: Allow saving a dump to a path that is not mounted into the AWX execution environment. The dump is lost
       when the job ends.
@@ -253,7 +258,8 @@ def perform(module: AnsibleModule, job: Restore, dump: Dump, backup_dir: str) ->
     """Seal the servers, replace the tables, and bring the servers back. Any error names the backup."""
     try:
         job.seal()
-        job.keep_present(backup_dir)  # back up after sealing, to include every acknowledged write
+        # The backup follows the sealing, so that it includes every acknowledged write.
+        job.keep_present(backup_dir, name=module.params["backup_name"])
         try:
             job.replace(dump)
         except RaftError:  # the tables are unchanged, so the servers can resume with them
@@ -311,6 +317,7 @@ def main() -> None:
         "table": {"type": "str", "default": "openbao_kv_store"},
         "force": {"type": "bool", "default": False},
         "backup_dir": {"type": "path"},
+        "backup_name": {"type": "str", "default": ""},
         "allow_ephemeral": {"type": "bool", "default": False},
         "wait_timeout": {"type": "int", "default": 300},
     }

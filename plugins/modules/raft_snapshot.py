@@ -134,6 +134,16 @@ options:
     description: An existing directory for the backup of the current state (a new file, mode 0600). Defaults to the
       directory of O(path).
     type: path
+  backup_name:
+    description: Private. The name for that backup, so that a playbook can show it first.
+    type: str
+    default: ""
+    version_added: 0.6.0
+  keys_were_stored:
+    description: Private. The snapshot's unseal keys are those that the operator has stored, so do not warn of them.
+    type: bool
+    default: false
+    version_added: 0.6.0
   seal_key_file:
     description:
       - The file with the key of the C(static) seal. It allows the recovery keys to be verified against the snapshot
@@ -525,7 +535,7 @@ def _check_permitted(module: AnsibleModule, leader: Client) -> None:
 def _perform_restore(module: AnsibleModule, job: Restore, leader: Client, target: Product | None) -> Effects:
     """Back up the present state, send the snapshot, and wait until the servers have it."""
     if module.params["backup"]:
-        job.keep_present(leader, _backup_dir(module))
+        job.keep_present(leader, _backup_dir(module), module.params["backup_name"])
     losses = job.find_losses(leader)
     stale = _expected_stale_standbys(module, job, target)
     with job.explaining_failures():
@@ -550,7 +560,7 @@ def _warn_of_changed_keys(module: AnsibleModule, job: Restore) -> None:
         module.warn(
             "every server is sealed now: unseal each with the unseal keys of the snapshot's cluster (raft_unseal)"
         )
-    elif job.foreign and job.contents.seal_type == "shamir":
+    elif job.foreign and job.contents.seal_type == "shamir" and not module.params["keys_were_stored"]:
         module.warn(
             "the unseal keys of the snapshot are the valid ones from now on. Keep them: no others can unseal a server "
             "that is sealed or restarted"
@@ -676,6 +686,8 @@ def main() -> None:
         "take_over": {"type": "bool", "default": False},
         "backup": {"type": "bool", "default": True},
         "backup_dir": {"type": "path"},
+        "backup_name": {"type": "str", "default": ""},
+        "keys_were_stored": {"type": "bool", "default": False},
         "convert": {"type": "bool", "default": False},
         **conversion.SPEC,
         "audit_devices": {"type": "json", "no_log": True},

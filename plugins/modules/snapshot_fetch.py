@@ -38,8 +38,9 @@ options:
     required: true
   snapshot:
     description:
-      - The name of a stored file, a cluster ID for the newest snapshot of that cluster, or V(latest).
-      - V(latest) fails with a list if the snapshots of several cluster IDs come into question.
+      - The name of a stored file, the ID of a cluster or a history for its newest snapshot, or V(latest).
+      - V(latest) fails with a list if the snapshots of several cluster IDs, or of sibling histories, come into
+        question.
     type: str
     default: latest
   cluster_id:
@@ -79,6 +80,12 @@ path:
   returned: success
   type: str
   sample: /home/ann/.ansible/tmp/ansible-local-1/tmp2/production-1a2b3c4d-20260101T020000Z.snap
+notes:
+  description: Private. The newer snapshots of other histories, which were not chosen.
+  returned: success
+  type: list
+  elements: str
+  sample: []
 sha256:
   description: The checksum of the file.
   returned: success
@@ -112,7 +119,7 @@ SPEC: dict[str, dict[str, t.Any]] = {
 }
 
 
-def download(params: t.Mapping[str, t.Any], action_data: t.Mapping[str, t.Any]) -> dict[str, str]:
+def download(params: t.Mapping[str, t.Any], action_data: t.Mapping[str, t.Any]) -> dict[str, t.Any]:
     """Download the chosen snapshot into the task's temporary directory, as a file that the login user can read."""
     target = Target(Schedule.parse({**params["schedule"], "environment": action_data["environment"]}))
     files = target.files()
@@ -123,7 +130,7 @@ def download(params: t.Mapping[str, t.Any], action_data: t.Mapping[str, t.Any]) 
         )
     except Refused as exc:
         if files:
-            advice = "Name a snapshot or a cluster ID (in the playbook restore: holdfast_restore_from)"
+            advice = "Name a snapshot or an ID (in the playbooks restore and rebuild: holdfast_restore_from)"
         else:
             advice = "Check `to` in the schedule, and that a directory is mounted"
         raise Refused(f"In {target.place}, {exc}. Nothing was changed. {advice}") from exc
@@ -140,7 +147,8 @@ def download(params: t.Mapping[str, t.Any], action_data: t.Mapping[str, t.Any]) 
         )
     with open(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "wb") as stream:
         os.fchown(stream.fileno(), directory.stat().st_uid, -1)
-        return {"file": name.file, "path": str(path), "sha256": target.download(name.file, stream.write)}
+        sha256 = target.download(name.file, stream.write)
+    return {"file": name.file, "path": str(path), "sha256": sha256, "notes": choice.passed_over(files, name, now)}
 
 
 def main() -> None:

@@ -69,14 +69,20 @@ options:
     type: str
     default: ""
     version_added: 0.4.0
+  history:
+    description: Private. The ID of the history that a quorum recovery or a rebuild has started.
+    type: str
+    default: ""
+    version_added: 0.6.0
   state:
     description:
       - V(present) installs the job.
       - V(absent) removes it from this host and revokes its token. Stored snapshots stay.
       - V(ended) also deletes the cluster's record of its snapshots, so that the playbook C(status) no longer expects
         any.
+      - V(forked) is private. It gives an installed job the current program and O(history), and needs no server.
     type: str
-    choices: [present, absent, ended]
+    choices: [present, absent, ended, forked]
     default: present
   cluster_urls:
     description: With O(state=absent) and O(state=ended), the API addresses at which to revoke the job's token.
@@ -154,8 +160,9 @@ SPEC: dict[str, dict[str, t.Any]] = {
         },
     },
     "replaces": {"type": "str", "default": ""},
+    "history": {"type": "str", "default": ""},
     "snapshot_now": {"type": "bool", "default": False},
-    "state": {"type": "str", "choices": ["present", "absent", "ended"], "default": "present"},
+    "state": {"type": "str", "choices": ["present", "absent", "ended", "forked"], "default": "present"},
     "cluster_urls": {"type": "list", "elements": "str", "default": []},
 }
 
@@ -186,7 +193,7 @@ def present(module: AnsibleModule, installation: timer.Timer) -> dict[str, t.Any
         return {"needs": "token", "sealed": not serves}
     program = base64.b64decode(action_data["program"])
     installed_token = "new" if needs_token else token
-    moved = installation.install(settings, program, installed_token)
+    moved = installation.install(settings, program, installed_token, params["history"])
     if (moved or params["snapshot_now"]) and serves:
         installation.changes.done.append("snapshot")
     if module.check_mode:
@@ -198,6 +205,14 @@ def present(module: AnsibleModule, installation: timer.Timer) -> dict[str, t.Any
         )
     installation.run(snapshot=moved or params["snapshot_now"], replaces=params["replaces"])
     return {"leader": serves and bool(settings.api("").request("GET", "sys/leader").get("is_self"))}
+
+
+def forked(module: AnsibleModule, installation: timer.Timer) -> None:
+    """Keep an installed job from storing snapshots in the history that its server is about to leave."""
+    program = base64.b64decode(json.loads(module.params["_given"])["program"])
+    history_id = module.params["history"]
+    if installation.update_program(program) and history_id:
+        installation.changes.do(f"history {history_id}", lambda: installation.start_history(history_id))
 
 
 def main() -> None:
@@ -213,6 +228,8 @@ def main() -> None:
     try:
         if params["state"] == "present":
             result = present(module, installation)
+        elif params["state"] == "forked":
+            forked(module, installation)
         else:
             for warning in installation.remove(params["cluster_urls"], ends_schedule=params["state"] == "ended"):
                 module.warn(warning)

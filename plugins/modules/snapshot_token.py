@@ -104,8 +104,7 @@ def is_users_mount(leader: Client) -> bool:
         paths = [f"{record.MOUNT}/{key}" for key in keys]
         if paths != [record.PATH]:
             return True
-        job_record = record.Record.parse(leader.get(record.PATH).data)
-        return not job_record.every
+        return not record.Record.parse(leader.get(record.PATH).data).is_ours
     return False
 
 

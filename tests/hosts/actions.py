@@ -26,6 +26,7 @@ from health.cluster import Cluster
 from health.trial import Trials
 
 from . import jobs, speed, voters
+from .bucket import PORT as S3_PORT
 from .bucket import Bucket
 from .detector import KEYS, Detector
 from .lab import NETWORK, OURS, Lab
@@ -282,6 +283,27 @@ class Actions:
         began = self._bucket.times()[-1] - time.time() + time.monotonic()
         self._saved["latest"] = Saved(Span(began, math.inf), self._oracle.model)
 
+    def histories(self, count: int, old_side_stores: int = 0) -> None:
+        """Check that the target has snapshots of `count` histories.
+
+        Then wait until the last but one has stored `old_side_stores` more. The last one's must stay as they are.
+        """
+        assert self._bucket is not None
+        histories = self._bucket.histories()
+        if len(histories) != count:
+            raise Unexpected(f"the target has {len(histories)} histories instead of {count}: {histories}")
+        if not old_side_stores:
+            return
+        began = time.time()
+        new_times: set[int] = set()
+        while len(new_times) < old_side_stores:
+            if time.time() > began + (old_side_stores + 3) * self._every:
+                raise Unexpected(f"the old side has stored only {len(new_times)} snapshots")
+            time.sleep(1)
+            new_times |= {moment for moment in self._bucket.histories()[count - 2] if moment > began}
+        if self._bucket.histories()[-1] != histories[-1]:
+            raise Unexpected("the old side has changed the snapshots of the recovered side")
+
     def damage(self, offset: int) -> None:
         """Change the byte at `offset` in the newest stored snapshot."""
         assert self._bucket is not None
@@ -338,18 +360,18 @@ class Actions:
             raise Unexpected(f"the switchover did not keep {len(names)} voters")
         self._finish_role_change()
 
-    def cut_off(self, zone: str, loss: float) -> None:
+    def cut_off(self, zone: str, loss: float, stores: bool = False) -> None:
         """Cut a running zone off from the others and, once it has accepted more writes, from the controller.
 
         Those writes must never appear in the other zones. Those of the last `loss` seconds before may be missing.
-        A scenario can have only one cut.
+        A scenario can have only one cut. With `stores`, the zone still reaches the snapshots' target.
         """
         assert self._link is not None
         time.sleep(RATE_WINDOW)
         self._cut, self._cut_off = self._link.cut(), self._lab.zones[zone]
         self._detector.wait(self._cut_off)
         self._detector.follow(self._servers())
-        self._link.hide(zone)
+        self._link.hide(zone, S3_PORT if stores else 0)
         self._lab.disconnect()
         self._origin = (Span(self._cut - loss, self._cut), Span(time.monotonic(), time.monotonic()))
 

@@ -17,7 +17,7 @@ from framework import s3_server
 from tools import live_server
 
 PORT = 9000
-COMPLETE = re.compile(r"(?m)^.*-(\w{8})-(\d{8}T\d{6}Z)\.snap\.sha256$")
+COMPLETE = re.compile(r"(?m)^.*-\w{8}(-h\w{12})?-(\d{8}T\d{6}Z)\.snap\.sha256$")
 
 
 def program() -> str:
@@ -49,10 +49,17 @@ class Bucket:
             ["rclone", *arguments], env=environment, capture_output=True, text=True, check=True
         ).stdout
 
+    def histories(self) -> list[list[int]]:
+        """Return the Unix times of each history's complete snapshots. Both have the oldest first."""
+        times: dict[str, list[int]] = {}
+        for history, stamp in sorted(COMPLETE.findall(self.rclone("lsf", self.target))):
+            times.setdefault(history, []).append(calendar.timegm(time.strptime(stamp, "%Y%m%dT%H%M%SZ")))
+        return list(times.values())
+
     def times(self) -> list[int]:
-        """Return the Unix times of the complete snapshots, oldest first."""
-        found = COMPLETE.findall(self.rclone("lsf", self.target))
-        return sorted(calendar.timegm(time.strptime(stamp, "%Y%m%dT%H%M%SZ")) for _cluster, stamp in found)
+        """Return the Unix times of the newest history's complete snapshots, oldest first."""
+        histories = self.histories()
+        return histories[-1] if histories else []
 
     def damage(self, offset: int, copy: pathlib.Path) -> None:
         """Change one byte of the newest snapshot, by way of the local file `copy`."""

@@ -58,7 +58,9 @@ class Link:
         self._delay.wait()
         return moment
 
-    def hide(self, site: str) -> None:
-        """Cut a site off from the controller, the clients and the S3 server."""
+    def hide(self, site: str, open_port: int = 0) -> None:
+        """Cut a site off from the controller, the clients and the S3 server, except for `open_port`."""
         addresses = ", ".join(machine.address for machine in self._sites[site])
+        if open_port:
+            call("nft", f"add rule ip sites controller tcp dport {open_port} accept")
         call("nft", f"add rule ip sites controller ip saddr {{ {addresses} }} drop")

@@ -22,14 +22,15 @@ from framework.scheduled import ScheduledJob, needs_rclone
 from framework.single_server import HOLDFAST, Api, SingleServer
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import ApiError, ArchiveError
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup import choice, history
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup.names import SnapshotName
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup.schedule import Schedule
 from ansible_collections.holdfast.raft.plugins.module_utils._features.snapshot import job as program
 from ansible_collections.holdfast.raft.plugins.module_utils._features.snapshot.target import Target
 from ansible_collections.holdfast.raft.plugins.module_utils._http import host_client as api
 from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client, Settings
-from ansible_collections.holdfast.raft.plugins.modules import snapshot_token
-from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed
+from ansible_collections.holdfast.raft.plugins.modules import snapshot_history, snapshot_token
+from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 from tools import live_server
 from tools.local_cluster import free_base
 
@@ -108,6 +109,20 @@ def test_one_snapshot_per_interval_and_only_our_own_are_deleted(job: ScheduledJo
     assert set(contents(store)) == {*foreign, job.record.file, f"{job.record.file}.sha256"}
     assert job.record.file != first.file
     assert os.listdir(job.home / "state") == ["metrics.prom"]
+
+
+def test_the_job_follows_the_history_that_the_controller_records(job: ScheduledJob, store: pathlib.Path) -> None:
+    started = history.new_id(time.time())
+    options = job.server.options(started=started)
+    assert not run_module(snapshot_history.main, options)["has_record"]
+    job.run()
+    original = contents(store)
+    assert run_module(snapshot_history.main, options, check=True)["changed"]
+    assert [run_module(snapshot_history.main, options)["changed"] for _run in range(2)] == [True, False]
+    job.run()
+    assert original.items() < contents(store).items()
+    newest = choice.choose(contents(store), "holdfast", "latest", time.time())
+    assert (newest.file, newest.history) == (job.record.file, started)
 
 
 @any_product

@@ -15,4 +15,4 @@
 
 - name: Show the chosen snapshot
   ansible.builtin.debug:
-    msg: "the snapshot to restore is {{ _hf_fetched.file }}"
+    msg: "{{ (['the snapshot to restore is ' ~ _hf_fetched.file] + _hf_fetched.notes) | join('. ') }}"

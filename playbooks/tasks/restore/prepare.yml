@@ -24,4 +24,17 @@
     msg: >-
       the cluster does not know the token that was given (holdfast_token and the like), so the root token that is stored
       with the unseal keys is used
-  when: holdfast_plan.kept_token
+  when:
+    - holdfast_plan.kept_token
+    - _hf_replaced is undefined  # The empty cluster of a rebuild cannot know the token.
+
+- name: Name the backup, and look for an unfinished restore
+  holdfast.raft.cluster_plan:
+    playbook: restore
+    step: begin_restore
+  register: _hf_begun
+
+- name: Show where the state before the restore will be saved
+  ansible.builtin.debug:
+    msg: "{{ _hf_begun.summary }}"
+  when: _hf_begun.summary | length > 0

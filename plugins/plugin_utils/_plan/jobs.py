@@ -6,27 +6,20 @@
 
 from __future__ import annotations
 
-import json
 import os
 import typing as t
 
 from ...module_utils._base import durable, ephemeral
 from ...module_utils._base.errors import RaftError
 from ...module_utils._base.results import NodeStatus
+from . import members
+from .members import Members
 from .modules import ANONYMOUS, RunModule, cluster_id_of, raft_info
 from .plan import Plan
 from .playbook import Home
 from .result import PlanResult
 
 ADOPT = "run this job once with holdfast_adopt_home=true"
-
-
-class Mark(t.NamedTuple):
-    """The cluster that a home belongs to. The ID is empty if no server has told it."""
-
-    name: str
-    cluster_id: str
-    servers: list[str]
 
 
 def persists(path: str) -> bool:
@@ -88,10 +81,25 @@ def mark_home(plan: Plan, run_module: RunModule) -> None:
     """Record in a job's home that it belongs to this cluster."""
     if not _has_mounted_home(plan) or plan.check_mode or plan.playbook.home is Home.ANY:
         return
+    _record_members(plan, run_module)
+
+
+def record_members(plan: Plan, run_module: RunModule) -> None:
+    """Record the cluster's servers at the end of a run that can change them, and in a job's home after every run."""
+    changes_members = plan.playbook.builds or plan.playbook.removes_servers
+    is_temporary = plan.variables.has("_hf_replaced")  # A rebuild is about to replace this cluster's data.
+    if ephemeral.in_execution_environment():
+        mark_home(plan, run_module)
+    elif changes_members and not is_temporary and not plan.check_mode:
+        if plan.playbook.builds:
+            durable.make_directories(plan.paths.home)
+        _record_members(plan, run_module)
+
+
+def _record_members(plan: Plan, run_module: RunModule) -> None:
     if os.access(plan.paths.home, os.W_OK):
         urls = plan.api()["url"]
-        mark = Mark(plan.name, cluster_id_of(_nodes(urls, run_module)), urls)
-        durable.write(plan.paths.mark, json.dumps(mark._asdict()).encode(), 0o600)
+        members.write(plan.paths.mark, Members(plan.name, cluster_id_of(_nodes(urls, run_module)), urls))
 
 
 def check_generated(plan: Plan, run_module: RunModule, created: t.Iterable[str]) -> None:
@@ -165,7 +173,7 @@ def _is_initialized(nodes: list[NodeStatus]) -> bool:
     return any(node["initialized"] for node in nodes)
 
 
-def _is_another_cluster(mark: Mark, plan: Plan, run_module: RunModule) -> bool:
+def _is_another_cluster(mark: Members, plan: Plan, run_module: RunModule) -> bool:
     """Compare a mark with the inventory's cluster.
 
     A restore changes the ID, and new hosts the addresses, so one match is enough.
@@ -183,18 +191,14 @@ def _is_another_cluster(mark: Mark, plan: Plan, run_module: RunModule) -> bool:
     return _is_initialized(marked_nodes) and not _is_initialized(inventory_nodes)
 
 
-def _mark_of_keys(plan: Plan) -> Mark | None:
+def _mark_of_keys(plan: Plan) -> Members | None:
     """Return a mark for a home that no job has marked, from the addresses that are recorded beside its key file."""
     keys = plan.paths.keys
-    return Mark(plan.name, "", keys.owners) if persists(keys.shares_file) and keys.owners else None
+    return Members(plan.name, "", keys.owners) if persists(keys.shares_file) and keys.owners else None
 
 
-def _read_mark(path: str) -> Mark | None:
+def _read_mark(path: str) -> Members | None:
     try:
-        with open(path, encoding="utf-8-sig") as stream:
-            fields = json.load(stream)
-        return Mark(fields["name"], fields["cluster_id"], list(map(str, fields["servers"])))
-    except FileNotFoundError:
-        return None
-    except (ValueError, TypeError, KeyError):
+        return members.read(path)
+    except ValueError:
         raise RaftError(f"{path} is damaged. Nothing was changed. If this is the cluster's home, {ADOPT}") from None

@@ -89,6 +89,7 @@ class Rebuild(t.TypedDict):
     starts_over: bool  # The files of an earlier attempt belong to no server.
     directory: str
     saved_keys: str
+    history: str  # the ID of the snapshots' new history
     variables: dict[str, Options]  # the replacements for the user's variables, by phase
 
 
@@ -230,6 +231,7 @@ class PlanResult(t.TypedDict, total=False):
     # recover_quorum
     stage: str  # see Decision in recovery.py
     survivor: Options  # its node_id and cluster address, and the node IDs of the absent members
+    history: str  # the ID of the snapshots' new history, or empty if the run starts none
     survivors: list[str]  # the lines of the table
     stopping: list[str]
     recovering: list[str]  # the survivor, unless an earlier run has recovered it

@@ -136,7 +136,7 @@ def run_step(
         jobs.check_planned_keys(plan, t.cast(PlanResult, result))
         jobs.mark_new_home(plan, run_module, t.cast(PlanResult, result))
     if name == "show" and not result["key_fault"]:
-        jobs.mark_home(plan, run_module)
+        jobs.record_members(plan, run_module)
     if returns_plan(name):
         return {**plan.described(), **closing_plan, **result}
     return result

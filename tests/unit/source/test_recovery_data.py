@@ -265,10 +265,12 @@ def test_the_record_of_a_recovery_is_read_as_it_was_written(module, data, monkey
     stored = directory.DataDirectory(str(data))
     stored.keep_copy()
     options = {"state": "recovered", "node_id": "n1", "address": "127.0.0.1:1", "absent": ["n2", "n9"]}
+    options["history"] = "h000000010000"
     assert module(check=True, **options)["recovery"] is None
     assert stored.lost_members() == []
 
     record = {"position": list(as_the_server_reads(data).position), "absent": ["n2", "n9"], "finished": False}
+    record["history"] = "h000000010000"
     for ignore_quorum in (False, True):
         assert module(ignore_quorum=ignore_quorum, **options)["recovery"] == record
     assert commands == [("-force",), ("-force", "-ignore-quorum")]

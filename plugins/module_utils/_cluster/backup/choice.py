@@ -7,6 +7,9 @@
 A rebuilt cluster stores snapshots under the same name as the lost one, and they are newer but empty. Only the cluster
 ID tells them apart, so the newest snapshot is never chosen across IDs. The snapshots of an empty cluster that a
 migration has replaced do not count.
+
+Among the histories of one cluster, time decides nothing either, because the old side of a recovery may go on storing
+snapshots. The descendant is chosen.
 """
 
 from __future__ import annotations
@@ -15,15 +18,16 @@ import re
 import typing as t
 
 from ..._base.errors import Refused
-from .names import CHECKSUM, ID_LENGTH, SnapshotName, complete
+from . import history
+from .names import CHECKSUM, HISTORY, ID_LENGTH, SnapshotName, complete, recorded_ancestors
 
 LATEST = "latest"
 CLUSTER_ID = re.compile(r"[0-9a-f]{8}(-[0-9a-f-]+)?")
 
 
 def is_valid(wanted: str) -> bool:
-    """Return whether `wanted` is `latest`, a cluster ID or the name of a snapshot."""
-    if wanted == LATEST or CLUSTER_ID.fullmatch(wanted):
+    """Return whether `wanted` is `latest`, the ID of a cluster or a history, or the name of a snapshot."""
+    if wanted == LATEST or CLUSTER_ID.fullmatch(wanted) or HISTORY.fullmatch(wanted):
         return True
     return "/" not in wanted and SnapshotName.parse(wanted) is not None
 
@@ -35,52 +39,92 @@ def choose(
 
     Raise Refused, with a list of what is stored, unless there is exactly one.
 
-    `wanted` is a file's name, a cluster ID for that cluster's newest snapshot, or `latest` if only one cluster comes
-    into question. `running` is the ID of the running cluster, if it is known. With `rebuilt`, that cluster's snapshots
-    are never the latest.
+    `wanted` is a file's name, the ID of a cluster or a history for its newest snapshot, or `latest` if only one cluster
+    comes into question. `running` is the ID of the running cluster, if it is known. With `rebuilt`, that cluster's
+    snapshots are never the latest.
     """
     stored = complete(files, cluster, now)
     running = running[:ID_LENGTH]
-    newest_by_id = {name.cluster_id: name for name in stored}
-    if named := SnapshotName.parse(wanted):
-        if wanted not in files:
-            cause = f"there is no {wanted}"
-        elif wanted + CHECKSUM not in files:
-            cause = f"{wanted} has no checksum file, so its upload was never finished"
-        else:
+    try:
+        if named := SnapshotName.parse(wanted):
+            _check_complete(wanted, files)
             return named
-    elif wanted != LATEST:
-        if wanted[:ID_LENGTH] in newest_by_id:
-            return newest_by_id[wanted[:ID_LENGTH]]
-        cause = f"there is no complete snapshot of a cluster {cluster} with the ID {wanted}"
-    else:
-        candidates = [name for name in newest_by_id.values() if not name.is_replaced(files)]
-        if rebuilt:
-            candidates = [name for name in candidates if name.cluster_id != running]
-        if len(candidates) == 1:
-            return candidates[0]
-        if candidates:
-            cause = (
-                f"`latest` is ambiguous, because several clusters named {cluster} have stored snapshots, and a rebuilt "
-                "one is empty"
-            )
+        if wanted == LATEST:
+            candidates = _of_only_cluster(stored, files, cluster, running if rebuilt else "")
         else:
-            article = "an earlier" if newest_by_id else "a"
-            cause = f"there is no complete snapshot of {article} cluster named {cluster}"
-    if stored:
-        cause += f". Stored: {_listing(stored, running)}"
-    raise Refused(cause)
+            candidates = [name for name in stored if name.history == wanted or name.cluster_id == wanted[:ID_LENGTH]]
+        if not candidates:
+            raise Refused(f"there is no complete snapshot of a cluster {cluster} with the ID {wanted}")
+        return _newest_of_descendant(candidates, files)
+    except Refused as exc:
+        if not stored:
+            raise
+        raise Refused(f"{exc}. Stored: {_listing(stored, running)}") from None
+
+
+def passed_over(files: t.Collection[str], chosen: SnapshotName, now: float) -> list[str]:
+    """Return a note on each other history of the same cluster that has a newer snapshot than the chosen one."""
+    newest = {}
+    for name in complete(files, chosen.cluster, now):
+        if name.cluster_id == chosen.cluster_id and name.history != chosen.history and name.time > chosen.time:
+            newest[name.history] = name
+    return [
+        f"{name.file} is newer, but from another side of a quorum recovery or a rebuild" for name in newest.values()
+    ]
+
+
+def _check_complete(file: str, files: t.Collection[str]) -> None:
+    if file not in files:
+        raise Refused(f"there is no {file}")
+    if file + CHECKSUM not in files:
+        raise Refused(f"{file} has no checksum file, so its upload was never finished")
+
+
+def _of_only_cluster(
+    stored: t.Sequence[SnapshotName], files: t.Collection[str], cluster: str, excluded_id: str
+) -> list[SnapshotName]:
+    """Return the snapshots of the one cluster that `latest` can mean. Raise Refused if there is none, or several."""
+    candidates = [name for name in stored if not name.is_replaced(files) and name.cluster_id != excluded_id]
+    if not candidates:
+        article = "an earlier" if stored else "a"
+        raise Refused(f"there is no complete snapshot of {article} cluster named {cluster}")
+    if len({name.cluster_id for name in candidates}) > 1:
+        raise Refused(
+            f"`latest` is ambiguous, because several clusters named {cluster} have stored snapshots, and a rebuilt one "
+            "is empty"
+        )
+    return candidates
+
+
+def _newest_of_descendant(snapshots: t.Sequence[SnapshotName], files: t.Collection[str]) -> SnapshotName:
+    """Return the newest of one cluster's snapshots in the history that descends from the others.
+
+    Raise Refused if there are siblings.
+    """
+    newest = {name.history: name for name in snapshots}
+    ancestors = recorded_ancestors(files, snapshots[0].cluster, snapshots[0].cluster_id)
+    siblings = history.without_descendants(newest, ancestors)
+    if len(siblings) != 1:
+        raise Refused(
+            f"the newest snapshot is ambiguous, because the histories {' and '.join(siblings or newest)} began with "
+            "separate recoveries or rebuilds. Choose the ID of the one that clients have used, and remove the other "
+            "(docs/operate/scheduled-snapshots.md)"
+        )
+    return newest[siblings[0]]
 
 
 def _listing(stored: t.Sequence[SnapshotName], running: str) -> str:
-    """Describe the snapshots of each cluster ID. `stored` has the oldest first."""
+    """Describe the snapshots of each history. `stored` has the oldest first."""
+    files_by_history: dict[tuple[str, str], list[str]] = {}
+    for name in stored:
+        files_by_history.setdefault((name.cluster_id, name.history), []).append(name.file)
     parts = []
-    for cluster_id in dict.fromkeys(name.cluster_id for name in stored):
-        files = [name.file for name in stored if name.cluster_id == cluster_id]
+    for (cluster_id, history_id), files in files_by_history.items():
         if len(files) == 1:
             span = files[0]
         else:
             span = f"{len(files)} snapshots from {files[0]} to {files[-1]}"
+        owner = f"history {history_id} of ID {cluster_id}" if history_id else f"ID {cluster_id}"
         note = " (the running cluster)" if cluster_id == running else ""
-        parts.append(f"ID {cluster_id}{note} has {span}")
+        parts.append(f"{owner}{note} has {span}")
     return "; ".join(parts)

@@ -2,9 +2,11 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""The names of snapshot files.
+"""The names of snapshot files, and of the records beside them.
 
-They hold the cluster's name and ID and the time: `production-1a2b3c4d-20260101T020000Z.snap`.
+A name holds the cluster's name and ID and the time: `production-1a2b3c4d-20260101T020000Z.snap`. After a quorum
+recovery or a rebuild, the ID of the history follows that of the cluster. The jobs and playbooks up to version 0.5.0 do
+not recognise such a name, so they never delete the file.
 """
 
 from __future__ import annotations
@@ -19,7 +21,12 @@ CHECKSUM = ".sha256"  # The ending of the file that is stored last. It marks a s
 TIME_FORMAT = "%Y%m%dT%H%M%SZ"
 ID_LENGTH = 8
 CLOCK_TOLERANCE_S = 300  # The clock of the host that named a snapshot may be this far ahead.
-NAME = re.compile(r"(?P<cluster>.+)-(?P<id>[0-9a-f]{8})-(?P<time>\d{8}T\d{6}Z)\.snap")
+HISTORY = re.compile(r"h[0-9a-f]{12}")
+ORIGINAL = "original"  # The history that has no ID, because it began with the cluster.
+STEM = rf"(?P<cluster>.+)-(?P<id>[0-9a-f]{{8}})(?:-(?P<history>{HISTORY.pattern}))?"
+NAME = re.compile(STEM + r"-(?P<time>\d{8}T\d{6}Z)(?:-before-(?P<occasion>[a-z]+))?\.(?P<ending>snap|dump)")
+ANCESTOR_RECORD = re.compile(STEM + rf"\.from-(?P<ancestor>{HISTORY.pattern}|{ORIGINAL})")
+BEFORE_RESTORE = "before-restore"  # The beginning of the name of the backup that a restore saves.
 # rclone 1.63 and later upload to such a name, and then rename it.
 PARTIAL = re.compile(r"(.+\.snap)(?:\.sha256)?\.\w+\.partial")
 
@@ -28,29 +35,33 @@ PARTIAL = re.compile(r"(.+\.snap)(?:\.sha256)?\.\w+\.partial")
 class SnapshotName:
     """The parts of a snapshot's name.
 
-    `time` is the Unix time at which saving began, and `cluster_id` is the beginning of the ID.
+    `time` is the Unix time at which saving began, and `cluster_id` is the beginning of the ID. `history` is empty for
+    the original one. A snapshot with an `occasion`, such as `upgrade`, is for a rollback, and no `keep` deletes it.
     """
 
     time: int
     cluster: str
     cluster_id: str
+    history: str = ""
+    occasion: str = ""
+    ending: str = "snap"
 
     @classmethod
-    def new(cls, cluster: str, cluster_id: str, now: float) -> SnapshotName:
-        """Return the name for a snapshot that begins at `now`."""
-        return cls(int(now), file_safe(cluster), cluster_id[:ID_LENGTH])
+    def new(cls, cluster: str, cluster_id: str, now: float, history: str = "") -> SnapshotName:
+        """Return the name for a scheduled snapshot that begins at `now`."""
+        return cls(int(now), file_safe(cluster), cluster_id[:ID_LENGTH], history)
 
     @classmethod
-    def parse(cls, file: str) -> SnapshotName | None:
+    def parse(cls, file: str, ending: str = "snap") -> SnapshotName | None:
         """Return the parts of a file's name, or None if it is not named like a snapshot."""
         match = NAME.fullmatch(file)
-        if not match:
+        if not match or match["ending"] != ending:
             return None
         try:
             begun = calendar.timegm(time.strptime(match["time"], TIME_FORMAT))
         except ValueError:
             return None
-        return cls(begun, match["cluster"], match["id"])
+        return cls(begun, match["cluster"], match["id"], match["history"] or "", match["occasion"] or "", ending)
 
     def is_replaced(self, files: t.Collection[str]) -> bool:
         """Return whether the snapshot is of an empty cluster that a migration has replaced.
@@ -59,10 +70,20 @@ class SnapshotName:
         """
         return replaced_mark(self.cluster, self.cluster_id) in files
 
+    def is_from_future(self, now: float) -> bool:
+        """Return whether a wrong clock has given the name. If it counted, it would displace all later snapshots."""
+        return self.time > now + CLOCK_TOLERANCE_S
+
+    @property
+    def stem(self) -> str:
+        """Return the beginning of the name, which all snapshots of one history share."""
+        return "-".join(filter(None, (self.cluster, self.cluster_id, self.history)))
+
     @property
     def file(self) -> str:
         timestamp = time.strftime(TIME_FORMAT, time.gmtime(self.time))
-        return f"{self.cluster}-{self.cluster_id}-{timestamp}.snap"
+        occasion = f"-before-{self.occasion}" if self.occasion else ""
+        return f"{self.stem}-{timestamp}{occasion}.{self.ending}"
 
 
 def file_safe(cluster: str) -> str:
@@ -75,21 +96,51 @@ def replaced_mark(cluster: str, cluster_id: str) -> str:
     return f"{file_safe(cluster)}-{cluster_id[:ID_LENGTH]}.replaced"
 
 
-def complete(files: t.Collection[str], cluster: str, now: float) -> list[SnapshotName]:
-    """Return the complete snapshots of all clusters with the name `cluster`, oldest first.
+def ancestor_records(cluster: str, cluster_id: str, lineage: t.Sequence[str]) -> dict[str, str]:
+    """Return the text of the files that say from which histories the last one in `lineage` descends, by name.
 
-    A name from the future does not count. Otherwise a host with a wrong clock could stop all later snapshots.
+    The names say it all, so a reader needs only the list of files. There is one for each ancestor, so that any other
+    history can be removed with all its files.
     """
+    if not lineage:
+        return {}
+    *ancestors, history = lineage
+    stem = SnapshotName.new(cluster, cluster_id, 0, history).stem
+    return {
+        f"{stem}.from-{ancestor}": f"A quorum recovery or a rebuild began {stem}. It descends from: {ancestor}\n"
+        for ancestor in (ORIGINAL, *ancestors)
+    }
+
+
+def recorded_ancestors(files: t.Iterable[str], cluster: str, cluster_id: str) -> dict[str, set[str]]:
+    """Return the ancestors of each history that has a record among `files`, apart from the original history."""
+    ancestors: dict[str, set[str]] = {}
+    for file in files:
+        match = ANCESTOR_RECORD.fullmatch(file)
+        if not match or not match["history"]:
+            continue
+        if match["cluster"] == file_safe(cluster) and match["id"] == cluster_id[:ID_LENGTH]:
+            ancestors.setdefault(match["history"], set()).update({match["ancestor"]} - {ORIGINAL})
+    return ancestors
+
+
+def complete(files: t.Collection[str], cluster: str, now: float) -> list[SnapshotName]:
+    """Return the complete snapshots of all clusters with the name `cluster`, oldest first."""
     snapshots = []
     for file in files:
         if file + CHECKSUM not in files:
             continue
         name = SnapshotName.parse(file)
-        if name is None or name.cluster != file_safe(cluster):
+        if name is None or file_safe(name.cluster) != file_safe(cluster):
             continue
-        if name.time <= now + CLOCK_TOLERANCE_S:
+        if not name.is_from_future(now):
             snapshots.append(name)
     return sorted(snapshots)
+
+
+def with_checksums(sizes: t.Mapping[str, int]) -> dict[str, int]:
+    """Return the controller's files as a target would list them. There, a file gets its name only when complete."""
+    return {**{file + CHECKSUM: 0 for file in sizes}, **sizes}
 
 
 def leftovers(files: t.Collection[str], cluster: str, own_upload: str, before: float) -> list[str]:

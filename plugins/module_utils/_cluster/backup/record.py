@@ -12,6 +12,7 @@ from __future__ import annotations
 import dataclasses
 import typing as t
 
+from . import history
 from .names import CLOCK_TOLERANCE_S
 
 MOUNT = "holdfast"  # A KV version 1 mount.
@@ -28,6 +29,7 @@ class Record:
       it.
     - `stored`, `file`: the time and name of the newest complete snapshot at `target`.
     - `error`: the reason why the leader's last run failed, or an empty string.
+    - `lineage`: the IDs of the cluster's history and its ancestors, with spaces between them. See history.py.
     """
 
     every: int = 0
@@ -36,6 +38,7 @@ class Record:
     file: str = ""
     target: str = ""
     error: str = ""
+    lineage: str = ""
 
     @classmethod
     def parse(cls, data: t.Mapping[str, t.Any]) -> Record:
@@ -46,6 +49,11 @@ class Record:
             if name in defaults and isinstance(value, type(defaults[name])):
                 fields[name] = value
         return cls(**fields)
+
+    @property
+    def is_ours(self) -> bool:
+        """Return whether this collection wrote the record. The path may be in a user's own mount."""
+        return bool(self.every or history.parse(self.lineage))
 
     def is_ahead(self, now: float) -> bool:
         """Return whether the newest stored snapshot has a time in the future, so that its age is unknown."""

@@ -104,7 +104,7 @@ class Restore:
         """
         return [node.url for node in self.nodes if not node.reachable]
 
-    def keep_present(self, directory: str, keep: bool = True) -> None:
+    def keep_present(self, directory: str, keep: bool = True, name: str = "") -> None:
         """Back up the cluster's PostgreSQL tables to a new file in `directory` before a restore.
 
         Without `keep`, only inspect them.
@@ -113,7 +113,7 @@ class Restore:
         """
         if self.database.tables() is None:
             return
-        path = backup_path(directory, "dump")
+        path = backup_path(directory, "dump", name)
         contents = KeyRecords("the database")
         with temporary_file_for(path) as partial:
             dump = self.database.save(partial.name, contents)

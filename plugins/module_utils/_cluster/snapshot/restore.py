@@ -179,9 +179,9 @@ class Restore:
             "holdfast_leave_sealed)"
         )
 
-    def keep_present(self, leader: Client, directory: str) -> None:
+    def keep_present(self, leader: Client, directory: str, name: str = "") -> None:
         """Back up the current state to a new file in `directory`. Raises Refused if that fails."""
-        path = backup_path(directory, "snap")
+        path = backup_path(directory, "snap", name)
         try:
             save(self.cluster, path)
         except RaftError as exc:

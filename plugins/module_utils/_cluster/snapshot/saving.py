@@ -13,6 +13,7 @@ import typing as t
 from ..._base import durable
 from ..._base.errors import ArchiveError, KeyStoreError, RaftError, os_error_as
 from ..._http.client import Client
+from ..backup.names import BEFORE_RESTORE
 from ..seal.health import seal_errors
 from ..session import RAFT, Cluster, try_node
 from . import archive, overwriting
@@ -86,9 +87,11 @@ def _naming_a_failing_seal(leader: Client) -> t.Iterator[None]:
         ) from exc
 
 
-def backup_path(directory: str, ending: str) -> str:
-    """Return an unused path in `directory` for the backup before a restore."""
-    return overwriting.unused_path(os.path.join(directory, "before-restore"), f".{ending}")
+def backup_path(directory: str, ending: str, name: str = "") -> str:
+    """Return an unused path in `directory` for the backup before a restore. It has `name` if that is free."""
+    if name and not os.path.lexists(os.path.join(directory, name)):
+        return os.path.join(directory, name)
+    return overwriting.unused_path(os.path.join(directory, BEFORE_RESTORE), f".{ending}")
 
 
 def check_writable(directory: str) -> None:

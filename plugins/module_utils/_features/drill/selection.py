@@ -12,7 +12,7 @@ from __future__ import annotations
 import typing as t
 
 from ..._base.errors import RaftError, Refused
-from ..._cluster.backup import choice, names
+from ..._cluster.backup import choice, history, names
 from ..._cluster.backup.names import SnapshotName
 from ..._cluster.backup.record import OVERDUE_INTERVALS
 from .report import duration
@@ -30,7 +30,7 @@ class Selection(t.NamedTuple):
     size: int
     others: t.Mapping[str, int]
     is_named: bool = False  # The operator asked for this very file.
-    older: t.Sequence[str] = ()  # Otherwise the earlier snapshots of the same cluster, newest first.
+    older: t.Sequence[str] = ()  # Otherwise the snapshots that led to it, newest first.
 
     @classmethod
     def of(
@@ -60,14 +60,13 @@ class Selection(t.NamedTuple):
             advice = f"Name a cluster ID or a file in {VARIABLE}" if stored else "Store a snapshot first"
             raise RaftError(f"in {place}, {exc}. {advice}") from None
         is_named = wanted == name.file
-        history = []  # The snapshots of the chosen cluster, newest first.
-        if not is_named:
-            history = [snapshot for snapshot in reversed(stored) if snapshot.cluster_id == name.cluster_id]
-        if before and history:
-            if history[-1].time >= before:
-                raise RaftError(f"{place} has no snapshot from before that time. The oldest is {history[-1].file}")
-            name = next(snapshot for snapshot in history if snapshot.time < before)
-        older = [snapshot.file for snapshot in history if snapshot.time < name.time]
+        newest_first = [] if is_named else history.past(stored, name, files)[::-1]
+        if before and newest_first:
+            oldest = newest_first[-1]
+            if oldest.time >= before:
+                raise RaftError(f"{place} has no snapshot from before that time. The oldest is {oldest.file}")
+            name = next(snapshot for snapshot in newest_first if snapshot.time < before)
+        older = [snapshot.file for snapshot in newest_first if snapshot.time < name.time]
         newest_of_others = {}
         if is_latest:
             for snapshot in stored:

@@ -42,11 +42,15 @@ ATTEMPTS = 3  # A running server may replace a page or a segment while it is bei
 
 
 class Record(t.TypedDict):
-    """The record of a recovery: the survivor's term and index before it, and the old members that took no part."""
+    """The record of a recovery: the survivor's term and index before it, and the old members that took no part.
+
+    `history` is the ID of the history of the snapshots that it has started. It is empty up to version 0.5.0.
+    """
 
     position: list[int]
     absent: list[str]
     finished: bool
+    history: str
 
 
 def read_log(path: str) -> RaftLog | None:
@@ -182,6 +186,7 @@ class DataDirectory:
                     position=list(document["position"]),
                     absent=list(document["absent"]),
                     finished=bool(document["finished"]),
+                    history=str(document.get("history", "")),
                 )
         return None
 
@@ -300,6 +305,8 @@ def _move(source: str, target: str) -> None:
             f"the data was copied to {target}, but this could not be removed: {', '.join(failures)}. Remove it, and "
             "run again"
         )
+    if os.path.isdir(source):  # Otherwise a power cut could bring the old data back.
+        durable.sync(source)
 
 
 def _write_json(path: str, content: object) -> None:

@@ -17,7 +17,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ..._base import progress
+from ..._base import durable, progress
 from ..._base.address import endpoint
 from ..._base.errors import RaftError
 from ..._host.account import switch_to
@@ -102,7 +102,7 @@ class Server:
             self._installation.service.again()
             return
         if not os.path.isdir(self._data_dir):
-            os.makedirs(self._data_dir)
+            durable.make_directories(self._data_dir, 0o777)
             progress.record(f"created {self._data_dir}")
             os.chmod(self._data_dir, 0o700)
             user = self._unit.get("User")

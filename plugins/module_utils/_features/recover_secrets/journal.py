@@ -13,10 +13,10 @@ from __future__ import annotations
 import contextlib
 import hashlib
 import json
-import os
 import pathlib
 import typing as t
 
+from ..._base import durable
 from .names import Wanted
 
 
@@ -39,11 +39,7 @@ class Journal:
 
     def begin(self, before: int, unfinished: t.Iterable[str]) -> None:
         """Write the record, or raise OSError."""
-        draft = self.path.with_suffix(".new")
-        with open(os.open(draft, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "w", encoding="utf-8") as file:
-            json.dump({"before": before, "unfinished": list(unfinished)}, file)
-        draft.replace(self.path)
+        durable.write(str(self.path), json.dumps({"before": before, "unfinished": list(unfinished)}).encode())
 
     def end(self) -> None:
-        if self.path.exists():
-            self.path.unlink()
+        durable.remove(str(self.path))

@@ -24,7 +24,7 @@ import typing as t
 
 from ..._base import durable
 from ..._base.errors import ApiError, ArchiveError, Forbidden, NotFound, RaftError, Unreachable
-from ..._cluster.backup import names, record
+from ..._cluster.backup import history, names, record
 from ..._cluster.backup.names import CHECKSUM, SnapshotName
 from ..._cluster.backup.record import Record
 from ..._cluster.backup.schedule import Schedule
@@ -41,6 +41,8 @@ DOWNLOAD = "download"
 UNFINISHED = "unfinished"
 ERROR = "error"
 METRICS = "metrics.prom"
+STARTED_HISTORY = "started-history"  # A playbook leaves the ID of a new history here.
+LINEAGE = "lineage-{cluster_id}"
 
 REQUEST_LIFETIME_S = 600  # A request that a killed playbook has left behind ends after this time.
 RENEW_AFTER_S = 3600
@@ -126,6 +128,7 @@ class Job:
         self._state = pathlib.Path(settings.state)
         self._record = Record()
         self._cluster_id = ""
+        self._lineage: history.Lineage = ()
 
     def run(self) -> str:
         """Do what is due and return a line for the log, which is empty if there is nothing to say.
@@ -146,6 +149,7 @@ class Job:
         self._renew_token()
         with contextlib.suppress(NotFound):
             self._record = Record.parse(self._api.request("GET", record.PATH)["data"])
+        self._learn_history()
         try:
             is_leader = self._api.request("GET", "sys/leader").get("is_self")
             return self._lead() if is_leader else ""
@@ -163,6 +167,19 @@ class Job:
             time.sleep(1)
         raise RaftError(DEAD_TOKEN)
 
+    def _learn_history(self) -> None:
+        """Find the cluster's history, and remember it on this host, because a restore replaces the record."""
+        lineage_file = self._state / LINEAGE.format(cluster_id=self._cluster_id[: names.ID_LENGTH])
+        started_file = self._state / STARTED_HISTORY
+        remembered = history.parse(_read_optional(lineage_file))
+        started = history.id_of(history.parse(_read_optional(started_file)))
+        self._lineage = history.resolve(history.parse(self._record.lineage), remembered, started)
+        with contextlib.suppress(OSError):  # With a full disk, the next run finds the same history again.
+            if self._lineage != remembered:
+                durable.write(str(lineage_file), " ".join(self._lineage).encode())
+            if started:
+                started_file.unlink()
+
     def _lead(self) -> str:
         """Store a snapshot if one is due, delete the surplus ones, and update the record."""
         log_line = ""
@@ -170,6 +187,7 @@ class Job:
             self._note(stored=0, file="")
         try:
             files = self._target.files()
+            self._record_ancestors(files)
             newest = max((name.time for name in self._complete(files)), default=0)
             if is_due(self._schedule, newest, self._record, self._request, time.time()):
                 self._delete_unfinished(files)
@@ -188,22 +206,30 @@ class Job:
         return log_line
 
     def _complete(self, files: t.Collection[str]) -> list[SnapshotName]:
-        """Return this cluster's complete snapshots.
+        """Return the complete snapshots of this cluster's history.
 
-        Those of an earlier cluster with the same name are never touched.
+        Those of another history, or of an earlier cluster with the same name, are never touched.
         """
-        snapshots = names.complete(files, self._settings.cluster, time.time())
-        return [name for name in snapshots if self._cluster_id.startswith(name.cluster_id)]
+        now = time.time()
+        stem = SnapshotName.new(self._settings.cluster, self._cluster_id, now, history.id_of(self._lineage)).stem
+        snapshots = names.complete(files, self._settings.cluster, now)
+        return [name for name in snapshots if name.stem == stem and not name.occasion]
+
+    def _record_ancestors(self, files: t.Collection[str]) -> None:
+        """Record at the target from which histories this one descends, also after a lifecycle rule has deleted that."""
+        for file, text in names.ancestor_records(self._settings.cluster, self._cluster_id, self._lineage).items():
+            if file not in files:
+                self._target.write(file, text)
 
     def _store(self, newest: int) -> str:
         """Download a snapshot, verify it, upload it, and mark it as complete."""
-        name = SnapshotName.new(self._settings.cluster, self._cluster_id, time.time())
+        name = SnapshotName.new(self._settings.cluster, self._cluster_id, time.time(), history.id_of(self._lineage))
         path = self._state / DOWNLOAD
         self._note(begun=name.time)
         try:
             digest = self._download(path)
             _verify(path)
-            (self._state / UNFINISHED).write_text(name.file, encoding="utf-8")
+            durable.write(str(self._state / UNFINISHED), name.file.encode())
             self._target.upload(str(path), name.file, digest)
         except OSError as exc:
             raise RaftError(f"the snapshot cannot be written to {self._state}: {exc.strerror}") from exc
@@ -256,9 +282,7 @@ class Job:
 
     def _delete_unfinished(self, files: t.Collection[str]) -> None:
         """Delete what failed uploads have left at the target, so that such files do not pile up."""
-        own_upload = ""
-        with contextlib.suppress(FileNotFoundError):
-            own_upload = (self._state / UNFINISHED).read_text(encoding="utf-8")
+        own_upload = _read_optional(self._state / UNFINISHED)
         with contextlib.suppress(RaftError):  # A target that forbids deletions must still get snapshots.
             abandoned_before = time.time() - TRANSFER_TIMEOUT_S
             for file in names.leftovers(files, self._settings.cluster, own_upload, abandoned_before):
@@ -275,6 +299,9 @@ class Job:
             return
         oldest_first = self._complete(files)
         surplus = oldest_first[:-keep]
+        if surplus:  # An interrupted run, or the job of an older version, may not have synced what stays.
+            for name in oldest_first[-keep:]:
+                self._target.sync(name.file, name.file + CHECKSUM)
         for name in surplus:
             if name.time == self._record.begun:
                 continue  # This one has the newest data, even if a wrong clock has given others later names.
@@ -283,7 +310,8 @@ class Job:
 
     def _note(self, **fields: t.Any) -> None:
         """Update the record in the cluster."""
-        updated = dataclasses.replace(self._record, every=self._schedule.every, target=self._target.place, **fields)
+        fields.update(every=self._schedule.every, target=self._target.place, lineage=" ".join(self._lineage))
+        updated = dataclasses.replace(self._record, **fields)
         if updated != self._record:
             self._record = updated
             self._write(record.PATH, dataclasses.asdict(updated), f"the record {record.PATH} could not be written")
@@ -314,6 +342,14 @@ class Job:
             lines += [f"# HELP {metric} {help_text}", f"# TYPE {metric} gauge", f"{metric}{labels} {value}"]
         with contextlib.suppress(OSError):  # With a full disk, the old time stays and the alert fires.
             durable.write(str(self._state / METRICS), ("\n".join(lines) + "\n").encode(), 0o644)
+
+
+def _read_optional(path: pathlib.Path) -> str:
+    """Return a file's text, or an empty string if it does not exist."""
+    try:
+        return path.read_text(encoding="utf-8", errors="replace")
+    except FileNotFoundError:
+        return ""
 
 
 def _reason(error: Exception) -> str:

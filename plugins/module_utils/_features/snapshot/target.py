@@ -4,7 +4,8 @@
 
 """Access to the place where snapshots are stored, through rclone.
 
-rclone reports success for some objects that do not exist, so every transfer is judged by its hash.
+rclone reports success for some objects that do not exist, so every transfer is judged by its hash. It syncs
+nothing, so files in a directory are synced here.
 """
 
 from __future__ import annotations
@@ -14,6 +15,7 @@ import ctypes
 import hashlib
 import json
 import os
+import pathlib
 import pwd
 import re
 import signal
@@ -22,7 +24,8 @@ import tempfile
 import threading
 import typing as t
 
-from ..._base.errors import ArchiveError, RaftError
+from ..._base import durable
+from ..._base.errors import ArchiveError, RaftError, os_error_as
 from ..._cluster.backup.names import CHECKSUM
 from ..._cluster.backup.schedule import Schedule
 from ..._host.account import switch_to
@@ -66,9 +69,13 @@ class Target:
     def __init__(self, schedule: Schedule) -> None:
         self.place = schedule.to
         self._environment = schedule.environment
+        self._directory = _directory_of(schedule)
 
     def files(self) -> dict[str, int]:
-        """Return the size of each file by its name. A directory that does not exist yet is empty."""
+        """Return the size of each file by its name. A directory that does not exist yet is empty.
+
+        An empty checksum file, as a power cut can leave it, marks nothing as complete, and is left out.
+        """
         output: list[bytes] = []
         # Without the final slash, rclone would ask whether the directory is an object, which a key for its files may
         # not do.
@@ -80,17 +87,32 @@ class Target:
                 return {}
             raise
         try:
-            return {item["Name"]: item["Size"] for item in json.loads(b"".join(output))}
+            sizes = {item["Name"]: item["Size"] for item in json.loads(b"".join(output))}
         except (ValueError, KeyError, TypeError):
             raise RaftError(
                 f"rclone's list of {self.place} cannot be read; check the RCLONE_ variables in environment"
             ) from None
+        return {name: size for name, size in sizes.items() if size or not name.endswith(CHECKSUM)}
 
     def upload(self, path: str, name: str, sha256: str) -> None:
         """Store the local file `path`, read it back, and raise ArchiveError unless it has the hash `sha256`."""
         self._run("write to", ["copyto", "--no-check-dest"], path, self._path(name), timeout=TRANSFER_TIMEOUT_S)
         if self._read(name) != sha256:
             raise ArchiveError(f"{self._path(name)} differs from what was uploaded, when it is read back")
+        self.sync(name)
+
+    def sync(self, *names: str) -> None:
+        """Make files durable if the target is a directory. rclone may have created that, and its parents."""
+        if not self._directory:
+            return
+        directory = pathlib.Path(os.path.realpath(self._directory))
+        with os_error_as(RaftError, f"the files in {self.place} cannot be synced to disk"):
+            for name in names:
+                durable.sync(str(directory / name))
+            for path in (directory, *directory.parents):
+                durable.sync_directory(str(path))
+                if os.path.ismount(path):
+                    break
 
     def mark_complete(self, name: str, sha256: str) -> None:
         """Store a snapshot's checksum, in the format of sha256sum."""
@@ -190,6 +212,15 @@ class Target:
                 text = text.replace(value, "(hidden)")
         last = re.split(r"(?m)^\d{4}/\d\d/\d\d \d\d:\d\d:\d\d ", text)[-1]
         return " ".join(last.split())[:400] or "it gave no reason"
+
+
+def _directory_of(schedule: Schedule) -> str:
+    """Return the target's directory on this host, also if it is written as a local remote, or else an empty string."""
+    if schedule.directory:
+        return schedule.directory
+    remote, separator, path = schedule.to.partition(":/")
+    is_local = remote == ":local" or schedule.environment.get(f"RCLONE_CONFIG_{remote.upper()}_TYPE") == "local"
+    return f"/{path}" if is_local and separator else ""
 
 
 def _job_account() -> pwd.struct_passwd | None:

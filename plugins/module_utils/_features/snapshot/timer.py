@@ -103,7 +103,7 @@ class Timer:
     def token(self) -> str:
         return text_of(f"{self._settings}/{job.TOKEN}").strip()
 
-    def install(self, settings: job.Settings, program: bytes, token: str) -> bool:
+    def install(self, settings: job.Settings, program: bytes, token: str, history_id: str = "") -> bool:
         """Install the job and enable its timer. Return whether the target or its credentials have changed."""
         changes = self.changes
         schedule = settings.schedule
@@ -120,6 +120,7 @@ class Timer:
         if schedule.directory and not os.path.isdir(schedule.directory):
             changes.directory(schedule.directory, Owner(ACCOUNT, ACCOUNT, 0o700))
         self._write_program(program)
+        self.start_history(history_id)  # This comes before the token, with which the job could store a snapshot.
         changes.file(f"{self._settings}/{job.TOKEN}", f"{token}\n", PRIVATE_FILE)
         if installed and self._metrics_link(installed.schedule) != self._metrics_link(schedule):
             changes.no_file(self._metrics_link(installed.schedule))
@@ -134,6 +135,18 @@ class Timer:
             return True
         previous = installed.schedule
         return previous.to != schedule.to or previous.environment != schedule.environment
+
+    def update_program(self, program: bytes) -> bool:
+        """Replace the program, whose version may not know histories. Return False if no job is installed."""
+        if not os.path.isfile(f"{self._settings}/{PROGRAM}") or not os.path.isdir(self.state):
+            return False
+        self._write_program(program)
+        return True
+
+    def start_history(self, history_id: str) -> None:
+        """Tell the job that the cluster has a new history. That changes nothing if the job knows it already."""
+        if history_id and not self.changes.dry:
+            durable.write(f"{self.state}/{job.STARTED_HISTORY}", history_id.encode(), 0o644)
 
     def run(self, snapshot: bool, replaces: str = "") -> None:
         """Run the job once and wait for it.
@@ -302,11 +315,20 @@ def _retire(api: Api, ends_schedule: bool) -> bool:
     try:
         if ends_schedule:
             with contextlib.suppress(NotFound):
-                api.request("DELETE", record.PATH)
+                _end_record(api)
         api.request("PUT", "auth/token/revoke-self", {})
     except (ApiError, Unreachable) as exc:
         return isinstance(exc, Forbidden)
     return True
+
+
+def _end_record(api: Api) -> None:
+    """Delete the record of the scheduled snapshots, except for the history, which a later schedule must continue."""
+    lineage = record.Record.parse(api.request("GET", record.PATH).get("data") or {}).lineage
+    if lineage:
+        api.request("PUT", record.PATH, {"lineage": lineage})
+    else:
+        api.request("DELETE", record.PATH)
 
 
 def _check_directories(schedule: Schedule) -> None:

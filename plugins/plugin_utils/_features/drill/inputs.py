@@ -16,7 +16,7 @@ from ansible.utils.display import Display
 
 from ....module_utils._base.errors import KeyStoreError, RaftError, Refused
 from ....module_utils._base.products import HOLDFAST, KINDS
-from ....module_utils._cluster.backup.names import CHECKSUM
+from ....module_utils._cluster.backup.names import with_checksums
 from ....module_utils._cluster.module_base import read_shares
 from ....module_utils._cluster.seal.key_parser import seal_key_in, share_bytes
 from ....module_utils._features.drill.selection import Selection
@@ -45,8 +45,7 @@ def local_snapshot(options: Values, before: int = 0) -> tuple[str, Selection | N
             "holdfast_snapshot_file"
         )
     sizes = {entry.name: entry.stat().st_size for entry in os.scandir(path) if entry.is_file()}
-    # The playbook snapshot gives a file its name only when it is complete.
-    files = {**{name + CHECKSUM: 0 for name in sizes}, **sizes}
+    files = with_checksums(sizes)
     selection = Selection.of(
         files, path, options["cluster_name"], options["snapshot"], options["cluster_id"], time.time(), before
     )

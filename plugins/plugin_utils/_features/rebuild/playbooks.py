@@ -20,7 +20,12 @@ REBUILD = Playbook[Plan](
     includes=(BUILD, RESTORE, STATUS),
     rules=(steps.check_rebuild, steps.check_source, *BUILD_RULES, validation.check_token_password),
     policies=("members", "status"),
-    steps={"plan": steps.choose_snapshot, "plan_phases": steps.plan_phases, "check_empty": steps.check_empty},
+    steps={
+        "plan": steps.choose_snapshot,
+        "plan_phases": steps.plan_phases,
+        "check_empty": steps.check_empty,
+        "start_history": steps.start_history,
+    },
     written_paths=written_paths.of_new_cluster,
     needs_one_leader=False,
 )

@@ -13,19 +13,19 @@ import os
 import time
 import typing as t
 
-from ....module_utils._base.errors import RaftError, Refused
+from ....module_utils._base.errors import RaftError
 from ....module_utils._base.products import HOLDFAST
-from ....module_utils._base.results import NodeStatus
 from ....module_utils._base.secret_files import same_content
-from ....module_utils._cluster.backup import choice
-from ....module_utils._cluster.backup.names import CHECKSUM, SnapshotName
-from ..._plan import jobs, shell_file, validation
+from ....module_utils._cluster.backup import choice, history
+from ..._plan import jobs, validation
 from ..._plan.modules import RunModule, raft_info
 from ..._plan.plan import Plan
 from ..._plan.result import ModuleResult, Options, PlanResult, kept
 from ..restore.rules import check_snapshot_file
 from ..restore.standbys import keeps_cluster_keys
+from ..snapshot import histories
 from ..status import leaders
+from . import old_servers, saved_snapshots
 
 MANUAL = "docs/operate/rebuild.md"
 
@@ -81,7 +81,7 @@ def choose_snapshot(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> 
     wanted = plan.variables.text("holdfast_restore_from", choice.LATEST)
     path = validation.snapshot_given(plan)
     if not path and not plan.schedule:
-        path = _newest_on_controller(plan, wanted)
+        path = saved_snapshots.choose(plan, wanted)
     return {
         "restored_file": path,
         "source": {"snapshot": "" if path else wanted, "host": plan.wanted[0], "cluster_id": "", "rebuilt": False},
@@ -100,14 +100,10 @@ def _is_resumed(plan: Plan) -> bool:
 
 
 def _check_old_cluster(plan: Plan, run_module: RunModule) -> None:
-    """Raise RaftError if a server with data answers at any address that the cluster has had, or a host has data."""
+    """Raise RaftError if a host of the inventory has data, or an initialized server."""
     is_resumed = _is_resumed(plan)
-    own_urls = plan.api()["url"]
-    retired_urls = [member.url for member in plan.servers(plan.leavers).values()]
-    urls = {*own_urls, *retired_urls, *plan.paths.keys.owners}
-    if is_resumed:
-        urls.difference_update(own_urls)
-    _check_gone(leaders.statuses(run_module, sorted(urls)) if urls else [])
+    if not is_resumed:
+        old_servers.check_own_addresses(plan, run_module)
     if _hosts_with_data(plan) and not is_resumed:
         raise RaftError(
             f"{', '.join(_hosts_with_data(plan))}: the data directory is not empty. Nothing was changed. The playbook "
@@ -115,40 +111,10 @@ def _check_old_cluster(plan: Plan, run_module: RunModule) -> None:
         )
 
 
-def _check_client_address(plan: Plan, run_module: RunModule, snapshot_path: str) -> None:
-    """Raise RaftError if the address in the shell file has a server, unless that is known to be of another cluster.
-
-    The last build wrote that file, maybe after all of the first hosts were replaced.
-    """
-    urls = set(shell_file.addresses(plan.paths.environment)) - set(plan.api()["url"])
-    nodes = leaders.statuses(run_module, sorted(urls)) if urls else []
-    if name := SnapshotName.parse(os.path.basename(snapshot_path)):
-        nodes = [node for node in nodes if not node.get("cluster_id") or node["cluster_id"].startswith(name.cluster_id)]
-    _check_gone(nodes, f". If another cluster has that address now, delete {plan.paths.environment}")
-
-
-def _check_gone(nodes: t.Iterable[NodeStatus], advice: str = "") -> None:
-    if answering := [node["url"] for node in nodes if node["initialized"]]:
-        raise RaftError(
-            f"The old cluster still answers at {', '.join(answering)}. Nothing was changed. Run the playbook status, "
-            f"because its data is newer than any snapshot. To rebuild all the same, stop those servers first{advice}"
-        )
-
-
-def _newest_on_controller(plan: Plan, wanted: str) -> str:
-    directory = plan.paths.snapshots
-    names = os.listdir(directory) if os.path.isdir(directory) else []
-    checksums = [name + CHECKSUM for name in names]  # The playbook snapshot names a file only when it is complete.
-    try:
-        return os.path.join(directory, choice.choose([*names, *checksums], plan.name, wanted, time.time()).file)
-    except Refused as exc:
-        raise RaftError(f"In {directory}, {exc}. Nothing was changed. Name one in holdfast_snapshot_file") from None
-
-
 def plan_phases(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
     """Try the saved keys on the snapshot, and plan the phases that are left. `result` is that of fetching it."""
     path = plan.result.get("path") or earlier["restored_file"]
-    _check_client_address(plan, run_module, path)
+    old_servers.check_former_addresses(plan, run_module, path)
     keys = plan.paths.keys
     snapshot = run_module(
         "raft_snapshot",
@@ -178,9 +144,11 @@ def plan_phases(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanR
             "starts_over": not _is_resumed(plan),
             "directory": files.directory,
             "saved_keys": files.saved_keys,
+            "history": history.new_id(time.time()),
             "variables": _variables_by_phase(files, path, snapshot),
         },
         "summary": [summary],
+        "warnings": saved_snapshots.warnings(plan, path) if "restore" in phases else [],
     }
 
 
@@ -250,6 +218,11 @@ def _variables_by_phase(files: _Files, path: str, snapshot: ModuleResult) -> dic
         "holdfast_backup": False,
     }
     return {"build": of_build, "restore": of_restore}
+
+
+def start_history(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> ModuleResult:
+    """Record that the rebuilt cluster's snapshots belong to the new history in `result`."""
+    return histories.start(plan, run_module, plan.result["history"])
 
 
 def check_empty(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> ModuleResult:

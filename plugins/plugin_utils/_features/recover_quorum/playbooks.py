@@ -51,6 +51,7 @@ RECOVER_QUORUM = Playbook[Plan](
         "plan": steps.recover,
         "plan_joins": steps.plan_joins,
         "check_members": steps.check_members,
+        "start_history": steps.start_history,
     },
     written_paths=written_paths.of_snapshot,
     removes_servers=True,

@@ -7,12 +7,14 @@
 from __future__ import annotations
 
 import os
+import time
 import typing as t
 
 from ....module_utils._base.address import endpoint, url
 from ....module_utils._base.errors import RaftError, Refused
 from ....module_utils._base.products import HOLDFAST, version_numbers
 from ....module_utils._base.results import NodeStatus
+from ....module_utils._cluster.backup import history
 from ....module_utils._cluster.models import hostport
 from ....module_utils._cluster.seal import blocks
 from ....module_utils._features.recover_quorum.log import Peer, Position
@@ -21,6 +23,7 @@ from ..._plan.modules import NO_TOKEN, RunModule, raft_info
 from ..._plan.plan import Plan
 from ..._plan.result import MemberEntry, ModuleResult, PlanResult, kept
 from ..servers import build, firewall, ports, version_change
+from ..snapshot import histories
 from ..status import leaders
 from . import failover, recovery
 
@@ -142,6 +145,21 @@ def check_members(plan: Plan, run_module: RunModule, earlier: PlanResult) -> Mod
             "correct cluster_addr and holdfast_node_cluster_addr, and run it with holdfast_recover_despite_quorum=true"
         )
     return {}
+
+
+def start_history(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
+    """Record that the recovered cluster's snapshots belong to a new history."""
+    return histories.start(plan, run_module, earlier["history"])
+
+
+def _history(decision: recovery.Decision) -> str:
+    """Return the ID of the history that the recovery starts, or an empty string if an earlier run has finished it."""
+    if decision.stage not in ("recover", "continue"):
+        return ""
+    record = decision.survivor.recovery
+    if decision.stage == "continue" and record and record.get("history"):
+        return record["history"]
+    return history.new_id(time.time())
 
 
 def _check_one_cluster(nodes: t.Mapping[str, NodeStatus], survivor: str) -> None:
@@ -393,6 +411,7 @@ def _work(plan: Plan, hosts: t.Sequence[recovery.Host], decision: recovery.Decis
     return {
         **plan.named({host.name: host.node_id for host in hosts}),
         "stage": decision.stage,
+        "history": _history(decision),
         "survivor": {"node_id": survivor.node_id, "address": _address(plan, survivor), "absent": list(decision.absent)},
         "survivors": summary,
         "stopping": [*recovering, *emptied],

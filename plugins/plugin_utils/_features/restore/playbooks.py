@@ -9,7 +9,7 @@ from __future__ import annotations
 from ..._plan import changes, validation, written_paths, zones
 from ..._plan.plan import Plan
 from ..._plan.playbook import Playbook
-from . import rules, steps
+from . import attempts, rules, steps
 
 RESTORE = Playbook[Plan](
     "restore",
@@ -46,6 +46,9 @@ RESTORE = Playbook[Plan](
         "plan_repair": steps.plan_repair,
         "plan_report": steps.plan_report,
         "report_restore": steps.report_restore,
+        "begin_restore": attempts.begin_restore,
+        "keep_history": attempts.keep_history,
+        "check_result": attempts.check_result,
     },
     written_paths=written_paths.of_restore,
     proves_keys=True,

@@ -11,6 +11,7 @@ import os
 
 from ....module_utils._base import secret_files
 from ....module_utils._cluster.backup import choice
+from ....module_utils._cluster.backup.names import SnapshotName
 from ..._plan import jobs
 from ..._plan.inventory.values import absolute
 from ..._plan.plan import Plan
@@ -30,11 +31,21 @@ def check_snapshot_file(plan: Plan) -> str:
     message = "Name the file of a snapshot: -e holdfast_snapshot_file=FILE"
     if path:
         message = f"There is no file {path} on this controller; nothing was restored. {message}"
-    if snapshots := glob.glob(f"{glob.escape(plan.paths.snapshots)}/{glob.escape(plan.name)}-*"):
-        message += f". The newest here is {max(snapshots)}"
+    if newest := _newest_on_controller(plan):
+        message += f". The newest here is {newest}"
     if plan.schedule_state == "present":
         message += ". For a scheduled snapshot, use -e holdfast_restore_from=latest"
     return message
+
+
+def _newest_on_controller(plan: Plan) -> str:
+    """Return the path of the cluster's snapshot or dump with the latest time in its name, or an empty string."""
+    ending = "dump" if plan.in_database else "snap"
+    times = {}
+    for path in glob.glob(f"{glob.escape(plan.paths.snapshots)}/{glob.escape(plan.name)}-*.{ending}"):
+        name = SnapshotName.parse(os.path.basename(path), ending)
+        times[path] = name.time if name else 0
+    return max(times, key=lambda path: (times[path], path), default="")
 
 
 def check_stored_snapshot(plan: Plan) -> str:
@@ -53,7 +64,7 @@ def check_stored_snapshot(plan: Plan) -> str:
         )
     if not choice.is_valid(wanted):
         return (
-            "holdfast_restore_from must be latest, a cluster ID, or a stored name such as "
+            "holdfast_restore_from must be latest, the ID of a cluster or a history, or a stored name such as "
             f"{plan.name}-1a2b3c4d-20260101T020000Z.snap, and not {wanted}. Nothing was restored. For a file on the "
             "controller, use holdfast_snapshot_file"
         )

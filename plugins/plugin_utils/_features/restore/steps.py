@@ -15,6 +15,7 @@ from ....module_utils._base.products import OPENBAO
 from ....module_utils._base.results import ClusterInfo
 from ....module_utils._base.secret_files import same_content
 from ....module_utils._cluster.backup.choice import LATEST
+from ....module_utils._cluster.backup.names import BEFORE_RESTORE, TIME_FORMAT
 from ....module_utils._cluster.models import NON_VOTER, VOTER
 from ..._plan.inventory.registered import Registered
 from ..._plan.modules import RunModule, cluster_id_of, raft_info
@@ -23,6 +24,7 @@ from ..._plan.result import ModuleResult, Options, PlanResult, SnapshotSource
 from ..._plan.validation import snapshot_given
 from ..servers import failure
 from ..status import leaders
+from . import attempts
 from .standbys import keeps_cluster_keys
 
 
@@ -167,14 +169,21 @@ def report_restore(plan: Plan, _run_module: RunModule, earlier: PlanResult) -> M
     This contacts no server, because nothing may fail between the restore and the storing of the valid keys.
     """
     result = plan.result
-    backup_file = result.get("backup_file") or ""
+    own_backup = result.get("backup_file") or ""
+    first_backup = attempts.first_backup(plan, earlier)
+    backup_file = first_backup or own_backup
+    is_repeated = first_backup not in ("", own_backup)
+    summary = f"the state before the restore is in {backup_file}"
+    if is_repeated and own_backup:
+        summary += f" (saved by an earlier run), and the state before this run is in {own_backup}"
     # The backup of a resumed restore already holds the snapshot's data, so the replaced keys do not open it.
-    if backup_file and not earlier["resumed"]:
+    if is_repeated or (backup_file and not earlier["resumed"]):
         stem = os.path.basename(backup_file)
     else:
-        stem = time.strftime("before-restore-%Y%m%dT%H%M%SZ", time.gmtime())
+        stem = time.strftime(f"{BEFORE_RESTORE}-{TIME_FORMAT}", time.gmtime())
     return {
         "backup_file": backup_file,
+        "summary": summary,
         "old_keys_file": f"{plan.paths.old_keys}/{stem}.keys.json",
         "retired_keys": bool(result.get("retired_keys")) and not plan.check_mode,
         "unused_database": plan.in_database and result.get("unsealed") == [] and not plan.check_mode,

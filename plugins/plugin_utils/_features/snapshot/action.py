@@ -28,12 +28,14 @@ def apply_job(
     new_token: t.Callable[[Values], str],
 ) -> Values:
     """Call the module on the host, and again after providing each thing that it needs."""
+    if options["state"] == "forked":
+        return call({**options, "schedule": None}, {"program": _program()})
     if options["state"] != "present":
         return call({**options, "schedule": None}, {})
     api = read_api()
     controller_inputs = {
         "environment": Schedule.parse(options["schedule"]).environment,
-        "program": base64.b64encode(pack("_features.snapshot.job")).decode(),
+        "program": _program(),
         "ca": _certificates(api.get("ca_cert")),
         "tls_server_name": api.get("tls_server_name") or "",
         "token": "",
@@ -54,6 +56,10 @@ def apply_job(
     if result.get("needs"):
         raise RaftError(f"{result['needs']} was installed, but is not on the PATH of this host")
     return result
+
+
+def _program() -> str:
+    return base64.b64encode(pack("_features.snapshot.job")).decode()
 
 
 def _certificates(path: str | None) -> str:

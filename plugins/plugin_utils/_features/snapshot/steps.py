@@ -6,18 +6,21 @@
 
 from __future__ import annotations
 
+import contextlib
+import dataclasses
 import glob
 import os
-import re
 import time
 
 from ....module_utils._base.errors import RaftError
-from ....module_utils._cluster.backup.names import CLOCK_TOLERANCE_S, ID_LENGTH, TIME_FORMAT
+from ....module_utils._cluster.backup import history
+from ....module_utils._cluster.backup.names import ID_LENGTH, SnapshotName
 from ....module_utils._cluster.snapshot.overwriting import is_among
-from ..._plan.modules import RunModule, cluster_id_of, raft_info
+from ..._plan.modules import RunModule
 from ..._plan.plan import Plan
 from ..._plan.result import ModuleResult, PlanResult, Retention
 from ..._plan.validation import snapshot_given
+from . import histories
 
 
 def snapshot(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResult:
@@ -29,15 +32,14 @@ def snapshot(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanRes
             "file with holdfast_snapshot_file"
         )
     keep = plan.variables.number("holdfast_snapshot_keep", 0)
-    cluster_id = ""
-    if keep or not named_path:
-        cluster_id = _cluster_id(run_module)
-    path = named_path or _new_path(plan, cluster_id)
+    directory, _cluster = histories.location(plan)
+    name = _new_name(plan, run_module, asks_cluster=bool(keep) or not named_path)
+    path = named_path or f"{directory}/{name.file}"
     return {
         "snapshot_file": path,
         "directories": [os.path.dirname(path)],
         "can_save": not plan.check_mode or os.path.isdir(os.path.dirname(path)),
-        "older": {"stem": _stem(plan, cluster_id), "ending": _ending(plan), "keep": keep if cluster_id else 0},
+        "older": {"stem": f"{directory}/{name.stem}", "ending": name.ending, "keep": keep if name.cluster_id else 0},
     }
 
 
@@ -53,28 +55,23 @@ def _credential_files(plan: Plan) -> list[str]:
 
 def rollback_path(plan: Plan, run_module: RunModule, occasion: str = "upgrade") -> str:
     """Return a new path in holdfast_snapshot_dir, with a name that holdfast_snapshot_keep never deletes."""
-    stem, ending = os.path.splitext(_new_path(plan, _cluster_id(run_module)))
-    return f"{stem}-before-{occasion}{ending}"
+    directory, _cluster = histories.location(plan)
+    name = dataclasses.replace(_new_name(plan, run_module), occasion=occasion)
+    return f"{directory}/{name.file}"
 
 
-def _cluster_id(run_module: RunModule) -> str:
-    """Return the cluster's ID, or an empty string. A database can be dumped while its servers are down."""
-    return cluster_id_of(raft_info(run_module, probe=False, tolerate=True, timeout=5).get("nodes", ()))
+def _new_name(plan: Plan, run_module: RunModule, asks_cluster: bool = True) -> SnapshotName:
+    """Return the name for a snapshot that begins now, and record its history beside it.
 
-
-def _new_path(plan: Plan, cluster_id: str) -> str:
-    timestamp = time.strftime(TIME_FORMAT, time.gmtime())
-    return f"{_stem(plan, cluster_id)}-{timestamp}.{_ending(plan)}"
-
-
-def _stem(plan: Plan, cluster_id: str) -> str:
-    """Return the start of a snapshot's path. It has the ID, because a new cluster may reuse an old one's name."""
-    stem = f"{plan.paths.snapshots}/{plan.name}"
-    return f"{stem}-{cluster_id[:ID_LENGTH]}" if cluster_id else stem
-
-
-def _ending(plan: Plan) -> str:
-    return "dump" if plan.in_database else "snap"
+    The name has the cluster's ID, because a new cluster may reuse an old one's name.
+    """
+    _directory, cluster = histories.location(plan)
+    cluster_id = histories.running_cluster_id(run_module) if asks_cluster else ""
+    lineage = histories.current(plan, run_module, cluster_id)
+    with contextlib.suppress(OSError):  # The snapshot cannot be saved there either, and that is reported.
+        histories.record_ancestors(plan, cluster_id, lineage)
+    ending = "dump" if plan.in_database else "snap"
+    return SnapshotName(int(time.time()), cluster, cluster_id[:ID_LENGTH], history.id_of(lineage), ending=ending)
 
 
 def report_snapshot(plan: Plan, _run_module: RunModule, earlier: PlanResult) -> ModuleResult:
@@ -91,17 +88,16 @@ def report_snapshot(plan: Plan, _run_module: RunModule, earlier: PlanResult) -> 
 def _surplus(retention: Retention) -> list[str]:
     """List the snapshots beyond holdfast_snapshot_keep.
 
-    Only names that this playbook generates for this cluster count, and these sort by time. All other files stay.
+    Only names that this playbook generates for this cluster's history count, and these sort by time. All other files
+    stay.
     """
-    directory, prefix = os.path.split(retention["stem"])  # The cluster's name may contain a slash.
+    directory, stem = os.path.split(retention["stem"])
     keep = retention["keep"]
     if keep <= 0 or not os.path.isdir(directory):
         return []
-    generated_name = re.compile(rf"{re.escape(prefix)}-\d{{8}}T\d{{6}}Z\.{retention['ending']}")
-    latest_time = time.strftime(TIME_FORMAT, time.gmtime(time.time() + CLOCK_TOLERANCE_S))
     snapshots = []
-    for name in sorted(os.listdir(directory)):
-        # A name from the future would displace the snapshot that was just saved.
-        if generated_name.fullmatch(name) and name < f"{prefix}-{latest_time}":
-            snapshots.append(f"{directory}/{name}")
+    for file in sorted(os.listdir(directory)):
+        name = SnapshotName.parse(file, retention["ending"])
+        if name and name.stem == stem and not name.occasion and not name.is_from_future(time.time()):
+            snapshots.append(f"{directory}/{file}")
     return snapshots[:-keep]

@@ -20,6 +20,7 @@ class StoredKeys:
     old_keys: str = ""
     previous_seal_key: str = ""
     unused_seal_key: str = ""  # The inventory no longer asks for it.
+    host_certificates: t.Sequence[str] = ()  # the certificates and keys that only the hosts have, as `FILES on HOSTS`
 
 
 def backups(stored: StoredKeys, seal_type: str) -> list[str]:
@@ -51,6 +52,8 @@ def backups(stored: StoredKeys, seal_type: str) -> list[str]:
         lines.append(f"the key of the seal {seal_type}. Without it, {loss}")
     if stored.ca_key:
         lines.append(f"{stored.ca_key} and ca.pem: the CA. Without them, every client needs a new CA")
+    for files in stored.host_certificates:
+        lines.append(f"{files}: the servers' own certificates. Without them, a rebuild needs new ones")
     if stored.old_keys:
         lines.append(f"{stored.old_keys}: keys of older snapshots. Without them, those cannot be restored")
     return [f"back up {line}" for line in lines]

@@ -19,6 +19,7 @@ from ansible.errors import AnsibleError
 
 from ....module_utils._base.products import HOLDFAST, KINDS, Product
 from ....module_utils._base.results import ClusterInfo
+from ....module_utils._base.text import grouped
 from ....module_utils._base.waiter import Waiter
 from ....module_utils._features.status.availability import outage
 from ....module_utils._features.status.finding import Shell
@@ -140,7 +141,18 @@ def stored_keys(plan: Plan) -> key_summary.StoredKeys:
         unused_seal_key="" if plan.seal_key else _existing_file(paths.seal_key),
         ca_key=_existing_file(f"{paths.certificates.directory}/ca.key"),
         old_keys=paths.old_keys if old_key_files else "",
+        host_certificates=_host_certificates(plan),
     )
+
+
+def _host_certificates(plan: Plan) -> list[str]:
+    """Describe the certificates and keys that exist only on the hosts, as after an adoption."""
+    hosts_and_files = []
+    for host in plan.own_certificates:
+        listener = plan.hostvars[host]["holdfast_node_listener_settings"]
+        if files := [str(listener[name]) for name in ("tls_cert_file", "tls_key_file") if listener.get(name)]:
+            hosts_and_files.append((host, " and ".join(files)))
+    return [f"{files} on {', '.join(hosts)}" for files, hosts in grouped(hosts_and_files).items()]
 
 
 def _existing_file(path: str) -> str:

@@ -179,7 +179,7 @@ class ControllerPaths:
 
     @property
     def mark(self) -> str:
-        """Return the path of the file in which AWX jobs record the cluster that this home belongs to."""
+        """Return the path of the record of the cluster that this home belongs to, and of its servers."""
         return f"{self.home}/cluster.json"
 
     @property

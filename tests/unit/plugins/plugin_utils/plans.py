@@ -95,6 +95,7 @@ class Servers:
     """A fake module runner that returns preset results and records its calls.
 
     `statuses` is the result of raft_info with `nodes_only`. By default no server leads, and the call is not recorded.
+    Likewise, the cluster has no record of its history by default.
     """
 
     def __init__(self, **answers: t.Any) -> None:
@@ -104,6 +105,8 @@ class Servers:
         name = "statuses" if options.get("nodes_only") else module
         if name == "statuses" and name not in self.answers:
             return {"nodes": []}
+        if name == "snapshot_history" and name not in self.answers:
+            return {"has_record": False, "lineage": []}
         self.asked.append((module, options))
         found = self.answers[name]
         return t.cast("ModuleResult", found.pop(0) if isinstance(found, list) else found)

@@ -70,7 +70,7 @@ ROWS: list[tuple[str, dict[str, t.Any], str]] = [
     (
         "restore",
         {**STORED, "holdfast_restore_from": "yesterday.snap"},
-        "must be latest, a cluster ID, or a stored name",
+        "must be latest, the ID of a cluster or a history, or",
     ),
     ("restore", {**STORED, "holdfast_snapshot_schedule": False}, "needs the target in holdfast_snapshot_schedule"),
     ("restore", {**STORED, "holdfast_snapshot_file": __file__}, "Set only one of them"),

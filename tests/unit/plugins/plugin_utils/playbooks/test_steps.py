@@ -538,10 +538,10 @@ def test_where_a_snapshot_is_saved(given: dict[str, t.Any], file: str, keep: int
 
 @pytest.mark.parametrize("keep", [-1, 0, 1, 2])
 def test_a_snapshot_from_the_future_does_not_displace_the_new_one(tmp_path: pathlib.Path, keep: int) -> None:
-    old, _new, _future = files = [tmp_path / f"prod-{year}0101T000000Z.snap" for year in (2020, 2021, 2999)]
+    old, _new, _future = files = [tmp_path / f"prod-12345678-{year}0101T000000Z.snap" for year in (2020, 2021, 2999)]
     for file in files:
         file.touch()
-    earlier = {"older": {"stem": f"{tmp_path}/prod", "ending": "snap", "keep": keep}}
+    earlier = {"older": {"stem": f"{tmp_path}/prod-12345678", "ending": "snap", "keep": keep}}
     surplus = snapshot.report_snapshot(plan("snapshot"), Servers(), earlier)["surplus"]
     assert surplus == ([str(old)] if keep == 1 else [])
 

@@ -83,6 +83,35 @@ def test_only_a_missing_directory_counts_as_empty(store, before, message):
         store(before).files()
 
 
+@pytest.mark.parametrize(
+    ("to", "environment", "is_synced"),
+    [
+        ("{}", {}, True),
+        (":local:{}", {}, True),
+        ("disk:{}", {"RCLONE_CONFIG_DISK_TYPE": "local"}, True),
+        ("disk:{}", {"RCLONE_CONFIG_DISK_TYPE": "sftp"}, False),
+    ],
+)
+def test_a_directory_has_the_snapshot_on_disk_before_its_checksum_exists(
+    store, tmp_path, monkeypatch, to, environment, is_synced
+):
+    synced = []
+    checksum = tmp_path / "a.snap.sha256"
+    monkeypatch.setattr(target.durable, "sync", lambda path: synced.append((path, checksum.exists())))
+    monkeypatch.setattr(target.Target, "_path", lambda _target, name: str(tmp_path / name))
+    place = target.Target(Schedule(to.format(tmp_path), environment=environment))
+    place.upload(str(tmp_path / "local"), "a.snap", DIGEST)
+    place.mark_complete("a.snap", DIGEST)
+    expected = {(str(path), False) for path in (tmp_path / "a.snap", tmp_path, tmp_path.parent)}
+    expected |= {(str(checksum), True), (str(tmp_path), True)}
+    assert expected <= set(synced) if is_synced else synced == []
+
+
+def test_a_checksum_that_a_power_cut_has_emptied_is_not_listed(store):
+    listing = json.dumps([{"Name": "a.snap", "Size": 7}, {"Name": "a.snap.sha256", "Size": 0}])
+    assert store(f"echo '{listing}'").files() == {"a.snap": 7}
+
+
 def test_a_transfer_that_hangs_is_ended(store, tmp_path, monkeypatch):
     monkeypatch.setattr(target, "TRANSFER_TIMEOUT_S", 0.01)
     with pytest.raises(RaftError, match="was killed, or took more than"):
@@ -277,7 +306,10 @@ def test_a_failed_job_fails_the_playbook(host, tmp_path):
 def test_a_removal_keeps_the_snapshots_and_their_owner(host, server, tmp_path, ends_schedule, to_directory):
     host.install(to=str(tmp_path / "backups") if to_directory else ":s3:backups")
     assert host.timer().remove([server.api.url], ends_schedule) == []
-    assert server.requests == [f"DELETE {record.PATH} token"] * ends_schedule + ["PUT auth/token/revoke-self token"]
+    assert server.requests == [
+        *[f"GET {record.PATH} token", f"DELETE {record.PATH} token"] * ends_schedule,
+        "PUT auth/token/revoke-self token",
+    ]
     assert "disable --now holdfast-snapshot-prod.timer" in host.commands
     assert (os.listdir(tmp_path), host.accounts) == ((["backups"], []) if to_directory else ([], [target.ACCOUNT]))
 
@@ -302,3 +334,20 @@ def test_a_timer_that_systemd_rejects_fails_the_installation(host):
     host.run_command = lambda _command: (1, "", "Unit is masked.")
     with pytest.raises(RaftError, match="failed: Unit is masked"):
         host.install()
+
+
+def test_a_recovery_replaces_the_program_of_an_installed_job_and_installs_none(host, tmp_path):
+    assert not host.timer().update_program(b"new")
+    assert not host.settings.exists()
+    host.install(b"old")
+    assert host.timer().update_program(b"new")
+    host.timer().start_history("h000000010000")
+    assert (host.settings / timer.PROGRAM).read_bytes() == b"new"
+    assert (tmp_path / "lib" / "prod" / job.STARTED_HISTORY).read_text() == "h000000010000"
+
+
+def test_the_history_outlasts_the_end_of_a_schedule(host, server):
+    host.install()
+    server.answers[record.PATH] = (200, json.dumps({"data": {"every": 60, "lineage": "h000000010000"}}), {})
+    host.timer().remove([server.api.url], ends_schedule=True)
+    assert server.requests[:2] == [f"GET {record.PATH} token", f"PUT {record.PATH} token"]

@@ -3,10 +3,15 @@
 
 from __future__ import annotations
 
+import os
+
 import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import shell_file
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot.saving import backup_path
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.snapshot import histories
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.snapshot.steps import rollback_path
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import jobs, shell_file
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import first_error
 from ansible_collections.holdfast.raft.tests.unit.plugins.guards import OVERRIDES, expecting, record_owners
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import Servers, plan, step
@@ -113,7 +118,8 @@ def test_a_host_with_any_data_is_not_rebuilt(rebuild, host, override):
 @pytest.mark.parametrize(("seal_type", "reloading"), [("static", ["n1", "n2"]), ("shamir", [])])
 def test_a_resumed_rebuild_repeats_the_restarts_of_the_takeover(rebuild, tmp_path, seal_type, reloading):
     write(tmp_path, {"unfinished-rebuild/keys.json": "saved"})
-    statuses = {"nodes": [{"product": "OpenBao", "seal_type": seal_type}] * 2}
+    of_retired_host = {"nodes": [{"initialized": False}]}
+    statuses = [of_retired_host, {"nodes": [{"product": "OpenBao", "seal_type": seal_type}] * 2}]
     servers = Servers(raft_snapshot=SNAPSHOT, raft_info={"members": ["n1"]}, statuses=statuses)
     planned = step("rebuild", "plan_phases")(rebuild(has_data=True), servers, {"restored_file": "a.snap"})
     assert (planned["rebuild"]["phases"], planned["reloading"]) == (["finish"], reloading)
@@ -128,7 +134,16 @@ def test_a_resumed_rebuild_repeats_the_restarts_of_the_takeover(rebuild, tmp_pat
         ("n2", {}, True, False),
         ("retired", {}, False, True),
         ("retired", {}, True, True),
+        ("retired", {"cluster_id": "ffffffff-0000"}, False, False),
         ("key-owner", {}, False, True),
+        ("key-owner", {"cluster_id": "1a2b3c4d-0000"}, False, True),
+        ("key-owner", {"cluster_id": "ffffffff-0000"}, False, False),
+        ("recorded", {}, False, True),
+        ("recorded", {}, True, True),
+        ("recorded", {"cluster_id": "eeeeeeee-0000"}, False, True),
+        ("recorded", {"cluster_id": "ffffffff-0000"}, False, False),
+        ("recorded", {"initialized": False}, False, False),
+        ("n2", {"cluster_id": "ffffffff-0000"}, False, True),
         ("in-env", {}, False, True),
         ("in-env", {"cluster_id": "1a2b3c4d-0000"}, False, True),
         ("in-env", {"cluster_id": "ffffffff-0000"}, False, False),
@@ -138,6 +153,8 @@ def test_a_resumed_rebuild_repeats_the_restarts_of_the_takeover(rebuild, tmp_pat
 def test_no_old_server_may_respond_at_a_known_address(rebuild, tmp_path, host, status, is_resumed, is_refused):
     key_file = tmp_path / "secrets/init.json"
     record_owners(key_file, "https://gone:8200", "https://key-owner:8200")
+    adoption = plan("adopt", hosts={"in-env": {}, "recorded": {}}, holdfast_home=str(tmp_path))
+    jobs.record_members(adoption, Servers(raft_info={"nodes": [{"cluster_id": "eeeeeeee-0000"}]}))
     client_host = host if ":" in host else "in-env"  # The file has an IPv6 address in quotes.
     api = {"url": [f"https://{client_host}:8200"], "ca_cert": "", "token_file": str(key_file), "token_command": []}
     write(tmp_path, {"env": shell_file.render(str(tmp_path), api, "")})
@@ -158,6 +175,97 @@ def test_an_unreadable_shell_file_is_not_taken_for_a_missing_one(rebuild, tmp_pa
     (tmp_path / "env").symlink_to("env")
     with expecting("env cannot be read"):
         phases(rebuild())
+
+
+def test_a_damaged_record_of_the_members_is_not_taken_for_a_missing_one(rebuild, tmp_path):
+    write(tmp_path, {"cluster.json": "{"})
+    with expecting("cluster.json is damaged"):
+        phases(rebuild(**OVERRIDES))
+
+
+@pytest.mark.parametrize(
+    ("playbook", "variables", "is_written"),
+    [
+        ("build", {}, True),
+        ("shrink", {}, True),
+        ("recover_quorum", {}, True),
+        ("status", {}, False),
+        ("build", {"check_mode": True}, False),
+        ("build", {"_hf_replaced": {"holdfast_config": ""}}, False),
+    ],
+)
+def test_only_a_run_that_can_change_the_members_records_them(tmp_path, playbook, variables, is_written):
+    jobs.record_members(plan(playbook, holdfast_home=str(tmp_path), **variables), running())
+    assert (tmp_path / "cluster.json").exists() == is_written
+
+
+def running(**answers):
+    return Servers(raft_info={"nodes": [{"cluster_id": "1a2b3c4d-0000"}]}, **answers)
+
+
+def save(run, servers, occasion=""):
+    """Create a file with the name that a playbook gives to a snapshot, and return its path."""
+    if occasion:
+        path = rollback_path(run, servers, occasion)
+    else:
+        path = step("snapshot", "plan")(run, servers, {})["snapshot_file"]
+    os.makedirs(os.path.dirname(path), exist_ok=True)
+    with open(path, "w", encoding="utf-8"):
+        return path
+
+
+def chosen(run):
+    """Return the path of the snapshot that a rebuild takes, and its warnings."""
+    servers = Servers(raft_snapshot=SNAPSHOT)
+    planned = step("rebuild", "plan_phases")(run, servers, step("rebuild", "plan")(run, servers, {}))
+    return planned["restored_file"], planned["warnings"]
+
+
+@pytest.mark.parametrize("name", ["holdfast", "my cluster", "eu/prod"])
+@pytest.mark.parametrize("occasion", ["", "upgrade", "adoption"])
+def test_the_newest_snapshot_is_taken_whichever_playbook_saved_it(rebuild, name, occasion):
+    run = rebuild(holdfast_cluster_name=name)
+    newest = save(run, running(), occasion)
+    assert chosen(run) == (newest, [])
+
+
+def test_the_backup_of_a_restore_and_files_with_other_names_are_only_named(rebuild, tmp_path):
+    backup = os.path.basename(backup_path(str(tmp_path / "snapshots"), "snap"))
+    write(tmp_path / "snapshots", {backup: "", "monday.snap": "", "old.snap": ""})
+    os.utime(tmp_path / "snapshots" / "old.snap", (1, 1))
+    path, (of_backup, of_monday) = chosen(rebuild())
+    assert (os.path.basename(path), backup in of_backup, "monday.snap" in of_monday) == (NEWEST, True, True)
+    assert chosen(rebuild(holdfast_snapshot_file=path))[1] == []
+    with expecting(f"no complete snapshot.*Never chosen unasked.*{backup}"):
+        chosen(rebuild(holdfast_cluster_name="other"))
+
+
+def test_a_newer_snapshot_on_the_controller_is_named_beside_a_scheduled_one(rebuild):
+    fetched = {"path": "/tmp/holdfast-1a2b3c4d-20200101T120000Z.snap"}
+    run = rebuild(holdfast_snapshot_schedule={"to": "/a"}, result=fetched)
+    (warning,) = chosen(run)[1]
+    assert f"{NEWEST} is newer" in warning
+
+
+@pytest.mark.parametrize(
+    "record", [{"has_record": False, "lineage": []}, {"has_record": True, "lineage": ["h000000010000"]}]
+)
+def test_the_controllers_snapshots_follow_the_history(rebuild, tmp_path, record):
+    run = rebuild(holdfast_snapshot_keep=1)
+    servers = running(snapshot_history=record)
+    assert histories.start(run, servers, "h000000010000")["warnings"] == []
+    newest = save(run, servers)
+    assert "-1a2b3c4d-h000000010000-" in newest
+    earlier = step("snapshot", "plan")(run, servers, {})
+    assert step("snapshot", "report_snapshot")(run, servers, earlier)["surplus"] == []
+    assert chosen(run) == (newest, [])
+
+
+def test_a_history_that_cannot_be_recorded_causes_warnings(rebuild, tmp_path):
+    run = rebuild(holdfast_snapshot_dir=str(tmp_path / "secrets" / "init.json" / "snapshots"))
+    servers = running(snapshot_history={"failed": True, "msg": "permission denied"})
+    in_cluster, on_controller = histories.start(run, servers, "h000000010000")["warnings"]
+    assert ("permission denied" in in_cluster, "Not a directory" in on_controller) == (True, True)
 
 
 ON_VAULT = {"holdfast_release": "vault 2.0.1"}

@@ -301,6 +301,22 @@ def test_an_interrupted_recovery_is_continued_and_not_repeated(n1):
         assert [found[task] for task in TASKS] == [["n3"], [], ["n3"], ["n1", "n2", "n3"], ["n2", "n3"]]
 
 
+@pytest.mark.parametrize(
+    ("n1", "is_continued"),
+    [
+        (data(members=voters("n1"), recovery={**INTERRUPTED, "history": "h000000010000"}), True),
+        (data(members=voters("n1"), recovery=INTERRUPTED), False),
+        (data(recovery={**FINISHED, "history": "h000000010000"}), False),
+        (data(), False),
+    ],
+    ids=["interrupted", "begun by 0.5.0", "second", "first"],
+)
+def test_each_recovery_starts_one_history(n1, is_continued):
+    history_id = Recovery(n1=n1, n2=empty()).plan()["history"]
+    assert len(history_id) == 13
+    assert (history_id == "h000000010000") == is_continued
+
+
 def test_an_old_leader_beside_the_recovered_one_is_reported():
     run = Recovery(
         {"holdfast_remove": "n4,n5"}, n1=data(members=voters("n1"), recovery=INTERRUPTED), n2=empty(), n3=data()

@@ -13,6 +13,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status.key
     backups,
     verdict,
 )
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status.show import stored_keys
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import plan
 
 ALL = StoredKeys("/init.json", "/seal.key", "/ca.key", "/old-keys")
@@ -88,3 +89,15 @@ def test_a_disabled_seal_is_reported_after_migration(seal: object, seal_type: st
     assert (
         "has left the seal static" in "".join(after_migration(plan(holdfast_seal=seal).disabled_seals, seal_type))
     ) == warns
+
+
+def test_certificates_that_only_the_hosts_have_are_listed_for_backup() -> None:
+    own = {"holdfast_node_listener_settings": {"tls_cert_file": "/tls.crt", "tls_key_file": "/tls.key"}}
+    hosts = {
+        "n1": own,
+        "n2": own,
+        "n3": {**own, "holdfast_tls_cert": "/on-controller.pem"},
+        "n4": {"holdfast_node_listener_settings": {"tls_disable": True}},
+    }
+    (line,) = backups(stored_keys(plan("adopt", hosts=hosts, holdfast_pki=False)), "shamir")
+    assert line.startswith("back up /tls.crt and /tls.key on n1, n2: ")

@@ -1,0 +1,97 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""The histories of a cluster. A quorum recovery or a rebuild starts a new one, and the old one may go on. No I/O.
+
+A lineage lists the IDs of a history's ancestors and then its own. That of the original history is empty. See decision
+66.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import os
+import typing as t
+
+from . import names
+
+Lineage = t.Tuple[str, ...]
+
+
+def new_id(now: float) -> str:
+    """Return the ID for a history that starts at the Unix time `now`."""
+    return _id(int(now), os.urandom(2))
+
+
+def _id(start: int, distinction: bytes) -> str:
+    return f"h{start:08x}{distinction[:2].hex()}"
+
+
+def start_time(history: str) -> int:
+    """Return the Unix time at which a history started, by the controller's clock."""
+    return int(history[1:9], 16)
+
+
+def parse(text: str) -> Lineage:
+    """Return the lineage in a record or a file. Words that are not IDs are ignored."""
+    return tuple(filter(names.HISTORY.fullmatch, text.split()))
+
+
+def id_of(lineage: t.Sequence[str]) -> str:
+    """Return the ID of a lineage's own history, which is empty for the original one."""
+    return lineage[-1] if lineage else ""
+
+
+def resolve(recorded: Lineage, remembered: Lineage = (), started: str = "") -> Lineage:
+    """Return the lineage of a running cluster.
+
+    `recorded` is the one in its data, which a restore replaces. `remembered` is the one that it had earlier, and
+    `started` the ID of a history that a playbook has started since.
+    """
+    known = tuple(dict.fromkeys(recorded + remembered))
+    if started and started not in known:
+        return (*known, started)
+    if not remembered or id_of(remembered) in recorded:
+        return recorded
+    if not recorded or id_of(recorded) in remembered:
+        return remembered
+    # The data is from a sibling, which may still run. Every host computes the same ID for the child of both.
+    digest = hashlib.sha256(" ".join(known).encode()).digest()
+    return (*known, _id(max(map(start_time, known)), digest))
+
+
+def without_descendants(histories: t.Collection[str], ancestors: t.Mapping[str, t.Collection[str]]) -> list[str]:
+    """Return those of a cluster's histories from which none of the others descends. They are siblings."""
+    superseded = {ancestor for history in histories for ancestor in ancestors.get(history, ())}
+    if any(histories):
+        superseded.add("")
+    return [history for history in histories if history not in superseded]
+
+
+def newest_descendant(lineage: Lineage, ancestors: t.Mapping[str, t.Collection[str]]) -> Lineage:
+    """Return the lineage of the newest descendant among the recorded histories, or else `lineage` itself."""
+    descendants = [history for history in ancestors if not lineage or id_of(lineage) in ancestors[history]]
+    newest = max(without_descendants(descendants, ancestors), default="")
+    if not newest:
+        return lineage
+    return (*sorted(ancestors[newest]), newest)
+
+
+def past(
+    stored: t.Sequence[names.SnapshotName], name: names.SnapshotName, files: t.Collection[str]
+) -> list[names.SnapshotName]:
+    """Return the snapshots of the history of `name`, and those of its ancestors from before it left them.
+
+    `stored` and the result have the oldest first.
+    """
+    ancestors = names.recorded_ancestors(files, name.cluster, name.cluster_id).get(name.history, set())
+    lineage = ["", *sorted(ancestors), name.history] if name.history else [""]
+    left_at = {parent: start_time(child) for parent, child in zip(lineage, lineage[1:])}
+    snapshots = []
+    for snapshot in stored:
+        if snapshot.cluster_id != name.cluster_id:
+            continue
+        if snapshot.history == name.history or snapshot.time < left_at.get(snapshot.history, 0):
+            snapshots.append(snapshot)
+    return snapshots

@@ -1,0 +1,80 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The check that the cluster which a rebuild replaces is gone. Two live copies would revoke each other's leases."""
+
+from __future__ import annotations
+
+import os
+import typing as t
+
+from ....module_utils._base.errors import RaftError
+from ....module_utils._base.results import NodeStatus
+from ....module_utils._cluster.backup.names import SnapshotName
+from ..._plan import members, shell_file
+from ..._plan.modules import RunModule
+from ..._plan.plan import Plan
+from ..status import leaders
+
+
+def check_own_addresses(plan: Plan, run_module: RunModule) -> None:
+    """Raise RaftError if a host that the rebuild needs has an initialized server, of whichever cluster."""
+    _check_gone(leaders.statuses(run_module, sorted(plan.api()["url"])))
+
+
+def check_former_addresses(plan: Plan, run_module: RunModule, snapshot_path: str) -> None:
+    """Raise RaftError if an address that the cluster has had has a server, unless that is known to be of another one.
+
+    A sealed server does not tell its cluster's ID.
+    """
+    record = _read_record(plan)
+    sources = _sources_by_url(plan, record)
+    if not sources:
+        return
+    own_ids = [record.cluster_id] if record and record.cluster_id else []
+    if name := SnapshotName.parse(os.path.basename(snapshot_path)):
+        own_ids.append(name.cluster_id)
+    suspects = []
+    for node in leaders.statuses(run_module, sorted(sources)):
+        cluster_id = node.get("cluster_id")
+        is_other_cluster = cluster_id and own_ids and not cluster_id.startswith(tuple(own_ids))
+        if node["initialized"] and not is_other_cluster:
+            suspects.append(node)
+    places = dict.fromkeys(source for node in suspects for source in sources.get(node["url"], ()))
+    _check_gone(suspects, f". If another cluster has that address now, remove it from {' and '.join(places)}")
+
+
+def _read_record(plan: Plan) -> members.Members | None:
+    try:
+        return members.read(plan.paths.mark)
+    except ValueError:
+        raise RaftError(
+            f"{plan.paths.mark} is damaged, so the old servers' addresses are unknown. Nothing was changed. Make sure "
+            "that those servers are gone, and delete the file"
+        ) from None
+
+
+def _sources_by_url(plan: Plan, record: members.Members | None) -> dict[str, list[str]]:
+    """Return where each former address is written. Version 0.5.0 left no record, but the shell and lock files."""
+    paths = plan.paths
+    urls_by_source = {
+        "the inventory": [member.url for member in plan.servers(plan.leavers).values()],
+        paths.mark: record.servers if record else [],
+        paths.environment: shell_file.addresses(paths.environment),
+        f"{paths.keys.shares_file}.lock": paths.keys.owners,
+    }
+    own_urls = {url.rstrip("/") for url in plan.api()["url"]}
+    sources: dict[str, list[str]] = {}
+    for source, urls in urls_by_source.items():
+        for url in {url.rstrip("/") for url in urls} - own_urls:
+            sources.setdefault(url, []).append(source)
+    return sources
+
+
+def _check_gone(nodes: t.Iterable[NodeStatus], advice: str = "") -> None:
+    if answering := [node["url"] for node in nodes if node["initialized"]]:
+        raise RaftError(
+            f"The old cluster still answers at {', '.join(answering)}. Nothing was changed. Run the playbook status, "
+            f"because its data is newer than any snapshot. To rebuild all the same, stop those servers first{advice}"
+        )

@@ -1,0 +1,77 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The snapshots on the controller: the one that a rebuild takes, and the newer ones that it only names."""
+
+from __future__ import annotations
+
+import os
+import time
+
+from ....module_utils._base.errors import RaftError, Refused
+from ....module_utils._cluster.backup import choice, names
+from ....module_utils._cluster.backup.names import SnapshotName
+from ..._plan import validation
+from ..._plan.plan import Plan
+from ..snapshot import histories
+
+ADVICE = "To take it, name it in holdfast_snapshot_file"
+
+
+def choose(plan: Plan, wanted: str) -> str:
+    """Return the path of the snapshot that `wanted` means. Raise RaftError unless there is exactly one."""
+    directory, cluster = histories.location(plan)
+    try:
+        name = choice.choose(_files(directory), cluster, wanted, time.time())
+    except Refused as exc:
+        unnamed = _never_chosen(plan, since=0)
+        note = f". Never chosen unasked: {', '.join(unnamed)}" if unnamed else ""
+        raise RaftError(
+            f"In {directory}, {exc}{note}. Nothing was changed. Name one in holdfast_snapshot_file"
+        ) from None
+    return os.path.join(directory, name.file)
+
+
+def warnings(plan: Plan, chosen_path: str) -> list[str]:
+    """Name the controller's snapshots that are newer than the chosen one, unless the operator has named that."""
+    chosen = SnapshotName.parse(os.path.basename(chosen_path))
+    wanted = plan.variables.text("holdfast_restore_from")
+    if not chosen or wanted == chosen.file or validation.snapshot_given(plan):
+        return []
+    directory, cluster = histories.location(plan)
+    newest = {}
+    for name in names.complete(_files(directory), cluster, time.time()):
+        if name.time > chosen.time:
+            newest[name.stem] = name
+    lines = []
+    for name in newest.values():
+        origin = "" if name.stem == chosen.stem else ", but from another history or cluster"
+        lines.append(f"{directory}/{name.file} is newer than {chosen.file}{origin}. {ADVICE}")
+    for path in _never_chosen(plan, since=chosen.time):
+        is_backup = os.path.basename(path).startswith(names.BEFORE_RESTORE)
+        reason = "a restore has replaced its data" if is_backup else "its name does not show its cluster or its age"
+        lines.append(f"{path} was saved after {chosen.file}, and was not chosen, because {reason}. {ADVICE}")
+    return lines
+
+
+def _files(directory: str) -> dict[str, int]:
+    return names.with_checksums(dict.fromkeys(_listed(directory), 0))
+
+
+def _listed(directory: str) -> list[str]:
+    return sorted(os.listdir(directory)) if os.path.isdir(directory) else []
+
+
+def _never_chosen(plan: Plan, since: int) -> list[str]:
+    """Return the paths of the snapshots that were written after the Unix time `since`, and that no choice considers."""
+    paths = []
+    for directory in dict.fromkeys([plan.paths.snapshots, histories.location(plan)[0]]):
+        for file in _listed(directory):
+            name = SnapshotName.parse(file)
+            if not file.endswith(".snap") or (name and not name.is_from_future(time.time())):
+                continue
+            path = f"{directory}/{file}"
+            if os.path.isfile(path) and os.path.getmtime(path) > since:
+                paths.append(path)
+    return paths

@@ -1,0 +1,76 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""What a repeated restore knows of the first attempt, and which history the restored data gets."""
+
+from __future__ import annotations
+
+import pytest
+
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.restore import attempts
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import Servers, plan, step
+
+
+@pytest.fixture
+def restore(tmp_path, monkeypatch):
+    """Provide a function that runs a restore up to a point, and returns its backup and its messages."""
+    monkeypatch.setattr(attempts.closing, "check_result", lambda *_arguments: {})
+
+    def run(until="upload", file="/a.snap", stored="", **variables):
+        source = {"snapshot": stored, "cluster_id": "1a2b3c4d"}
+        earlier = {"source": source, "restored_file": file, "backup": True, "resumed": False}
+        variables["holdfast_snapshot_dir"] = str(tmp_path)
+        begun = step("restore", "begin_restore")(plan("restore", **variables), Servers(), earlier)
+        backup = tmp_path / begun["backup_name"]
+        if until != "refusal":
+            backup.touch()
+        restored = plan("restore", result={"backup_file": str(backup)}, **variables)
+        report = step("restore", "report_restore")(restored, Servers(), earlier)
+        if until == "end":
+            step("restore", "check_result")(restored, Servers(), earlier)
+        return str(backup), begun["summary"], report
+
+    return run
+
+
+def test_the_backup_is_named_before_the_upload(restore):
+    backup, announcement, report = restore()
+    assert announcement.endswith(backup)
+    assert report["summary"] == f"the state before the restore is in {backup}"
+
+
+@pytest.mark.parametrize("snapshot", [{}, {"file": "", "stored": "latest"}])
+def test_every_repetition_names_the_first_backup_and_its_own(restore, snapshot):
+    first, _announcement, first_report = restore(**snapshot)
+    for _repetition in range(2):
+        own, announcement, report = restore(**snapshot)
+        assert announcement.endswith(first)
+        assert report["summary"].startswith(f"the state before the restore is in {first} (saved by")
+        assert report["summary"].endswith(own)
+        assert (report["backup_file"], report["old_keys_file"]) == (first, first_report["old_keys_file"])
+
+
+@pytest.mark.parametrize(
+    "earlier_run", [{"until": "end"}, {"until": "refusal"}, {"file": "/b.snap"}, {"check_mode": True}]
+)
+def test_other_runs_are_no_first_attempt(restore, earlier_run):
+    restore(**earlier_run)
+    own, _announcement, report = restore()
+    assert report["summary"] == f"the state before the restore is in {own}"
+
+
+@pytest.mark.parametrize(
+    ("id_before", "lineage", "id_after", "option"),
+    [
+        ("1a2b3c4d", [], "1a2b3c4d", None),
+        ("1a2b3c4d", ["h000000010000"], "1a2b3c4d", "remembered"),
+        ("1a2b3c4d", ["h000000010000"], "ffffffff", "started"),
+        ("1a2b3c4d", ["h000000010000"], "", None),
+        ("", [], "ffffffff", None),
+    ],
+)
+def test_only_another_clusters_data_starts_a_history(tmp_path, id_before, lineage, id_after, option):
+    run = plan("restore", holdfast_home=str(tmp_path), result={"cluster_id": id_before, "lineage": lineage})
+    servers = Servers(raft_info={"nodes": [{"cluster_id": id_after}]}, snapshot_history={})
+    result = step("restore", "keep_history")(run, servers, {})
+    calls = [list(options) for module, options in servers.asked if module == "snapshot_history"]
+    assert calls == ([[option]] if option else [])
+    assert bool(result["history"]) == (option == "started")
