@@ -11,7 +11,7 @@ import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.key_sources import seal_key_from_file
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.key_files import generate_seal_key
+from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.files import generate_seal_key
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.clean import steps as clean
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.drill import steps as drill
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.rekey import steps as rekey
