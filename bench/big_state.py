@@ -11,7 +11,7 @@ reports:
 - the number of leader changes
 - the peak disk usage of any server
 
-The step `background`, which runs only if it is named, needs a state of at least 512 MiB.
+The step `background`, which runs only if it is named, needs a state of at least 256 MiB.
 
 It needs free disk space of about twelve times the state's size, and removes its files at the end.
 """

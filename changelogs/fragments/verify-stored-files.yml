@@ -18,6 +18,5 @@ bugfixes:
   - node - a compaction no longer stops the server if an obsolete log segment has been deleted.
 major_changes:
   - >-
-    node - a server now compares a snapshot or restore file with its recorded SHA-256 before it uses the file at a
-    start. It refuses to start with a damaged restore file or with another snapshot under the expected name, where it
-    used to serve wrong data.
+    node - at a start, a server now compares a restore file with its recorded SHA-256, and a snapshot with its recorded
+    size. It refuses to start if they differ, where it used to serve wrong data.

@@ -54,6 +54,9 @@ def damage_and_repair(stage: Stage, chaos: Chaos) -> None:
     if not stage.until(is_repaired, 5):
         raise Violation(f"liveness: {node.id} does not repair {check(node)}")
     node.disk.before_call = look
+    if name.startswith("snap-") and name != node.raft.snapshot.file:
+        node.disk.remove(name)  # it may linger until the next start, but promises.py wants all state files whole
+        node.disk.sync_dir()
     node.rotten.clear()
     if rng.random() < 0.5:
         node.crash()

@@ -73,16 +73,13 @@ def _block(entries: list[tuple[str, bytes, int]]) -> bytes:
     return _HEAD.pack(len(payload), zlib.crc32(payload)) + payload
 
 
-def read(
-    path: Path, pause: Callable[[], None] = lambda: None, sha256: str = ""
-) -> Iterator[tuple[str, tuple[bytes, int]]]:
+def read(path: Path, pause: Callable[[], None] = lambda: None) -> Iterator[tuple[str, tuple[bytes, int]]]:
     """Yield every entry of a state file as (key, (value, revision)), calling `pause` between blocks.
 
     Raises StateFileError at the first sign of damage. The file is known to be intact only once the iterator is
-    exhausted. With `sha256`, a valid file with other contents counts as damaged too.
+    exhausted.
     """
     count = 0
-    digest = hashlib.sha256(MAGIC)
     with path.open("rb") as file:
         whole = os.fstat(file.fileno()).st_size
         if (magic := file.read(len(MAGIC))) != MAGIC:
@@ -95,7 +92,6 @@ def read(
             if len(head) != _HEAD.size:
                 raise StateFileError(f"the state file {path.name} ends too early, at offset {whole}")
             length, crc = _HEAD.unpack(head)
-            digest.update(head)
             if length == 0:
                 if crc != count & 0xFFFFFFFF:
                     raise StateFileError(
@@ -106,16 +102,12 @@ def read(
                     raise StateFileError(
                         f"the state file {path.name} has extra data after its end at offset {file.tell()}"
                     )
-                if sha256 and digest.hexdigest() != sha256:
-                    raise StateFileError(f"the state file {path.name} is not the one that was written under this name")
                 return
             if length > whole - file.tell():  # check before allocating that much memory
                 raise StateFileError(f"the state file {path.name} is damaged near offset {file.tell()}, or cut off")
             payload = file.read(length)
             if len(payload) != length or zlib.crc32(payload) != crc:
                 raise StateFileError(f"the state file {path.name} is damaged near offset {file.tell()}")
-            if sha256:
-                digest.update(payload)
             entries = msgpack.unpackb(payload)
             del payload
             for key, value, revision in entries:

@@ -68,6 +68,7 @@ class StateMachine:
         self.snapshot_error = ""  # why the last snapshot failed, or ""
         self.post: Callable[[], None] = lambda: None
         self._disk = disk
+        self._files_at_start = set(disk.list())  # files that arrive later are verified as they arrive
         self._fatal = fatal
         self._replaced = replaced
         self._kept = kept
@@ -79,7 +80,9 @@ class StateMachine:
 
     def load(self, snapshot: Snapshot) -> None:
         """Load the state from a snapshot at startup. Raises StateFileError or OSError."""
-        self.state = State.load(files.read(self._disk.path / snapshot.file, sha256=snapshot.sha256), self._kept)
+        self.state = State.load(files.read(self._disk.path / snapshot.file), self._kept)
+        if self._disk.size(snapshot.file) != snapshot.size:  # comparing the SHA-256 would double the time of a start
+            raise files.StateFileError(f"{snapshot.file} is not the one that was written under this name")
 
     def apply(self, index: int, term: int, payload: bytes) -> object:
         """Apply one committed log entry to the key-value state, and return the result of each write in it."""
@@ -176,7 +179,12 @@ class StateMachine:
         Every key gets `index`, the RESTORE entry's, as its revision.
         """
         path = self._disk.path / restore.file
-        load: _Load = lambda pause: _read_records(path, restore.sha256, index, pause)  # noqa: E731
+
+        def load(pause: Callable[[], None]) -> Iterator[tuple[str, Value]]:
+            if restore.file in self._files_at_start:
+                _check_sha256(path, restore.sha256)
+            return _read_records(path, index, pause)
+
         self._run(self._replace(load, lambda: self.raft.restored(index), restore.file))
 
     async def _replace(self, load: _Load, done: Callable[[], None], name: str) -> None:
@@ -235,12 +243,15 @@ def _shows_damage(error: Exception) -> bool:
     return isinstance(error, files.StateFileError | RecordError)
 
 
-def _read_records(path: Path, sha256: str, revision: int, pause: Callable[[], None]) -> Iterator[tuple[str, Value]]:
-    """Yield the entries of a restore file. Its records have no checksums, so the whole file is checked first."""
+def _check_sha256(path: Path, sha256: str) -> None:
+    """Raise StateFileError if a restore file is damaged. Its records have no checksums of their own."""
     with path.open("rb") as file:
         if hashlib.file_digest(file, "sha256").hexdigest() != sha256:
             raise files.StateFileError("its SHA-256 differs from the one in the write-ahead log")
-        file.seek(0)
+
+
+def _read_records(path: Path, revision: int, pause: Callable[[], None]) -> Iterator[tuple[str, Value]]:
+    with path.open("rb") as file:
         for number, (key, value) in enumerate(decode_entries(file)):
             if number % 128 == 0:
                 pause()

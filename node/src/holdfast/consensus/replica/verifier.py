@@ -19,7 +19,7 @@ from holdfast.consensus.types import Damage, Verification
 
 log = logging.getLogger("holdfast.raft")
 
-BACKGROUND_BYTES_PER_S = 8 * 1024 * 1024
+BACKGROUND_BYTES_PER_S = 4 * 1024 * 1024
 INTERVAL_S = 60.0  # minimum pause between passes that nobody has asked for
 _PAUSE_FACTOR = 4  # the pause after a background pass is at least this many times its duration
 _RETRY_DELAY_S = 1.0  # pause after a pass that could not finish
