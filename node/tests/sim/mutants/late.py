@@ -58,7 +58,7 @@ def an_old_snapshot_replaces_an_installed_one(patch: Patch) -> None:
         patch,
         StateFiles,
         "snapshot_saved",
-        "snapshot.index < self.log.first or (self.snapshot and snapshot.index <= self.snapshot.index)",
+        "snapshot.index < self.log.first or not self._improves(snapshot)",
         "False",
     )
 
