@@ -35,6 +35,7 @@ class Writes:
     def __init__(self) -> None:
         self.acknowledged: dict[str, int] = {}
         self.count = 0
+        self.fills_the_log = False
         self._numbers = itertools.count(1)
         self._lock = threading.Lock()
 
@@ -51,9 +52,9 @@ class Writes:
             future.result()
 
     def _write(self, server: Server, done: threading.Event, writer: int) -> None:
-        is_large = writer < LARGE_WRITERS
         large_keys = itertools.cycle(f"large-{writer}-{number}" for number in range(LARGE_KEYS))
         while not done.is_set():
+            is_large = self.fills_the_log and writer < LARGE_WRITERS
             number = next(self._numbers)
             key = next(large_keys) if is_large else f"small-{number}"
             value = {"number": number, "padding": PADDING if is_large else ""}
@@ -61,10 +62,12 @@ class Writes:
                 with self._lock:
                     self.acknowledged[key] = number
                     self.count += 1
+            else:
+                done.wait(0.05)
 
     def wait_for_more(self, count: int) -> None:
         wanted = self.count + count
-        wait_for(lambda: self.count >= wanted, f"{count} more writes are acknowledged", 300, interval=0.002)
+        wait_for(lambda: self.count >= wanted, f"{count} more writes are acknowledged", 300, interval=0.01)
 
     def lost(self, server: Server, since: int = 0) -> list[str]:
         """Return the keys that lack their acknowledged value or a later one, of those with a number from `since`."""
@@ -93,9 +96,11 @@ def state_files(cluster: FaultCluster) -> set[Path]:
     return {path for server in cluster.servers.values() for path in server.data.glob("raft/*snap-*")}
 
 
-def wait_for_compaction(cluster: FaultCluster) -> None:
+def provoke_compaction(cluster: FaultCluster, writes: Writes) -> None:
     before = state_files(cluster)
-    wait_for(lambda: state_files(cluster) - before, "a compaction begins", 300, interval=0.002)
+    writes.fills_the_log = True
+    wait_for(lambda: state_files(cluster) - before, "a compaction begins", 300, interval=0.005)
+    writes.fills_the_log = False
 
 
 def cut_power(cluster: FaultCluster, disks: dict[str, LoopDisk]) -> None:
@@ -112,7 +117,7 @@ def cut_power(cluster: FaultCluster, disks: dict[str, LoopDisk]) -> None:
 def test_no_acknowledged_write_is_lost(
     disks: dict[str, LoopDisk], make_cluster: Make, seed: int, rounds: Callable[[int, int], int]
 ) -> None:
-    """The cuts take turns: as a compaction begins, a few writes after that, and at any time."""
+    """The cuts take turns: a few writes into a compaction, as one begins, and twice at any time."""
     cluster = make_cluster(3, data={name: disk.path / "data" for name, disk in disks.items()})
     random = Random(seed)
     writes = Writes()
@@ -122,9 +127,9 @@ def test_no_acknowledged_write_is_lost(
         first_number = max(writes.acknowledged.values(), default=0)
         with writes.running(cluster.leader()):
             writes.wait_for_more(rounds(100, 1000))
-            if number % 3 != 2:
-                wait_for_compaction(cluster)
-            if number % 3 != 1:
+            if number % 4 < 2:
+                provoke_compaction(cluster, writes)
+            if number % 4 != 1:
                 writes.wait_for_more(random.randint(1, 100))
             cut_power(cluster, disks)
         lost_control_files = [disk.restart() for disk in disks.values()]
