@@ -46,8 +46,10 @@ def damage_and_repair(stage: Stage, chaos: Chaos) -> None:
     node.disk.before_call = lambda: _crash_a_copy(node, name, rng)
     begin_repair(node)
 
+    load_ends = stage.world.now + 0.1  # more writes would replace the files by an ordinary compaction
+
     def is_repaired() -> bool:
-        if rng.random() < 0.1:
+        if stage.world.now < load_ends and rng.random() < 0.2:
             chaos.client()
         return not check(node) and node.raft.log.durable_lsn == node.raft.log.wal.lsn
 
