@@ -114,6 +114,7 @@ def cut_power(cluster: FaultCluster, disks: dict[str, LoopDisk]) -> None:
         kill(*servers)
 
 
+@pytest.mark.timeout(1800)
 def test_no_acknowledged_write_is_lost(
     disks: dict[str, LoopDisk], make_cluster: Make, seed: int, rounds: Callable[[int, int], int]
 ) -> None:
@@ -136,6 +137,7 @@ def test_no_acknowledged_write_is_lost(
         restart(cluster, *cluster.servers.values())
         assert writes.lost(cluster.leader(), since=first_number) == []
         proven_cuts += all(lost_control_files)  # Another program may have synced the whole machine.
+        print(f"cut {proven_cuts}: {writes.count} acknowledged writes so far")
         if proven_cuts == wanted_cuts:
             break
     assert proven_cuts == wanted_cuts, "unsynced files survive the cuts"
