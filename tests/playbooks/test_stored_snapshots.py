@@ -5,16 +5,19 @@ from __future__ import annotations
 
 import dataclasses
 import json
+import os
 import pathlib
 import shutil
+import signal
 import sys
 import typing as t
 
 import pytest
-from framework import ROOT, s3_server
+from framework import ROOT, quorum_loss, s3_server
 from framework.products import LIVE, PRODUCTS
 from framework.scheduled import ScheduledJob, needs_rclone
 from framework.single_server import HOLDFAST, Api, SingleServer
+from framework.waiting import until
 
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup import record
 from tools import live_server
@@ -113,8 +116,8 @@ def test_check_mode_and_a_damaged_snapshot_change_nothing(stored: ScheduledJob, 
 class Leader(Api):
     """The leader of a local cluster, with the token in `keys`, as the server of a ScheduledJob."""
 
-    def __init__(self, cluster: LocalCluster, keys: pathlib.Path) -> None:
-        super().__init__(cluster.url("n1"), json.loads(keys.read_text())["root_token"], cluster.ca_cert)
+    def __init__(self, cluster: LocalCluster, keys: pathlib.Path, asked: str = "n1") -> None:
+        super().__init__(cluster.url(asked), json.loads(keys.read_text())["root_token"], cluster.ca_cert)
         self.url = self.request("GET", "sys/leader").json()["leader_address"]
 
     def options(self, **more: object) -> dict[str, t.Any]:
@@ -188,3 +191,50 @@ def test_a_lost_cluster_is_rebuilt_from_s3(program: str, seal: object, archive: 
         finally:
             new.archive = ""
             new.play("clean", *(rebuilding if temporary.exists() else ()), nodes=5)
+
+
+@pytest.mark.gate
+def test_a_rebuild_takes_the_recovered_side_although_the_old_side_goes_on(
+    built_cluster: LocalCluster, tmp_path: pathlib.Path
+) -> None:
+    """The host scenario `quorum` does this with the timers."""
+    cluster = built_cluster
+    cluster.use_hosts("n1", "n2", "n3")
+    keys = cluster.shares_file
+    target = tmp_path / "target"
+    schedule = {"to": str(target), "keep": 1}
+    write(Leader(cluster, keys), "old")
+    Leader(cluster, keys).store(tmp_path / "before", schedule)
+    until(lambda: cluster.get("holdfast/snapshot", "n3")["data"]["stored"])
+    old_side = [cluster.pid(name) for name in ("n1", "n2")]
+    try:
+        for pid in old_side:
+            os.kill(pid, signal.SIGSTOP)
+        quorum_loss.disconnect(cluster, "n1", "n2")
+        quorum_loss.wait_for_no_leader(cluster, "n3")
+        variables = "holdfast_confirm=local holdfast_remove=n1,n2 holdfast_recover_despite_quorum=true"
+        cluster.play("recover_quorum", "-e", variables)
+        write(Leader(cluster, keys, "n3"), "recovered")
+        recovered = Leader(cluster, keys, "n3").store(tmp_path / "recovered", schedule)
+        quorum_loss.destroy(cluster, "n3")
+    finally:
+        for pid in old_side:
+            os.kill(pid, signal.SIGCONT)
+    quorum_loss.write(cluster, "n1", "kv/a", {"v": "old side"})
+    of_old_side = Leader(cluster, keys).store(tmp_path / "old", schedule)
+    assert {path.name for path in target.glob("*.snap")} == {recovered, of_old_side}
+
+    for name in ("n1", "n2"):
+        cluster.stop(name)
+    cluster.use_hosts("n3")
+    said = " ".join(
+        cluster.play("rebuild", "-e", f"holdfast_confirm=local holdfast_snapshot_dir={target}").output.split()
+    )
+    rebuilt = Leader(cluster, keys, "n3")
+    assert read(rebuilt) == "recovered"
+    assert f"{of_old_side} is newer" in said
+    assert "does not know the token" not in said
+    assert "the valid ones from now on" not in said
+    assert said.count("is healthy") == 1
+    newest = rebuilt.store(tmp_path / "rebuilt", schedule)
+    assert {path.name for path in target.glob("*.snap")} == {recovered, of_old_side, newest}
