@@ -59,11 +59,12 @@ class Credentials:
         context.check_hostname = False  # the name in the certificate is the node_id, compared after the handshake
         context.verify_mode = ssl.CERT_REQUIRED
         context.verify_flags |= _NO_CHECK_TIME
-        files = read_files(self.certificate.parent)
+        own_pem = _read(self.certificate)
+        _read(self.key)  # OpenSSL's error would not name the file
         try:
             context.load_verify_locations(cadata=self.ca_pem)
             context.load_cert_chain(self.certificate, self.key, password="")  # never prompt for a password
-            for pem in (self.ca_pem.encode(), files[CERTIFICATE]):  # this parser is stricter than OpenSSL's
+            for pem in (self.ca_pem.encode(), own_pem):  # this parser is stricter than OpenSSL's
                 for certificate in x509.load_pem_x509_certificates(pem):
                     certificate.public_key()
         except (ssl.SSLError, ValueError, TypeError, x509.InvalidVersion, UnsupportedAlgorithm):
@@ -77,13 +78,14 @@ class Credentials:
 
 def read_files(folder: Path) -> dict[str, bytes]:
     """Return the contents of the confirmed credentials' files by name. Raises WalError."""
-    files = {}
-    for name in (NAME, CERTIFICATE, KEY):
-        try:
-            files[name] = (folder / name).read_bytes()
-        except OSError as error:
-            raise WalError(read_failure_message(folder / name, error)) from None
-    return files
+    return {name: _read(folder / name) for name in (NAME, CERTIFICATE, KEY)}
+
+
+def _read(path: Path) -> bytes:
+    try:
+        return path.read_bytes()
+    except OSError as error:
+        raise WalError(read_failure_message(path, error)) from None
 
 
 def save(
