@@ -57,6 +57,17 @@
     - name: Prepare the controller
       ansible.builtin.import_tasks: tasks/restore/prepare.yml
 
+    - name: Name the backup, and look for an unfinished restore
+      holdfast.raft.cluster_plan:
+        playbook: restore
+        step: begin_restore
+      register: _hf_begun
+
+    - name: Show where the state before the restore will be saved
+      ansible.builtin.debug:
+        msg: "{{ _hf_begun.summary }}"
+      when: _hf_begun.summary | length > 0
+
     - name: Finish the unsealing of an interrupted restore
       holdfast.raft.raft_unseal:
         shares_file: "{{ holdfast_plan.other_shares }}"
@@ -70,63 +81,73 @@
       run_once: false
       when: holdfast_plan.checks_standbys
 
-    - name: Restore
-      holdfast.raft.raft_snapshot:
-        token: "{{ holdfast_api.token or omit }}"
-        token_file: "{{ holdfast_plan.restore_token.token_file }}"
-        token_command: "{{ holdfast_plan.restore_token.token_command }}"
-        path: "{{ _hf_fetched.path | default(holdfast_plan.restored_file) }}"
-        state: restored
-        force: "{{ holdfast_plan.forced }}"
-        leave_sealed: "{{ holdfast_leave_sealed | default('') | holdfast.raft.flag(false) }}"
-        take_over: "{{ _hf_take_over }}"
-        convert: "{{ holdfast_convert | default('') | holdfast.raft.flag(false) }}"
-        leave_behind: "{{ holdfast_leave_behind | default([], true) | holdfast.raft.names }}"
-        seal: "{{ holdfast_seal | default(omit, true) }}"
-        backup: "{{ holdfast_plan.backup }}"
-        backup_dir: "{{ holdfast_plan.snapshots }}"
-        backup_name: "{{ _hf_begun.backup_name }}"
-        keys_were_stored: "{{ _hf_replaced is defined }}"
-        allow_ephemeral: "{{ _hf_allow_ephemeral }}"
-        shares_file: "{{ holdfast_plan.other_shares }}"
-        seal_key_file: "{{ holdfast_plan.stored_seal_key or omit }}"
-        # As a string, it is masked as a whole. Ansible would mask each value of a list, even in the messages.
-        audit_devices: "{{ omit if holdfast_plan.service else holdfast_audit | default([], true) | to_json }}"
-        cluster_shares_file: "{{ holdfast_plan.api.shares_file or omit }}"
-        reseal_standbys: false  # That follows once the snapshot's keys are stored.
-        key_dirs: ["{{ holdfast_plan.old_keys }}", "{{ holdfast_plan.snapshots }}"]
-        wait_timeout: "{{ _hf_restore_timeout }}"
-      register: _hf_restored
-      # The tasks below report a failure after the upload.
-      failed_when: _hf_restored is failed and _hf_restored is not changed
-      when: not holdfast_plan.in_database
+    - name: Send the snapshot or the dump
+      block:
+        - name: Restore
+          holdfast.raft.raft_snapshot:
+            token: "{{ holdfast_api.token or omit }}"
+            token_file: "{{ holdfast_plan.restore_token.token_file }}"
+            token_command: "{{ holdfast_plan.restore_token.token_command }}"
+            path: "{{ _hf_fetched.path | default(holdfast_plan.restored_file) }}"
+            state: restored
+            force: "{{ holdfast_plan.forced }}"
+            leave_sealed: "{{ holdfast_leave_sealed | default('') | holdfast.raft.flag(false) }}"
+            take_over: "{{ _hf_take_over }}"
+            convert: "{{ holdfast_convert | default('') | holdfast.raft.flag(false) }}"
+            leave_behind: "{{ holdfast_leave_behind | default([], true) | holdfast.raft.names }}"
+            seal: "{{ holdfast_seal | default(omit, true) }}"
+            backup: "{{ holdfast_plan.backup }}"
+            backup_dir: "{{ holdfast_plan.snapshots }}"
+            backup_name: "{{ _hf_begun.backup_name }}"
+            keys_were_stored: "{{ _hf_replaced is defined }}"
+            allow_ephemeral: "{{ _hf_allow_ephemeral }}"
+            shares_file: "{{ holdfast_plan.other_shares }}"
+            seal_key_file: "{{ holdfast_plan.stored_seal_key or omit }}"
+            # As a string, it is masked as a whole. Ansible would mask each value of a list, even in the messages.
+            audit_devices: "{{ omit if holdfast_plan.service else holdfast_audit | default([], true) | to_json }}"
+            cluster_shares_file: "{{ holdfast_plan.api.shares_file or omit }}"
+            reseal_standbys: false  # That follows once the snapshot's keys are stored.
+            key_dirs: ["{{ holdfast_plan.old_keys }}", "{{ holdfast_plan.snapshots }}"]
+            wait_timeout: "{{ _hf_restore_timeout }}"
+          register: _hf_restored
+          # The tasks below report a failure after the upload.
+          failed_when: _hf_restored is failed and _hf_restored is not changed
+          when: not holdfast_plan.in_database
 
-    - name: Fail, unless there are new keys to store first
-      ansible.builtin.include_tasks: tasks/fail.yml
-      run_once: false
-      vars:
-        _hf_error: "{{ _hf_restored.msg }}"
-      when:
-        - _hf_restored.msg is defined
-        - _hf_restored.opened is undefined
+        - name: Fail, unless there are new keys to store first
+          ansible.builtin.include_tasks: tasks/fail.yml
+          run_once: false
+          vars:
+            _hf_error: "{{ _hf_restored.msg }}"
+          when:
+            - _hf_restored.msg is defined
+            - _hf_restored.opened is undefined
 
-    - name: Restore both tables of the database
-      holdfast.raft.raft_dump:
-        url: "{{ holdfast_plan.api.url }}"
-        ca_cert: "{{ holdfast_plan.dump_api.ca_cert }}"
-        shares_file: "{{ holdfast_plan.dump_api.shares_file }}"
-        shares_command: "{{ holdfast_plan.dump_api.shares_command }}"
-        connection_url: "{{ _hf_database_url }}"
-        table: "{{ _hf_database_table }}"
-        path: "{{ holdfast_plan.restored_file }}"
-        state: restored
-        force: "{{ holdfast_plan.forced }}"
-        backup_dir: "{{ holdfast_plan.dump_backup_dir or omit }}"
-        backup_name: "{{ _hf_begun.backup_name }}"
-        allow_ephemeral: "{{ _hf_allow_ephemeral }}"
-        wait_timeout: "{{ _hf_restore_timeout }}"
-      register: _hf_loaded
-      when: holdfast_plan.in_database
+        - name: Restore both tables of the database
+          holdfast.raft.raft_dump:
+            url: "{{ holdfast_plan.api.url }}"
+            ca_cert: "{{ holdfast_plan.dump_api.ca_cert }}"
+            shares_file: "{{ holdfast_plan.dump_api.shares_file }}"
+            shares_command: "{{ holdfast_plan.dump_api.shares_command }}"
+            connection_url: "{{ _hf_database_url }}"
+            table: "{{ _hf_database_table }}"
+            path: "{{ holdfast_plan.restored_file }}"
+            state: restored
+            force: "{{ holdfast_plan.forced }}"
+            backup_dir: "{{ holdfast_plan.dump_backup_dir or omit }}"
+            backup_name: "{{ _hf_begun.backup_name }}"
+            allow_ephemeral: "{{ _hf_allow_ephemeral }}"
+            wait_timeout: "{{ _hf_restore_timeout }}"
+          register: _hf_loaded
+          when: holdfast_plan.in_database
+      always:
+        - name: Forget an attempt that has changed nothing
+          holdfast.raft.cluster_plan:
+            playbook: restore
+            step: forget_attempt
+            result:
+              backup_name: "{{ _hf_begun.backup_name }}"
+          when: "[_hf_restored, _hf_loaded | default({})] | select('failed') | reject('changed') | list | length > 0"
 
     - name: Read the outcome
       holdfast.raft.cluster_plan:

@@ -27,14 +27,3 @@
   when:
     - holdfast_plan.kept_token
     - _hf_replaced is undefined  # The empty cluster of a rebuild cannot know the token.
-
-- name: Name the backup, and look for an unfinished restore
-  holdfast.raft.cluster_plan:
-    playbook: restore
-    step: begin_restore
-  register: _hf_begun
-
-- name: Show where the state before the restore will be saved
-  ansible.builtin.debug:
-    msg: "{{ _hf_begun.summary }}"
-  when: _hf_begun.summary | length > 0

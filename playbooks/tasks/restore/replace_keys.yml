@@ -7,6 +7,7 @@
     write:
       src: "{{ holdfast_plan.api.shares_file }}"
       dest: "{{ _hf_outcome.old_keys_file }}"
+      backup: true
   when: holdfast_plan.replaces_keys
 
 - name: Save the command's keys that are replaced
@@ -14,6 +15,7 @@
     write:
       content: "{{ _hf_read_keys.stdout | string }}"
       dest: "{{ _hf_outcome.old_keys_file }}"
+      backup: true
   no_log: true
   register: _hf_keys_saved
   when:

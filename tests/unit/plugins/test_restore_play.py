@@ -107,6 +107,15 @@ def test_the_keys_for_the_pre_restore_backup_are_kept(here: Controller) -> None:
     opened(here, keys)
 
 
+def test_a_restore_that_is_refused_after_its_backup_leaves_no_attempt(here: Controller) -> None:
+    snapshot = here.saved(here.cluster, "old.snap")
+    here.cluster.replace_shares()
+    here.keep(here.cluster, here.keys)
+    status, text = here.play("restore", holdfast_snapshot_file=snapshot)
+    assert status != 0, text
+    assert [path.name for path in here.snapshots.iterdir()] == [pathlib.Path(here.backup()).name], text
+
+
 def test_restore_into_a_new_cluster_after_losing_the_old_one(here: Controller) -> None:
     """The inventory still has the old cluster's token, but the new cluster knows only its own stored one."""
     lost = here.lab.cluster("m1")

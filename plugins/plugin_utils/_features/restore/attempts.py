@@ -20,6 +20,8 @@ from ..._plan.result import ModuleResult, PlanResult
 from ..snapshot import histories
 from ..status import closing
 
+LIFETIME_S = 86400  # A later restore is no repetition, because clients have used the cluster since.
+
 
 @dataclasses.dataclass(frozen=True)
 class Attempt:
@@ -52,6 +54,14 @@ def begin_restore(plan: Plan, run_module: RunModule, earlier: PlanResult) -> Mod
         "summary": summary,
         "history": {"cluster_id": attempt.cluster_id, "lineage": attempt.lineage},
     }
+
+
+def forget_attempt(plan: Plan, _run_module: RunModule, earlier: PlanResult) -> ModuleResult:
+    """Forget this run's attempt, whose backup is named in `result`, because it has failed before any change."""
+    attempt = _unfinished(plan, earlier)
+    if attempt and attempt.backup_name == plan.result["backup_name"]:
+        durable.remove(_path(plan))
+    return {}
 
 
 def first_backup(plan: Plan, earlier: PlanResult) -> str:
@@ -104,8 +114,9 @@ def _unfinished(plan: Plan, earlier: PlanResult) -> Attempt | None:
     try:
         with open(_path(plan), encoding="utf-8") as stream:
             attempt = Attempt(**json.load(stream))
+            age = time.time() - os.fstat(stream.fileno()).st_mtime
     except (FileNotFoundError, NotADirectoryError, ValueError, TypeError):
         return None
-    if attempt.snapshot == _snapshot(earlier) and os.path.isfile(backup_of(plan, attempt)):
+    if age < LIFETIME_S and attempt.snapshot == _snapshot(earlier) and os.path.isfile(backup_of(plan, attempt)):
         return attempt
     return None

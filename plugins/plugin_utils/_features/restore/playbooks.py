@@ -47,6 +47,7 @@ RESTORE = Playbook[Plan](
         "plan_report": steps.plan_report,
         "report_restore": steps.report_restore,
         "begin_restore": attempts.begin_restore,
+        "forget_attempt": attempts.forget_attempt,
         "keep_history": attempts.keep_history,
         "check_result": attempts.check_result,
     },

@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import filecmp
 import os
 import time
 import typing as t
@@ -177,17 +178,31 @@ def report_restore(plan: Plan, _run_module: RunModule, earlier: PlanResult) -> M
     if is_repeated and own_backup:
         summary += f" (saved by an earlier run), and the state before this run is in {own_backup}"
     # The backup of a resumed restore already holds the snapshot's data, so the replaced keys do not open it.
-    if is_repeated or (backup_file and not earlier["resumed"]):
-        stem = os.path.basename(backup_file)
-    else:
-        stem = time.strftime(f"{BEFORE_RESTORE}-{TIME_FORMAT}", time.gmtime())
+    stem = time.strftime(f"{BEFORE_RESTORE}-{TIME_FORMAT}", time.gmtime())
+    if is_repeated and _may_save_keys(plan, os.path.basename(first_backup)):
+        stem = os.path.basename(first_backup)
+    elif own_backup and not earlier["resumed"]:
+        stem = os.path.basename(own_backup)
     return {
         "backup_file": backup_file,
         "summary": summary,
-        "old_keys_file": f"{plan.paths.old_keys}/{stem}.keys.json",
+        "old_keys_file": _old_keys_file(plan, stem),
         "retired_keys": bool(result.get("retired_keys")) and not plan.check_mode,
         "unused_database": plan.in_database and result.get("unsealed") == [] and not plan.check_mode,
     }
+
+
+def _old_keys_file(plan: Plan, stem: str) -> str:
+    return f"{plan.paths.old_keys}/{stem}.keys.json"
+
+
+def _may_save_keys(plan: Plan, stem: str) -> bool:
+    """Return whether saving the stored keys under this name would replace no other keys."""
+    path = _old_keys_file(plan, stem)
+    try:
+        return not os.path.lexists(path) or filecmp.cmp(path, plan.paths.keys.shares_file, shallow=False)
+    except OSError:
+        return False
 
 
 def plan_report(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:

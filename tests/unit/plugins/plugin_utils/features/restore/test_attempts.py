@@ -3,6 +3,9 @@
 
 from __future__ import annotations
 
+import os
+import pathlib
+
 import pytest
 
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.restore import attempts
@@ -17,11 +20,13 @@ def restore(tmp_path, monkeypatch):
     def run(until="upload", file="/a.snap", stored="", **variables):
         source = {"snapshot": stored, "cluster_id": "1a2b3c4d"}
         earlier = {"source": source, "restored_file": file, "backup": True, "resumed": False}
-        variables["holdfast_snapshot_dir"] = str(tmp_path)
+        variables.update(holdfast_snapshot_dir=str(tmp_path), holdfast_home=str(tmp_path / "prod"))
         begun = step("restore", "begin_restore")(plan("restore", **variables), Servers(), earlier)
         backup = tmp_path / begun["backup_name"]
         if until != "refusal":
             backup.touch()
+        if until == "refusal after the backup":
+            step("restore", "forget_attempt")(plan("restore", result=begun, **variables), Servers(), earlier)
         restored = plan("restore", result={"backup_file": str(backup)}, **variables)
         report = step("restore", "report_restore")(restored, Servers(), earlier)
         if until == "end":
@@ -49,12 +54,45 @@ def test_every_repetition_names_the_first_backup_and_its_own(restore, snapshot):
 
 
 @pytest.mark.parametrize(
-    "earlier_run", [{"until": "end"}, {"until": "refusal"}, {"file": "/b.snap"}, {"check_mode": True}]
+    "earlier_run",
+    [
+        {"until": "end"},
+        {"until": "refusal"},
+        {"until": "refusal after the backup"},
+        {"file": "/b.snap"},
+        {"check_mode": True},
+    ],
 )
 def test_other_runs_are_no_first_attempt(restore, earlier_run):
     restore(**earlier_run)
     own, _announcement, report = restore()
     assert report["summary"] == f"the state before the restore is in {own}"
+
+
+def test_a_refused_repetition_keeps_the_first_attempt(restore):
+    first, _announcement, _report = restore()
+    restore(until="refusal after the backup")
+    assert restore()[2]["backup_file"] == first
+
+
+def test_an_attempt_of_yesterday_is_not_repeated(restore, tmp_path):
+    restore()
+    (note,) = tmp_path.glob(".unfinished-restore-*")
+    yesterday = note.stat().st_mtime - attempts.LIFETIME_S - 1
+    os.utime(note, (yesterday, yesterday))
+    own, _announcement, report = restore()
+    assert report["backup_file"] == own
+
+
+@pytest.mark.parametrize(("stored_keys", "is_reused"), [("first", True), ("rekeyed", False), (None, False)])
+def test_a_repetition_never_replaces_the_keys_of_the_first_backup(restore, tmp_path, stored_keys, is_reused):
+    saved = pathlib.Path(restore()[2]["old_keys_file"])
+    saved.parent.mkdir(parents=True)
+    saved.write_text("first")
+    if stored_keys:
+        (tmp_path / "prod" / "secrets").mkdir(parents=True)
+        (tmp_path / "prod" / "secrets" / "init.json").write_text(stored_keys)
+    assert (restore()[2]["old_keys_file"] == str(saved)) == is_reused
 
 
 @pytest.mark.parametrize(
