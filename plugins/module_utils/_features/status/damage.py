@@ -13,6 +13,7 @@ from .evidence import Evidence, ServerFacts
 from .finding import Diagnosis, only_if, playbook
 from .startup import is_dispensable
 
+HA_STORAGE_PAGE = "docs/reference/storage.md"
 SIGNS = (
     "error_code=damaged_data",
     "wipe this server",  # holdfast 0.5.0 and earlier have no error code.
@@ -32,7 +33,11 @@ def damaged_data(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
         return Diagnosis(server.name, cause, "Move its data aside, and let it join again", commands)
     if any(not other.empty and not _start_error(other) for other in evidence.servers):
         return Diagnosis(server.name, cause, f"Keep its files, and bring the other servers back. {NO_QUORUM}")
-    remedy = f"No other server has the data. Keep a copy of its files, and {REBUILD} with the newest snapshot"
+    put_back = "If its files were only moved or unmounted, put them back"
+    if evidence.controller.in_database:
+        remedy = f"The secrets are in the database. {put_back}. Otherwise form the cluster again ({HA_STORAGE_PAGE})"
+    else:
+        remedy = f"No other server has the data. {put_back}. Otherwise stop it, move its data aside, and {REBUILD}"
     return Diagnosis(server.name, cause, remedy)
 
 

@@ -54,6 +54,8 @@ def restart_would_fail(evidence: Evidence, server: ServerFacts) -> Diagnosis | N
     if _is_down(server) or not server.report.pid:
         return None
     obstacles = restart_obstacles(evidence, server)
+    if server.probe.file_damage:  # The rule damaged_files has the remedy for the data.
+        obstacles = [fault for fault in obstacles if fault["kind"] != "data"]
     if not obstacles:
         return None
     if all(fault["kind"] == "stale" for fault in obstacles):

@@ -322,6 +322,7 @@ CASES = {
         ["damaged_files n3", "stopped n2"],
         ["snapshot", "build"],
     ),
+    "damage that the host sees too": ({"n3": FILES_DAMAGED | hindered("data")}, ["damaged_files n3"], REJOIN),
     "repaired files": ({"n3": {"probe": {"file_repairs": 2}}}, ["files_repaired n3"], []),
     "damaged data, and no leader": (
         {"n2": DAMAGED, "n3": STOPPED, "observed": NO_LEADER},
@@ -811,6 +812,11 @@ def test_a_name_stays_text_in_a_command(name: str) -> None:
         ({"n1": {**FOLLOWER, "report": {"errors": ["a cause"]}}, "observed": NO_LEADER}, "The log of n1 says: a cause"),
         ({"n1": STOPPED, "n2": STOPPED, "observed": NO_LEADER}, "recover_quorum"),
         ({"hosts": ["n1"], "n1": DAMAGED, "observed": NO_LEADER}, "No other server has the data"),
+        ({"hosts": ["n1"], "n1": DAMAGED, "observed": NO_LEADER}, "put them back"),
+        (
+            {"hosts": ["n1"], "n1": DAMAGED, "observed": NO_LEADER, "controller": {"in_database": True}},
+            "The secrets are in the database",
+        ),
         ({**dict.fromkeys(["n1", "n2", "n3"], DAMAGED), "observed": NO_LEADER}, "playbook rebuild"),
         ({"n1": DAMAGED, "n2": DAMAGED, "n3": FOLLOWER, "observed": NO_LEADER}, "recover_quorum"),
         ({"n3": untrusted("tlsv13 alert certificate required")}, "BAO_CLIENT_CERT"),
