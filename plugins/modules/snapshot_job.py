@@ -211,8 +211,15 @@ def forked(module: AnsibleModule, installation: timer.Timer) -> None:
     """Keep an installed job from storing snapshots in the history that its server is about to leave."""
     program = base64.b64decode(json.loads(module.params["_given"])["program"])
     history_id = module.params["history"]
-    if installation.update_program(program) and history_id:
-        installation.changes.do(f"history {history_id}", lambda: installation.start_history(history_id))
+    try:
+        if installation.update_program(program) and history_id:
+            installation.changes.do(f"history {history_id}", lambda: installation.start_history(history_id))
+    except OSError as exc:  # A recovery must not depend on the job's disk.
+        installation.changes.do(f"stop {installation.unit}", installation.stop)
+        module.warn(
+            f"the snapshot job was stopped, because it cannot be given the new history ({exc}). Remove the cause, and "
+            "run the playbook snapshot_schedule before this host reboots"
+        )
 
 
 def main() -> None:

@@ -63,14 +63,28 @@ def choose(
 
 
 def passed_over(files: t.Collection[str], chosen: SnapshotName, now: float) -> list[str]:
-    """Return a note on each other history of the same cluster that has a newer snapshot than the chosen one."""
+    """Return a note on each other history of the same cluster that may have newer data than the chosen snapshot."""
     newest = {}
     for name in complete(files, chosen.cluster, now):
         if name.cluster_id == chosen.cluster_id and name.history != chosen.history and name.time > chosen.time:
             newest[name.history] = name
-    return [
+    notes = [
         f"{name.file} is newer, but from another side of a quorum recovery or a rebuild" for name in newest.values()
     ]
+    return notes + old_side_notes(files, chosen)
+
+
+def old_side_notes(files: t.Collection[str], chosen: SnapshotName) -> list[str]:
+    """Return a note for each recorded history that had left that of the chosen snapshot before it was saved."""
+    notes = []
+    for history_id, ancestors in sorted(recorded_ancestors(files, chosen.cluster, chosen.cluster_id).items()):
+        is_descendant = not chosen.history or chosen.history in ancestors
+        if is_descendant and history.start_time(history_id) < chosen.time:
+            notes.append(
+                f"{chosen.file} is from the old side of the quorum recovery or rebuild that began the history "
+                f"{history_id}, and lacks what was written there"
+            )
+    return notes
 
 
 def _check_complete(file: str, files: t.Collection[str]) -> None:
@@ -88,7 +102,11 @@ def _of_only_cluster(
     if not candidates:
         article = "an earlier" if stored else "a"
         raise Refused(f"there is no complete snapshot of {article} cluster named {cluster}")
-    if len({name.cluster_id for name in candidates}) > 1:
+    # No `keep` deletes the snapshots for a rollback, so an earlier cluster may have left some.
+    current_ids = {name.cluster_id for name in candidates if not name.occasion}
+    current_ids.add(candidates[-1].cluster_id)
+    candidates = [name for name in candidates if name.cluster_id in current_ids]
+    if len(current_ids) > 1:
         raise Refused(
             f"`latest` is ambiguous, because several clusters named {cluster} have stored snapshots, and a rebuilt one "
             "is empty"

@@ -108,7 +108,7 @@ class Target:
         directory = pathlib.Path(os.path.realpath(self._directory))
         with os_error_as(RaftError, f"the files in {self.place} cannot be synced to disk"):
             for name in names:
-                durable.sync(str(directory / name))
+                durable.sync_existing(str(directory / name))
             for path in (directory, *directory.parents):
                 durable.sync_directory(str(path))
                 if os.path.ismount(path):

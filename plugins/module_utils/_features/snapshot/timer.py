@@ -148,6 +148,10 @@ class Timer:
         if history_id and not self.changes.dry:
             durable.write(f"{self.state}/{job.STARTED_HISTORY}", history_id.encode(), 0o644)
 
+    def stop(self) -> None:
+        """Stop the job until the next installation or reboot. This writes no file."""
+        self._systemctl("stop", f"{self.unit}.timer", f"{self.unit}.service")
+
     def run(self, snapshot: bool, replaces: str = "") -> None:
         """Run the job once and wait for it.
 

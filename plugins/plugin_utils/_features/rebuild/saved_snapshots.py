@@ -44,7 +44,7 @@ def warnings(plan: Plan, chosen_path: str) -> list[str]:
     for name in names.complete(_files(directory), cluster, time.time()):
         if name.time > chosen.time:
             newest[name.stem] = name
-    lines = []
+    lines = choice.old_side_notes(_listed(directory), chosen)
     for name in newest.values():
         origin = "" if name.stem == chosen.stem else ", but from another history or cluster"
         lines.append(f"{directory}/{name.file} is newer than {chosen.file}{origin}. {ADVICE}")

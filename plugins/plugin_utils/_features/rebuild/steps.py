@@ -127,6 +127,7 @@ def plan_phases(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanR
     if error := _mismatch(plan, snapshot):
         raise RaftError(f"{error}. Nothing was changed")
 
+    histories.note_origin(plan, path)
     files = _Files.of(plan)
     phases = _remaining_phases(plan, run_module)
     if "restore" in phases:

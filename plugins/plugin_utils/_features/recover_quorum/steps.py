@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import os
 import time
 import typing as t
@@ -18,6 +19,7 @@ from ....module_utils._cluster.backup import history
 from ....module_utils._cluster.models import hostport
 from ....module_utils._cluster.seal import blocks
 from ....module_utils._features.recover_quorum.log import Peer, Position
+from ..._plan import jobs
 from ..._plan.inventory.hosts import Member, preflight_host
 from ..._plan.modules import NO_TOKEN, RunModule, raft_info
 from ..._plan.plan import Plan
@@ -149,6 +151,9 @@ def check_members(plan: Plan, run_module: RunModule, earlier: PlanResult) -> Mod
 
 def start_history(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
     """Record that the recovered cluster's snapshots belong to a new history."""
+    # The controller tells the two sides apart by their addresses. The end of the run reports a failure to write them.
+    with contextlib.suppress(OSError):
+        jobs.record_members(plan, run_module)
     return histories.start(plan, run_module, earlier["history"])
 
 

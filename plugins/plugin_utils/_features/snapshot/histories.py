@@ -9,10 +9,12 @@ A cluster without a schedule has no record of its history. The records in holdfa
 
 from __future__ import annotations
 
+import contextlib
 import os
 
 from ....module_utils._base import durable, ephemeral
 from ....module_utils._cluster.backup import history, names, record
+from ..._plan import members
 from ..._plan.modules import RunModule, cluster_id_of, raft_info
 from ..._plan.plan import Plan
 from ..._plan.result import ModuleResult
@@ -37,7 +39,32 @@ def current(plan: Plan, run_module: RunModule, cluster_id: str) -> history.Linea
     """Return the lineage for a snapshot that the controller saves."""
     if plan.in_database or not cluster_id:
         return ()
-    return history.newest_descendant(recorded(run_module), _ancestors(plan, cluster_id))
+    own_lineage = recorded(run_module)
+    descendant = history.newest_descendant(own_lineage, _ancestors(plan, cluster_id))
+    if descendant != own_lineage and _is_old_side(plan, run_module):
+        return own_lineage
+    return descendant
+
+
+def _is_old_side(plan: Plan, run_module: RunModule) -> bool:
+    """Return whether the leader is none of the servers that this controller has last recorded as the members."""
+    try:
+        known = members.read(plan.paths.mark)
+    except (OSError, ValueError):
+        known = None
+    if known is None:
+        return False
+    nodes = raft_info(run_module, probe=False, tolerate=True, timeout=5).get("nodes", ())
+    leader_urls = {node["url"] for node in nodes if node.get("is_leader")}
+    return bool(leader_urls) and leader_urls.isdisjoint(url.rstrip("/") for url in known.servers)
+
+
+def note_origin(plan: Plan, snapshot_path: str) -> None:
+    """Record the history of a snapshot that was copied here, so that the next history descends from it."""
+    name = names.SnapshotName.parse(os.path.basename(snapshot_path))
+    if name and name.history:
+        with contextlib.suppress(OSError):  # Recording the next history then fails too, with a warning.
+            record_ancestors(plan, name.cluster_id, (name.history,))
 
 
 def start(plan: Plan, run_module: RunModule, history_id: str) -> ModuleResult:

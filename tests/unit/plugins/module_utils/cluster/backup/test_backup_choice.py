@@ -16,6 +16,7 @@ A1, A2, B1, C1, CUT, FUTURE = (
     SnapshotName.new("prod", identity, NOW - age).file
     for identity, age in ((A, 90), (A, 80), (B, 70), (C, 60), (A, 5), (A, -9999))
 )
+A_ROLLBACK = SnapshotName(NOW - 75, "prod", A[:8], occasion="upgrade").file
 OTHER = SnapshotName.new("prod-2", A, NOW).file
 
 
@@ -31,6 +32,8 @@ def stored(*names: str) -> list[str]:
         pytest.param([A1, A2, B1], "latest", B, True, A2, id="rebuilt once"),
         pytest.param([A1, A2, B1, C1], A[:8], C, True, A2, id="short ID"),
         pytest.param([A1, A2, B1, C1], A, "", False, A2, id="whole ID"),
+        pytest.param([A_ROLLBACK, B1], "latest", "", False, B1, id="left by an earlier cluster"),
+        pytest.param([A1, A_ROLLBACK], "latest", "", False, A_ROLLBACK, id="saved for a rollback"),
         pytest.param([A1, A2, B1], A1, B, True, A1, id="named"),
         pytest.param([], OTHER, B, True, OTHER, id="named, of another name"),
     ],

@@ -155,6 +155,10 @@ def test_a_history_without_a_complete_snapshot_hides_none(world, old):
     with pytest.raises(RaftError):
         world.store(recovered)
     assert world.choose() == old.record.file
+    assert choice.passed_over(world.files, SnapshotName.parse(world.choose()), world.now) == []
+    world.store(old)
+    (note,) = choice.passed_over(world.files, SnapshotName.parse(world.choose()), world.now)
+    assert "is from the old side" in note
 
 
 def test_new_and_returning_hosts_learn_the_history_from_the_cluster(world, old):

@@ -23,6 +23,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._features.snapshot i
 from ansible_collections.holdfast.raft.plugins.module_utils._host.changes import Changes
 from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import text_of
 from ansible_collections.holdfast.raft.plugins.module_utils._http.host_client import Api
+from ansible_collections.holdfast.raft.plugins.modules import snapshot_job
 from ansible_collections.holdfast.raft.tests.unit.plugins.http_stub import HttpStub, server_context
 
 CONTENT = b"a snapshot"
@@ -334,6 +335,16 @@ def test_a_timer_that_systemd_rejects_fails_the_installation(host):
     host.run_command = lambda _command: (1, "", "Unit is masked.")
     with pytest.raises(RaftError, match="failed: Unit is masked"):
         host.install()
+
+
+def test_a_job_that_cannot_get_the_new_history_is_stopped(host, tmp_path):
+    host.install()
+    (tmp_path / "lib" / "prod" / job.STARTED_HISTORY).mkdir()
+    warnings = []
+    params = {"_given": json.dumps({"program": ""}), "history": "h000000010000"}
+    snapshot_job.forked(types.SimpleNamespace(params=params, warn=warnings.append), host.timer())
+    assert host.commands[-1] == "stop holdfast-snapshot-prod.timer holdfast-snapshot-prod.service"
+    assert ["the snapshot job was stopped" in warning for warning in warnings] == [True]
 
 
 def test_a_recovery_replaces_the_program_of_an_installed_job_and_installs_none(host, tmp_path):

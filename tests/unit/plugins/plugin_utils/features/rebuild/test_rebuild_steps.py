@@ -261,6 +261,26 @@ def test_the_controllers_snapshots_follow_the_history(rebuild, tmp_path, record)
     assert chosen(run) == (newest, [])
 
 
+@pytest.mark.parametrize(("leader", "is_recovered_side"), [("n1", True), ("left-behind", False)])
+def test_the_old_side_keeps_its_history_on_the_controller(rebuild, tmp_path, leader, is_recovered_side):
+    run = rebuild()
+    jobs.record_members(plan("recover_quorum", holdfast_home=str(tmp_path)), running())
+    histories.start(run, running(), "h000000010000")
+    node = {"cluster_id": "1a2b3c4d-0000", "is_leader": True, "url": f"https://{leader}:8200"}
+    path = save(run, Servers(raft_info={"nodes": [node]}))
+    assert ("-h000000010000-" in path) == is_recovered_side
+    assert ["is from the old side" in text for text in chosen(run)[1]] == ([] if is_recovered_side else [True])
+
+
+def test_a_new_history_descends_from_that_of_a_copied_snapshot(rebuild, tmp_path):
+    run = rebuild()
+    write(tmp_path / "snapshots", {"holdfast-1a2b3c4d-h000000010000-20200101T120000Z.snap": ""})
+    chosen(run)
+    histories.start(run, running(), "h000000020000")
+    newest = save(run, running())
+    assert chosen(run)[0] == newest
+
+
 def test_a_history_that_cannot_be_recorded_causes_warnings(rebuild, tmp_path):
     run = rebuild(holdfast_snapshot_dir=str(tmp_path / "secrets" / "init.json" / "snapshots"))
     servers = running(snapshot_history={"failed": True, "msg": "permission denied"})
