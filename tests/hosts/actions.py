@@ -77,6 +77,7 @@ class Actions:
         self._oracle = Oracle()
         self._saved: dict[str, Saved] = {}  # The snapshots, keyed by file name.
         self._origin = (Span(0, 0), Span(0, 0))  # When the cluster's data was saved, and when it was restored.
+        self._failover = self._origin  # The same for a cut between sites, whose loss no later restore undoes.
         self._waits = Waits()
         self._bucket: Bucket | None = None
         self._mirrors: list[Mirror] = []
@@ -373,7 +374,7 @@ class Actions:
         self._detector.follow(self._servers())
         self._link.hide(zone, S3_PORT if stores else 0)
         self._lab.disconnect()
-        self._origin = (Span(self._cut - loss, self._cut), Span(time.monotonic(), time.monotonic()))
+        self._failover = (Span(self._cut - loss, self._cut), Span(time.monotonic(), time.monotonic()))
 
     def fail_over(self, zone: str) -> None:
         """Recover the cluster in this zone after `cut_off`. Print what was lost, and how soon writes succeeded."""
@@ -598,6 +599,9 @@ class Actions:
             if outage.own > bound:
                 raise Unexpected(f"for {outage} no server took a write; {bound} s are allowed")
         present, absent = self._detector.ledger.expected(*self._origin)
+        kept_by_failover, lost_by_failover = self._detector.ledger.expected(*self._failover)
+        present &= kept_by_failover
+        absent |= lost_by_failover
         if unreadable := sorted(present & self._detector.ledger.unreadable()):
             raise Unexpected(f"{len(unreadable)} keys were acknowledged, and not readable at once: {unreadable[:5]}")
         clients = {name: self._detector.api(url) for name, url in servers.items() if name not in without}
