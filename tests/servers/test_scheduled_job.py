@@ -159,7 +159,7 @@ def test_a_snapshot_that_another_leader_stores_meanwhile_wins(job: ScheduledJob,
     other = SnapshotName.new(
         "holdfast", job.server.request("GET", "sys/seal-status").json()["cluster_id"], time.time()
     ).file
-    wrap_rclone(job, f'[ "$1" = copyto ] && touch {store}/{other} {store}/{other}.sha256; real "$@"')
+    wrap_rclone(job, f'[ "$1" = copyto ] && echo a | tee {store}/{other} >{store}/{other}.sha256; real "$@"')
     assert "another leader" in job.run()
     assert set(contents(store)) == {other, f"{other}.sha256"}
 
