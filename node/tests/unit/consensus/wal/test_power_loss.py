@@ -27,7 +27,7 @@ from holdfast.consensus.replica.fsm import StateMachine
 from holdfast.consensus.replica.replica import Addresses, Replica
 from holdfast.consensus.transport.accept import listening
 from holdfast.consensus.types import ConsensusError, Timing, WalError
-from holdfast.consensus.wal import atomic_file
+from holdfast.consensus.wal import atomic_file, writer
 from holdfast.consensus.wal.disk import FileDisk
 from holdfast.state import files
 from tests.raft.cluster import Cluster
@@ -207,6 +207,22 @@ def test_durability_holds_wherever_the_power_is_cut(tmp_path: Path, monkeypatch:
     uvloop.run(run())
 
 
+def fail_once(patch: pytest.MonkeyPatch, disk: SimDisk, calls: int | None) -> None:
+    """Let the disk fail after that many calls. If that only prevents a spare segment, the next call fails too."""
+    create = disk.create
+
+    def create_or_fail_again(name: str, size: int) -> None:
+        try:
+            create(name, size)
+        except OSError:
+            if name == writer.NEXT:
+                disk.error_after = 0
+            raise
+
+    patch.setattr(disk, "create", create_or_fail_again)
+    disk.error_after = calls
+
+
 async def two_lives(patch: pytest.MonkeyPatch, folder: Path, count: int = 1, fails_after: int | None = None) -> None:
     """Run servers until a power cut, or until the first one's disk fails after `fails_after` calls.
 
@@ -219,7 +235,7 @@ async def two_lives(patch: pytest.MonkeyPatch, folder: Path, count: int = 1, fai
     try:
         await world.write(5)
         await world.snapshot(servers[0])
-        servers[0].disk.error_after = fails_after
+        fail_once(patch, servers[0].disk, fails_after)
         await world.write(150 if fails_after is None else 1000)
         assert [s.stopped != "" for s in servers] == [fails_after is not None] * count
     finally:
