@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""What a restore notes before it changes anything, so that a repeated run still knows the original state."""
+"""The record of an unfinished restore. It lets a repeated run name the backup of the original state."""
 
 from __future__ import annotations
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests of what raft_gate and raft_info make of a server's verification of its files."""
+"""Tests of raft_gate and raft_info with each result of a server's verification of its files."""
 
 from __future__ import annotations
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What a repeated restore knows of the first attempt, and which history the restored data gets."""
+"""Tests of the backup that a repeated restore names, and of the history of the restored data."""
 
 from __future__ import annotations
 
