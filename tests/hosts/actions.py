@@ -76,8 +76,8 @@ class Actions:
         self._judged = 0.0
         self._oracle = Oracle()
         self._saved: dict[str, Saved] = {}  # The snapshots, keyed by file name.
-        self._origin = (Span(0, 0), Span(0, 0))  # When the cluster's data was saved, and when it was restored.
-        self._failover = self._origin  # The same for a cut between sites, whose loss no later restore undoes.
+        # When the cluster's data was saved and restored, for each restore or failover that has undone writes.
+        self._rollbacks = [(Span(0, 0), Span(0, 0))]
         self._waits = Waits()
         self._bucket: Bucket | None = None
         self._mirrors: list[Mirror] = []
@@ -374,7 +374,7 @@ class Actions:
         self._detector.follow(self._servers())
         self._link.hide(zone, S3_PORT if stores else 0)
         self._lab.disconnect()
-        self._failover = (Span(self._cut - loss, self._cut), Span(time.monotonic(), time.monotonic()))
+        self._rollbacks.append((Span(self._cut - loss, self._cut), Span(time.monotonic(), time.monotonic())))
 
     def fail_over(self, zone: str) -> None:
         """Recover the cluster in this zone after `cut_off`. Print what was lost, and how soon writes succeeded."""
@@ -504,7 +504,7 @@ class Actions:
             self._expect_restored("old", span)
         elif newborn and self._lab.keys.exists():
             self._detector.follow({})
-            self._origin = (Span(0, 0), Span(play.began, time.monotonic()))
+            self._rollbacks = [(Span(0, 0), Span(play.began, time.monotonic()))]
             self._oracle.model = Model()
             outage = math.inf  # There was no cluster to write to.
         if not last:
@@ -514,7 +514,10 @@ class Actions:
     def _expect_restored(self, snapshot: str, restored: Span) -> None:
         if snapshot not in self._saved:
             raise Unexpected(f"the data in the snapshot {snapshot!r} is unknown; save it, or add a step `snapshots`")
-        self._origin = (self._saved[snapshot].span, restored)
+        saved = self._saved[snapshot].span
+        # A snapshot lacks the writes that were undone before it was saved.
+        self._rollbacks = [(begin, end) for begin, end in self._rollbacks if end.ended < saved.began]
+        self._rollbacks.append((saved, restored))
         self._oracle.model = self._saved[snapshot].model
 
     def check(
@@ -598,10 +601,9 @@ class Actions:
             self.longest = max(self.longest, outage)
             if outage.own > bound:
                 raise Unexpected(f"for {outage} no server took a write; {bound} s are allowed")
-        present, absent = self._detector.ledger.expected(*self._origin)
-        kept_by_failover, lost_by_failover = self._detector.ledger.expected(*self._failover)
-        present &= kept_by_failover
-        absent |= lost_by_failover
+        expected = [self._detector.ledger.expected(saved, restored) for saved, restored in self._rollbacks]
+        present = set.intersection(*(kept for kept, _undone in expected))
+        absent = set.union(*(undone for _kept, undone in expected))
         if unreadable := sorted(present & self._detector.ledger.unreadable()):
             raise Unexpected(f"{len(unreadable)} keys were acknowledged, and not readable at once: {unreadable[:5]}")
         clients = {name: self._detector.api(url) for name, url in servers.items() if name not in without}

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-about: the job templates of awx/ for routine work and a rebuild, and a renewal that applies no pending change
+about: the job templates of awx/ keep their keys, also without a volume and with an empty second one; they do the
+  routine work and a rebuild, and a renewal applies no pending change
 outage: .inf
 steps:
   - hosts: {vault1: bookworm}
@@ -11,7 +12,28 @@ steps:
     unused: true
   - job: plan
     unused: true
+  - variables: {holdfast_secret_shares: 7, holdfast_secret_threshold: 4, holdfast_allow_ephemeral: true}
   - job: build
+  - shell: holdfast status
+    host: vault1
+    prints: Total Shares +7\s+Threshold +4
+  - job: rekey
+    volume: ""
+    fails: covers only the keys of a new cluster
+    changed: 0
+    unused: true
+  - job: snapshot
+    volume: second
+    fails: has none of the files of the cluster production
+    changed: 0
+    unused: true
+  - job: rekey
+  - job: snapshot
+    answers: {holdfast_snapshot_file: /var/lib/holdfast-controller/a.snap}
+  - job: restore
+    answers: {holdfast_snapshot_file: /var/lib/holdfast-controller/a.snap, holdfast_confirm: production}
+  - variables: {holdfast_allow_ephemeral: false}
+
   - job: status
     changed: 0
   - job: policies
@@ -63,10 +85,9 @@ steps:
   - release: next
   - job: upgrade
 
-  # The check for lost writes knows only the last restore, so no other may follow.
   - job: snapshot
-    answers: {holdfast_snapshot_file: /var/lib/holdfast-controller/a.snap}
+    answers: {holdfast_snapshot_file: /var/lib/holdfast-controller/b.snap}
   - lose: vault1
   - hosts: {vault1: bookworm}
   - job: rebuild
-    answers: {holdfast_snapshot_file: /var/lib/holdfast-controller/a.snap, holdfast_confirm: production}
+    answers: {holdfast_snapshot_file: /var/lib/holdfast-controller/b.snap, holdfast_confirm: production}

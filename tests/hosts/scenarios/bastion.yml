@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-about: through a bastion, a cluster is built, grown, saved and restored, and recovered without a cache or package index
+about: through a bastion, a cluster is built, rebooted, scheduled, grown, saved and restored, and recovered without a
+  cache or package index
 outage: .inf
 bastion: bookworm
 steps:
@@ -21,6 +22,11 @@ steps:
     changed: 0
   - play: status
     changed: 0
+  - play: rolling_restart
+    variables: {holdfast_reboot: true}
+  - schedule: 3600
+    keep: 0
+  - play: snapshot_schedule
   - hosts: {vault4: bookworm, vault5: bookworm}
   - play: grow
   - play: snapshot

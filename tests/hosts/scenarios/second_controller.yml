@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-about: a second administrator, who has at first neither keys nor CA, and whose inventory names other addresses
+about: a second administrator, who has at first neither keys nor CA, changes the addresses and restores a snapshot; a
+  third restores it into a new cluster
 outage: 1
 steps:
   - hosts: {vault1: bookworm, vault2: trixie, vault3: bookworm}
@@ -26,4 +27,25 @@ steps:
   - play: build
   - play: build
     changed: 0
+  - play: status
+
+  - play: snapshot
+    variables: {holdfast_snapshot_file: kept.snap}
+  - play: restore
+    variables: {holdfast_snapshot_file: kept.snap}
+    outage: 2
+  - controller: third
+  - members: []
+  - hosts: {vault4: trixie, vault5: bookworm, vault6: trixie}
+  - variables: {holdfast_node_api_addr: "https://{{ ansible_host }}:8200"}
+  - play: build
+  - play: restore
+    variables:
+      holdfast_snapshot_file: ../second/kept.snap
+      holdfast_restore_shares_file: ../second/.holdfast/production/secrets/init.json
+    unsealed: true
+    outage: 2
+    prints: each lead a copy of the cluster
+  # The first cluster still runs on the retired hosts, which status would report as a second leader.
+  - members: [vault4, vault5, vault6]
   - play: status
