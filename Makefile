@@ -143,7 +143,11 @@ lint: venv ## Run ruff and check the import contracts
 
 .PHONY: check
 check: venv ## Run all linters and type checks
-	@$(MAKE) --no-print-directory --jobs=2 --output-sync check-collection check-node lint
+	@$(MAKE) --no-print-directory --jobs=2 --output-sync check-ansible check-collection check-node lint
+
+.PHONY: check-ansible
+check-ansible: venv
+	ansible-lint --offline
 
 .PHONY: check-node
 check-node:
@@ -160,7 +164,6 @@ check-collection:
 	@# export_config runs only on the controller.
 	vermin -t=3.8- --no-tips --violations -q --exclude-regex /export_config/ plugins/module_utils plugins/modules roles/holdfast_node/files/supervise.py
 	yamllint -s .
-	ansible-lint --offline
 	antsibull-changelog lint
 
 # The number of test processes at once. Idle servers need processor time too, so more make two cores slower.
@@ -175,8 +178,7 @@ test: venv ## Run the fast tests and linters (no root); KEEP_GOING=1 continues a
 
 .PHONY: test-slow
 test-slow: venv ## Run the remaining CI tests; tests are skipped if they need root, PostgreSQL or Vault and it is unavailable
-	@$(PARTS) check test-sanity collection-slow test-hosts node-slow test-released live \
-	  test-newest-python test-roles check-workflows
+	@$(PARTS) check-collection check-node collection-slow test-hosts test-released test-roles live node-slow check-workflows
 
 .PHONY: test-all
 test-all: venv ## Run `make test`, then `make test-slow`
@@ -211,10 +213,6 @@ test-node: venv ## Run the server's tests
 .PHONY: test-pythons
 test-pythons: venv ## Run `make cluster` and `make test` in a copy without .git, on the newest Python or on VERSIONS="3.12 3.13"
 	$(BIN)/python -m tools.ci.pythons $(VERSIONS)
-
-.PHONY: test-newest-python
-test-newest-python: venv
-	$(BIN)/python -m tools.ci.pythons --cluster-only
 
 .PHONY: test-released
 test-released: venv ## Check compatibility with the interfaces, requests, inventories and data of released versions

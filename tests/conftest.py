@@ -24,7 +24,7 @@ MARKERS = (
     "root(reason): needs root, and is skipped without it",
     "postgres: needs PostgreSQL; set for every test that uses the fixture `postgres`",
     "live: needs OpenBao or Vault; set for every test in tests/live",
-    "gate: takes minutes, and runs only in `make gates`",
+    "gate: a variant of a slow test, or one that takes minutes; runs only in `make gates` and `make nightly`",
     "promise(text): the real test that CI runs for one of the promises about recovery",
 )
 

@@ -21,6 +21,8 @@ if not os.environ.get("BAO_BIN"):
 
 from framework.single_server import HOLDFAST, SingleServer
 
+pytestmark = pytest.mark.gate
+
 ENTITIES, GROUPS, POLICIES, ROLES = (
     ["ann", "bob", "cy"],
     ["g1", "g2", "g3", "g4"],

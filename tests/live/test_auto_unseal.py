@@ -22,6 +22,8 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import Module
 from tools.live_server import release
 from tools.local_cluster import LocalCluster
 
+pytestmark = pytest.mark.gate
+
 NAMES = ("n1", "n2", "n3")
 
 

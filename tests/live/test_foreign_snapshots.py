@@ -114,6 +114,7 @@ def test_harmful_restores_are_refused(bao: Bao) -> None:
         assert restore(bao, name, path, force=True)["changed"]
 
 
+@pytest.mark.gate
 def test_a_transit_seal_unseals_only_on_restart(bao: Bao, monkeypatch: pytest.MonkeyPatch) -> None:
     said: list[str] = []
     monkeypatch.setattr(raft_seal.module_base, "warn", lambda _module, text: said.append(text))

@@ -24,6 +24,8 @@ if not os.environ.get("BAO_BIN"):
 
 from framework.installed import Installed, Writer
 
+pytestmark = pytest.mark.gate
+
 
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory: pytest.TempPathFactory) -> t.Iterator[Installed]:
@@ -132,7 +134,6 @@ def test_a_rolling_restart_loses_nothing(cluster: Installed) -> None:
     assert writer.written and set(writer.written) <= kept
 
 
-@pytest.mark.gate
 def test_a_server_failure_stops_a_rolling_restart(cluster: Installed) -> None:
     """The next server in line dies after the first restart. Restarting it must not hide the failure."""
     leader = cluster.leader()

@@ -21,6 +21,8 @@ from framework.waiting import until
 from ansible_collections.holdfast.raft.tests.live.conftest import Bao
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import CONNECTION, run_module
 
+pytestmark = pytest.mark.gate
+
 MODULES = {
     name: importlib.import_module(f"ansible_collections.holdfast.raft.plugins.modules.raft_{name}")
     for name in ("bootstrap", "join", "peer", "snapshot")
@@ -99,7 +101,6 @@ def test_membership(site: Site) -> None:
         assert site.example("Add a non-voter")["state"]["role"] == "non_voter"
 
 
-@pytest.mark.gate
 def test_load_balancer_and_forced_removal(site: Site) -> None:
     site.initialise()
     assert site.example("Join through")["state"]["role"] == "voter"

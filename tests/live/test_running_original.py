@@ -24,6 +24,8 @@ from ansible_collections.holdfast.raft.tests.live.test_foreign_snapshots import 
 )
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 
+pytestmark = pytest.mark.gate
+
 
 def three_servers(bao: Bao, name: str, key: str = "") -> list[str]:
     """Build a cluster with the leader `name`, and return the node IDs."""
@@ -49,7 +51,6 @@ def test_servers_with_unseal_keys_stay_members(bao: Bao) -> None:
     restore_original(bao, three_servers(bao, "copy"), "original")
 
 
-@pytest.mark.gate
 def test_vault_with_auto_unseal_removes_its_standbys(bao: Bao) -> None:
     transit_server(bao)
     built(bao, "auto-original", "one")

@@ -79,6 +79,7 @@ def test_each_host_is_reached_with_one_login_and_failures_are_told_apart(cluster
     until(lambda: not processes_in(tmp_path), seconds=5)
 
 
+@pytest.mark.gate
 def test_a_lost_connection_is_opened_again_and_ends_with_a_killed_run(cluster, tmp_path):
     session = f"ForceCommand echo $PPID > {tmp_path}/sshd.pid"
     hosts = {"n1": {"holdfast_node_api_addr": cluster.url("n1"), **ssh_host(tmp_path / "n1", session)}}
@@ -96,6 +97,7 @@ def test_a_lost_connection_is_opened_again_and_ends_with_a_killed_run(cluster, t
     until(lambda: not processes_in(tmp_path), seconds=5)
 
 
+@pytest.mark.gate
 def test_a_playbook_uses_a_proxy_and_never_shows_its_password(cluster, monkeypatch):
     with FakeProxy() as proxy:
         monkeypatch.setitem(cluster.variables, "holdfast_proxy", proxy.url("http"))

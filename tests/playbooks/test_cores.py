@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Tests of a cluster's lifecycle with the oldest and newest supported ansible-core.
 
-`make gates` covers the versions in between.
+The gate `core` covers the versions in between.
 """
 
 from __future__ import annotations
@@ -14,13 +14,12 @@ import pytest
 from tools.local_cluster import LocalCluster
 from tools.release import checks
 
+pytestmark = pytest.mark.gate
+
 NEEDS = ("requests", "cryptography")
 
 
-@pytest.mark.parametrize(
-    "version",
-    [min(checks.CORES, key=checks.number), pytest.param(max(checks.CORES, key=checks.number), marks=pytest.mark.gate)],
-)
+@pytest.mark.parametrize("version", [min(checks.CORES, key=checks.number), max(checks.CORES, key=checks.number)])
 def test_the_cluster_lifecycle_works(version: str, tmp_path: pathlib.Path, archive: str) -> None:
     python = checks.python_for(version)
     if not python:

@@ -52,6 +52,7 @@ def test_check_mode_before_the_first_build_creates_nothing(cluster: LocalCluster
     assert "not built yet" in cluster.play("status").output
 
 
+@pytest.mark.gate
 def test_check_mode_works_with_an_automatically_built_archive(cluster: LocalCluster) -> None:
     """This is the default. Other tests name an archive, so that editing the sources does not cause an upgrade."""
     assert cluster.play("build", "--check", "-e", "holdfast_node_archive=auto").changed > 0
@@ -185,6 +186,7 @@ def test_a_killed_server_comes_back_and_is_unsealed(cluster: LocalCluster) -> No
     assert cluster.play("build").changed == 0
 
 
+@pytest.mark.gate
 def test_a_new_configuration_is_rolled_out_one_by_one(cluster: LocalCluster) -> None:
     before = {name: cluster.pid(name) for name in ("n1", "n2", "n3")}
     option = ("-e", "holdfast_node_log_format=standard")

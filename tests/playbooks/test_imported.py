@@ -102,8 +102,8 @@ def repository(tmp_path, installation, archive):
     [
         ("--limit web", {}),
         ("--tags web -e holdfast_forc=true", {}),
-        ("", {"when": "false"}),
-        ("-e holdfast_group=absent", {}),
+        pytest.param("", {"when": "false"}, marks=pytest.mark.gate),
+        pytest.param("-e holdfast_group=absent", {}, marks=pytest.mark.gate),
     ],
     ids=["limit", "tags", "condition", "no group"],
 )
@@ -151,6 +151,7 @@ def test_no_password_is_generated_inside_the_collection(repository):
     repository.search_collection(finds_files=False)
 
 
+@pytest.mark.gate
 def test_misplaced_keys_and_settings_stop_a_new_cluster_but_not_an_existing_one(repository):
     misplaced = {"holdfast_shares_file": "{{ playbook_dir }}/secrets/init.json"}
     repository.set_variables(**misplaced)

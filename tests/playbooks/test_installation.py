@@ -107,7 +107,7 @@ def test_a_collection_installed_from_git_builds_a_cluster(repository: pathlib.Pa
     assert installed_files(project) == installed_files(tmp_path)
 
 
-@pytest.mark.gate  # The host scenarios in CI install the artefact too.
+@pytest.mark.gate  # The host scenario in CI installs the artefact too.
 def test_a_collection_installed_from_the_artefact_builds_a_cluster(
     repository: pathlib.Path, tmp_path: pathlib.Path
 ) -> None:
@@ -126,6 +126,7 @@ def test_a_collection_installed_from_the_artefact_builds_a_cluster(
         assert_stores_a_secret(cluster)
 
 
+@pytest.mark.gate
 def test_pip_installs_the_server_from_git(repository: pathlib.Path, tmp_path: pathlib.Path) -> None:
     address = "git+URL#subdirectory=node"
     assert f'pip install "{address}"' in PAGE

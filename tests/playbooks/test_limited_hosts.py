@@ -40,6 +40,7 @@ def test_every_module_for_hosts_loads_on_the_oldest_python(python: str, tmp_path
     assert done.returncode == 0, done.stderr
 
 
+@pytest.mark.gate
 @needs_bwrap
 @needs_rclone
 @pytest.mark.live

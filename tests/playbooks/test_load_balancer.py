@@ -25,7 +25,7 @@ from framework.waiting import until
 from tools.local_cluster import LocalCluster, free_base
 
 HAPROXY = shutil.which("haproxy", path=f"{os.environ['PATH']}{os.pathsep}/usr/sbin")
-pytestmark = [pytest.mark.skipif(not HAPROXY, reason="haproxy is not installed")]
+pytestmark = [pytest.mark.skipif(not HAPROXY, reason="haproxy is not installed"), pytest.mark.gate]
 NAME = "vault.example.com"
 HOSTS = ("vault1", "vault2", "vault3")
 ALL_UP = dict.fromkeys(HOSTS, "UP L7OK")

@@ -62,6 +62,7 @@ def clusters(tmp_path: pathlib.Path, archive: str) -> t.Iterator[Clusters]:
         side.stop()
 
 
+@pytest.mark.gate
 @pytest.mark.live
 def test_the_page_moves_a_cluster_to_holdfast_and_back(clusters: Clusters) -> None:
     pair = clusters("live", "holdfast")

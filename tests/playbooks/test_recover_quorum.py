@@ -44,6 +44,7 @@ def check_whole(cluster: LocalCluster) -> None:
     assert cluster.get("kv/late", "n3")["data"] == {"v": "kept"}
 
 
+@pytest.mark.gate
 def test_a_wiped_server_and_a_bare_host_join_the_survivor(built_cluster: LocalCluster) -> None:
     cluster = built_cluster
     stop_n3(cluster)
@@ -117,6 +118,7 @@ def test_a_standby_site_takes_over(cluster: LocalCluster) -> None:
     sites.fail_over_and_return(cluster)
 
 
+@pytest.mark.gate
 def test_roles_change_together_and_recovered_non_voters_can_be_promoted(built_cluster: LocalCluster) -> None:
     cluster = built_cluster
     cluster.use_hosts("n1", "n2", "n3")

@@ -69,6 +69,7 @@ def test_a_snapshot_from_before_the_rekey_opens_with_the_old_keys(cluster: Local
     cluster.play("rolling_restart")
 
 
+@pytest.mark.gate
 def test_migration_to_a_static_seal(cluster: LocalCluster) -> None:
     cluster.variables = {"holdfast_seal": {"static": {}}}
     cluster.play("build")

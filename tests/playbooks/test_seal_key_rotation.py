@@ -14,6 +14,8 @@ import pytest
 
 from tools.local_cluster import LocalCluster
 
+pytestmark = pytest.mark.gate
+
 ROTATE = ("-e", "holdfast_rotate_seal_key=true")
 
 
@@ -42,7 +44,6 @@ def test_mistakes_are_refused_before_any_restart(cluster: LocalCluster, key: pat
     key.write_text(right)
 
 
-@pytest.mark.gate
 def test_a_stopped_server_keeps_the_only_copy_of_its_key(cluster: LocalCluster, key: pathlib.Path) -> None:
     right = key.read_text()
     cluster.stop("n1")
@@ -53,14 +54,12 @@ def test_a_stopped_server_keeps_the_only_copy_of_its_key(cluster: LocalCluster, 
     cluster.play("build")
 
 
-@pytest.mark.gate
 def test_check_mode_changes_no_key(cluster: LocalCluster, key: pathlib.Path) -> None:
     before = {path: path.read_bytes() for path in key.parent.iterdir()}
     assert cluster.play("rekey", "--check", *ROTATE).changed > 0
     assert {path: path.read_bytes() for path in key.parent.iterdir()} == before
 
 
-@pytest.mark.gate
 def test_an_interrupted_rotation_resumes_with_the_same_key(cluster: LocalCluster, key: pathlib.Path) -> None:
     old, new, real = key.read_text(), os.urandom(32).hex(), cluster.state / "safe.key"
     key.rename(key.with_name("previous.seal.key"))
@@ -75,7 +74,6 @@ def test_an_interrupted_rotation_resumes_with_the_same_key(cluster: LocalCluster
     assert cluster.play("build").changed == 0
 
 
-@pytest.mark.gate
 def test_a_rollback_during_a_rotation_leaves_the_server_unsealed(cluster: LocalCluster, key: pathlib.Path) -> None:
     """The server starts and adopts the new key, but the controller cannot connect to it."""
     mutual = {"tls_require_and_verify_client_cert": True, "tls_client_ca_file": str(cluster.ca_cert)}
@@ -90,7 +88,6 @@ def test_a_rollback_during_a_rotation_leaves_the_server_unsealed(cluster: LocalC
     assert "seal key: proven" in cluster.play("build").output
 
 
-@pytest.mark.gate
 def test_build_unseals_a_server_that_lacks_its_key(cluster: LocalCluster, key: pathlib.Path) -> None:
     """The server has only the previous key, as after a rollback by version 0.2.0."""
     away = key.rename(cluster.state / "away.key")

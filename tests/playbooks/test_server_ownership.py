@@ -12,9 +12,12 @@ import threading
 import typing as t
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
+import pytest
 from framework import ROOT
 
 from tools.local_cluster import LocalCluster
+
+pytestmark = pytest.mark.gate
 
 
 @contextlib.contextmanager

@@ -58,6 +58,7 @@ def stored(request: pytest.FixtureRequest, tmp_path: pathlib.Path) -> t.Iterator
         yield found
 
 
+@pytest.mark.gate
 def test_status_fails_for_an_overdue_snapshot_until_one_is_restored(
     stored: ScheduledJob, tmp_path: pathlib.Path
 ) -> None:

@@ -47,6 +47,7 @@ def test_an_invalid_configuration_restarts_nothing(cluster: LocalCluster) -> Non
     assert (configurations(cluster), processes(cluster)) == (before, running)
 
 
+@pytest.mark.gate
 def test_a_configuration_that_fails_to_start_is_rolled_back(cluster: LocalCluster) -> None:
     before, running = configurations(cluster), processes(cluster)
     text = " ".join(cluster.play("build", *settings(pid_file="/proc/nowhere/pid"), fails=True).output.split())

@@ -9,6 +9,8 @@ import pytest
 from framework.archives import faulty_archive
 from holdfast import __version__
 
+pytestmark = pytest.mark.gate
+
 CHANGE = f"{__version__} -> 9.0.0"
 
 
@@ -32,7 +34,6 @@ def test_build_saves_a_snapshot_first(built_cluster, new_version):
     assert "Ask which policies a finished upgrade would widen" in output
 
 
-@pytest.mark.gate
 def test_a_postponed_change_is_saved_by_the_restart(built_cluster, new_version):
     output, snapshots = play(built_cluster, "build", new_version, "--check")
     assert ("a snapshot would be saved first" in output, snapshots) == (True, [])
@@ -44,14 +45,12 @@ def test_a_postponed_change_is_saved_by_the_restart(built_cluster, new_version):
     assert play(built_cluster, "build", new_version)[1] == snapshots
 
 
-@pytest.mark.gate
 def test_a_sealed_cluster_is_saved_once_it_is_unsealed(built_cluster, new_version):
     built_cluster.play("seal")
     output, snapshots = play(built_cluster, "build", new_version)
     assert (f"version: {CHANGE}" in output, len(snapshots)) == (True, 1)
 
 
-@pytest.mark.gate
 def test_a_stopped_cluster_is_repaired_with_a_warning(built_cluster, new_version):
     built_cluster.stop_all()
     output, snapshots = play(built_cluster, "build", new_version)

@@ -305,6 +305,7 @@ def test_a_limited_token_keeps_its_own_policy(server: SingleServer) -> None:
 if LIVE:
 
     @pytest.mark.live
+    @pytest.mark.gate
     def test_engines_that_return_their_settings_elsewhere_settle(tmp_path: pathlib.Path) -> None:
         secret = {"password": PASSWORD, "verify_connection": False}
         url = "postgresql://{{username}}:{{password}}@127.0.0.1:1/app"

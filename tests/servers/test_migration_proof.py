@@ -21,7 +21,7 @@ from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 from framework import used_vault
-from framework.products import LIVE
+from framework.products import LIVE, LIVE_GATE
 from framework.single_server import HOLDFAST, Api, SingleServer
 from framework.waiting import until
 
@@ -260,7 +260,7 @@ def canary_name(server: SingleServer) -> str:
 
 @pytest.fixture(
     scope="module",
-    params=[pytest.param(HOLDFAST, marks=pytest.mark.slow), *[pytest.param(LIVE, marks=pytest.mark.live)] * bool(LIVE)],
+    params=[pytest.param(HOLDFAST, marks=pytest.mark.slow), *LIVE_GATE],
     ids=product,
 )
 def server(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> t.Iterator[SingleServer]:

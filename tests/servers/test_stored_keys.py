@@ -37,9 +37,10 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.fake_state import NAME
 
 
 def live(*values: object) -> list[t.Any]:
-    return (
-        [pytest.param(LIVE, *values, marks=pytest.mark.live, id="-".join(["live", *map(str, values)]))] if LIVE else []
-    )
+    if not LIVE:
+        return []
+    name = "-".join(["live", *map(str, values)])
+    return [pytest.param(LIVE, *values, marks=[pytest.mark.live, pytest.mark.gate], id=name)]
 
 
 SEALS = [

@@ -2,7 +2,6 @@
 """`python -m tools.ci.pythons [VERSION…]` runs the README's two commands on other Pythons, by default on the newest.
 
 They run in a copy without .git, in a path with a space. A missing Python is installed from conda-forge.
-With `--cluster-only`, `make test` is left out.
 """
 
 from __future__ import annotations
@@ -18,7 +17,7 @@ from tools import checkout, live_server
 from tools.local_cluster import free_base
 
 VERSIONS = ("3.11", "3.12", "3.13", "3.14")
-CLUSTER_ONLY = "--cluster-only"
+TARGETS = ("test", "cluster", "clean")
 
 
 def interpreter(version: str) -> str:
@@ -39,7 +38,7 @@ def installed(version: str) -> str:
     return interpreter(version) or live_server.from_conda_forge(place, f"python{version}", f"python={version}")
 
 
-def passes(python: str, targets: list[str]) -> bool:
+def passes(python: str) -> bool:
     """Return whether the make targets succeed with this interpreter."""
     own_settings = ("MAKE", "MFLAGS", "HOLDFAST_", "PYTHONPATH")
     environment = {name: value for name, value in os.environ.items() if not name.startswith(own_settings)}
@@ -48,15 +47,13 @@ def passes(python: str, targets: list[str]) -> bool:
         checkout.copy(checkout.files(), pathlib.Path(directory))
         statuses = [
             subprocess.run(["make", target, f"PYTHON={python}"], cwd=directory, env=environment, check=False).returncode
-            for target in targets
+            for target in TARGETS
         ]
     return not any(statuses)
 
 
-def main(arguments: list[str]) -> int:
+def main(versions: list[str]) -> int:
     """Return 0 if the commands passed on each version that is available."""
-    versions = [argument for argument in arguments if argument != CLUSTER_ONLY]
-    targets = ["cluster", "clean"] if CLUSTER_ONLY in arguments else ["test", "cluster", "clean"]
     if unknown := [version for version in versions if version not in VERSIONS]:
         sys.exit(f"Python {unknown[0]} is not supported. Name some of {', '.join(VERSIONS)}")
     failed = []
@@ -66,7 +63,7 @@ def main(arguments: list[str]) -> int:
         except OSError as error:
             print(f"python{version}: skipped, {error}", flush=True)
             continue
-        if not passes(python, targets):
+        if not passes(python):
             failed.append(version)
     if failed:
         print(f"The README's commands failed on Python {', '.join(failed)}", file=sys.stderr)

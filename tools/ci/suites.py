@@ -85,8 +85,8 @@ SUITES = {
     "collection-fast": Suite(ROOT, COLLECTION, f"not (gate or live or {SLOW})"),
     "collection-slow": Suite(ROOT, COLLECTION, f"not (gate or live) and ({SLOW})", is_slow=True),
     # `make test` ends with this suite. Its groups shrink, so that none runs for long beside an idle core.
-    "node-fast": Suite(ROOT / "node", ("tests",), f"not ({SLOW})", shares=(4, 3, 2, 1)),
-    "node-slow": Suite(ROOT / "node", ("tests",), SLOW, is_slow=True),
+    "node-fast": Suite(ROOT / "node", ("tests",), f"not (gate or {SLOW})", shares=(4, 3, 2, 1)),
+    "node-slow": Suite(ROOT / "node", ("tests",), f"not gate and ({SLOW})", is_slow=True),
     "live": Suite(ROOT, ("tests/live", *COLLECTION), "live and not gate", is_slow=True, needs_vault=True),
     "units": Suite(ROOT, ("tests/servers", "tests/unit"), "not gate", is_slow=True),
     "playbooks": Suite(ROOT, ("tests/playbooks",), "not gate", is_slow=True),

@@ -286,6 +286,15 @@ def clients() -> list[Part]:
     ]
 
 
+def node() -> list[Part]:
+    """Return the server's tests that are marked `gate`."""
+    files = collect("-m", "gate", "tests", directory="node")
+    return [
+        of_node(f"node/{file.removeprefix('tests/').removesuffix('.py').replace('/test_', '_')}", *PYTEST[2:], *cases)
+        for file, cases in files.items()
+    ]
+
+
 def faults() -> list[Part]:
     cases = collect("tests/chaos", directory="node", HOLDFAST_FAULTS="long")
     tests = [
@@ -320,6 +329,7 @@ def single(name: str) -> t.Callable[[], list[Part]]:
 # The short gates come first.
 GATES: Gates = {
     **{name: single(name) for name in ("licences", "ee", "importer", "site", "molecule", "integration", "units")},
+    "ansible-lint": lambda: [Part("ansible-lint", ("make", "--no-print-directory", "check-ansible"), concurrent=True)],
     "ui": single("ui"),
     "terraform": single("terraform"),
     "released": lambda: [Part("released", (*PYTEST, "tests/released/test_checks.py"), concurrent=True)],
@@ -332,6 +342,7 @@ GATES: Gates = {
     ],
     "clients": clients,
     "plays": plays,
+    "node": node,
     "live": live,
     "hosts": hosts,
     "health": health,

@@ -47,7 +47,8 @@ PLAYBOOKS = {
     "unseal": Row("hosts/maintenance", "hosts/new_vault@openbao", "hosts/new_vault@vault"),
     "upgrade": Row("hosts/previous_release", "hosts/life@openbao", "hosts/life@vault"),
 }
-PACKAGING = ("licences", "ee", "importer", "site", "sanity/artefact", "sanity/checkout", "plays/installation")
+PACKAGING = ("licences", "ee", "importer", "site", "sanity/artefact", "plays/installation")
+LINTERS = ("ansible-lint", "sanity/checkout")
 PLATFORMS = (f"core/{parts.CORES[0]}", f"core/{parts.CORES[-1]}", "units", "integration", "molecule", "pythons")
 MANUAL = ("demo/raft", "demo/ha_storage", "plays/documented_commands", "plays/behaviour")
 FAULTS = ("plays/interrupted", "hosts/surroundings", "sim/1-250")
@@ -56,7 +57,7 @@ FAULTS = ("plays/interrupted", "hosts/surroundings", "sim/1-250")
 def release_names() -> list[str]:
     """Return the names of the parts that a release needs."""
     cells = [name for row in PLAYBOOKS.values() for name in row if name]
-    return list(dict.fromkeys([*PACKAGING, *PLATFORMS, *MANUAL, *FAULTS, *cells]))
+    return list(dict.fromkeys([*PACKAGING, *LINTERS, *PLATFORMS, *MANUAL, *FAULTS, *cells]))
 
 
 def of_turn(turn: int) -> list[Part]:

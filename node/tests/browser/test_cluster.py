@@ -16,7 +16,7 @@ from tests.integration.sharing import Group
 from tests.polling import wait_for
 from tests.postgres import Postgres
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.gate]
 
 
 def test_the_page_follows_a_killed_member_its_unsealing_and_a_lost_quorum(page: Page, tmp_path: Path) -> None:

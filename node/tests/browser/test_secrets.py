@@ -100,6 +100,7 @@ def test_an_edit_keeps_everything_that_was_not_changed(page: Page, server: Serve
     assert stored(server, "secret/data/types") == before | {"change": "new", "more": [98765432109876543210]}
 
 
+@pytest.mark.gate
 @pytest.mark.parametrize("mount", ["secret", "plain"])
 def test_another_users_change_is_replaced_only_on_request(page: Page, server: Server, mount: str) -> None:
     path = "secret/data/race" if mount == "secret" else "plain/race"
@@ -167,6 +168,7 @@ def test_permissions_on_data_are_enough_to_edit(page: Page, server: Server, defa
     assert stored(server, "secret/data/mine/app") == {"k": "new"}
 
 
+@pytest.mark.gate
 def test_unsaved_changes_outlast_a_stray_click_and_an_ended_session(page: Page, server: Server) -> None:
     write(server, "secret/data/draft", data={"k": "old"})
     token = token_with(server, "drafts", {"secret/data/draft": ["read", "update"]})
@@ -240,6 +242,7 @@ def test_a_link_cannot_lead_a_request_to_another_path(page: Page, server: Server
     assert not [url for url in requested if "/v1/" in url and "key-status" in url]
 
 
+@pytest.mark.gate
 def test_a_large_folder_is_filtered(page: Page, server: Server) -> None:
     for number in range(230):
         write(server, f"plain/many/app-{number}", k="v")
@@ -249,6 +252,7 @@ def test_a_large_folder_is_filtered(page: Page, server: Server) -> None:
     expect(page.get_by_role("listitem")).to_have_text(["app-99"])
 
 
+@pytest.mark.gate
 def test_the_editor_hides_values_until_asked_and_points_out_white_space(page: Page, server: Server) -> None:
     write(server, "plain/hidden", first="hunter2", second="x", windows="a\r\nb", huge="x" * 500_000)
     sign_in(page, server, "edit/plain/hidden")
@@ -268,6 +272,7 @@ def test_the_editor_hides_values_until_asked_and_points_out_white_space(page: Pa
     assert stored(server, "plain/hidden") == {"first": "", "second": "hunter2\n", "windows": "a\r\nc", "huge": "small"}
 
 
+@pytest.mark.gate
 @pytest.mark.parametrize("mount", ["secret", "plain"])
 def test_a_token_that_may_not_read_replaces_a_secret_only_on_request(page: Page, server: Server, mount: str) -> None:
     path = "secret/data/blind" if mount == "secret" else "plain/blind"
@@ -283,6 +288,7 @@ def test_a_token_that_may_not_read_replaces_a_secret_only_on_request(page: Page,
     assert stored(server, path) == {"new": ""}
 
 
+@pytest.mark.gate
 def test_a_slow_save_discards_no_typing(page: Page, server: Server) -> None:
     for name in ("slow", "next"):
         write(server, f"plain/{name}", k="old")
@@ -303,6 +309,7 @@ def test_a_slow_save_discards_no_typing(page: Page, server: Server) -> None:
     expect(page.get_by_label("Value", exact=True)).to_have_value("still typing")
 
 
+@pytest.mark.gate
 @pytest.mark.parametrize("section", ["data", "metadata"])
 def test_a_save_does_not_silently_undo_a_deletion(page: Page, server: Server, section: str) -> None:
     write(server, f"secret/data/gone-{section}", data={"k": "old"})
@@ -316,6 +323,7 @@ def test_a_save_does_not_silently_undo_a_deletion(page: Page, server: Server, se
     assert stored(server, f"secret/data/gone-{section}") == {"k": "mine"}
 
 
+@pytest.mark.gate
 def test_actions_on_an_outdated_page_fail(page: Page, server: Server) -> None:
     write(server, "secret/data/stale", data={"k": "seen"})
     sign_in(page, server, "secrets/secret/stale")
@@ -338,6 +346,7 @@ def test_actions_on_an_outdated_page_fail(page: Page, server: Server) -> None:
     visit(page, "edit/secret/stale?version=1", "This page cannot be shown")
 
 
+@pytest.mark.gate
 def test_deletion_times_follow_the_servers_clock(page: Page, server: Server) -> None:
     write(server, "secret/metadata/brief", delete_version_after="1h")
     for value in ("one", "two"):
@@ -365,6 +374,7 @@ def test_a_typed_path_is_checked_before_it_is_sent(page: Page, server: Server) -
     assert value_of(page, "k") == "v"
 
 
+@pytest.mark.gate
 def test_a_folder_is_whole_although_a_policy_limits_its_pages(page: Page, server: Server) -> None:
     for number in range(12):
         write(server, f"secret/data/paged/s{number:02}", data={"k": "v"})

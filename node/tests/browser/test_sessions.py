@@ -136,6 +136,7 @@ def test_users_see_their_own_permissions(page: Page, server: Server) -> None:
     expect(page.get_by_text("Your policies do not allow you to see this")).to_be_visible()
 
 
+@pytest.mark.gate
 @pytest.mark.parametrize(("width", "scheme"), [(1100, "light"), (340, "dark")])
 def test_every_page_fits_the_screen_and_is_legible(browser: Browser, server: Server, width: int, scheme: str) -> None:
     data = {"username": "billing", "password": "x" * 200, "connection_string_of_the_read_only_replica": {"port": 5432}}

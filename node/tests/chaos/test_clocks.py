@@ -14,7 +14,7 @@ from tests.chaos.cluster import FaultCluster, another_leads, kill, restart, slee
 from tests.chaos.judge import TOTALS, settle
 from tests.polling import wait_for
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.gate]
 
 Make = Callable[..., FaultCluster]
 Rounds = Callable[[int, int], int]

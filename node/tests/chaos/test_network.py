@@ -103,6 +103,7 @@ def test_an_isolated_leader_serves_no_stale_reads(make_far: Make, tmp_path: Path
     settle(load, tmp_path)
 
 
+@pytest.mark.gate
 @pytest.mark.parametrize("lease", [False, pytest.param(True, marks=pytest.mark.long)], ids=["read-index", "lease"])
 def test_a_leader_isolated_while_paused_serves_no_stale_reads(
     make_far: Make, tmp_path: Path, seed: int, rounds: Rounds, lease: bool
@@ -145,6 +146,7 @@ def test_minority_partition_of_two_in_five(make_far: Make, tmp_path: Path, seed:
     settle(load, tmp_path)
 
 
+@pytest.mark.gate
 def test_a_server_that_cannot_reach_the_leader_starts_no_election(make_far: Make, tmp_path: Path, seed: int) -> None:
     cluster = make_far(3)
 
@@ -163,6 +165,7 @@ def test_a_server_that_cannot_reach_the_leader_starts_no_election(make_far: Make
     settle(load, tmp_path)
 
 
+@pytest.mark.gate
 def test_partition_bridged_by_one_server(make_far: Make, tmp_path: Path, seed: int, rounds: Rounds) -> None:
     """Two pairs of servers reach each other only through a fifth, so every quorum includes that server."""
     cluster = make_far(5)

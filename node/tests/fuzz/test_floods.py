@@ -24,7 +24,7 @@ from tests.fuzz.load import Seen, Writer, clients
 from tests.integration.harness import SOURCE, Server, ServerGroup
 from tests.polling import wait_for
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.gate]
 
 LONG = os.environ.get("HOLDFAST_ATTACK") == "long"
 SECONDS = 60.0 if LONG else 1.5

@@ -22,7 +22,7 @@ from tests.fuzz.flood import KINDS
 from tests.integration.harness import SOURCE, Server, ServerGroup
 from tests.polling import wait_for
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.gate]
 
 FEW = 20  # uncollected objects allowed per type, after hundreds of connections
 

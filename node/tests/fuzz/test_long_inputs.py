@@ -9,7 +9,7 @@ import pytest
 
 from tests.fuzz.limits import TooSlow, timed
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.gate]
 
 MANY = 40_000
 PATIENCE = 60.0  # CPU seconds; a linear parser needs a few, a quadratic one minutes

@@ -15,7 +15,7 @@ from tests.chaos.cluster import certificate
 from tests.integration.harness import Server
 from tests.polling import wait_for_server
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.gate]
 
 
 def test_idle_connections_do_not_stop_a_server(tmp_path: Path) -> None:

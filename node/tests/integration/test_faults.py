@@ -210,6 +210,7 @@ def copying_disk(tmp_path: Path) -> Iterator[Path]:
     subprocess.run(["umount", "-l", str(mount)], check=True)
 
 
+@pytest.mark.gate
 @pytest.mark.parametrize("storage", ["raft", "file"])
 @pytest.mark.root(reason="only root can mount file systems")
 def test_deletions_go_on_where_a_full_disk_copies_on_write(tmp_path: Path, copying_disk: Path, storage: str) -> None:
@@ -309,6 +310,7 @@ def test_a_leader_with_a_full_disk_hands_over(
     filler.unlink()
 
 
+@pytest.mark.gate
 @pytest.mark.root(reason="only root can mount file systems")
 def test_a_follower_with_a_full_disk_blocks_no_writes_and_catches_up(
     make_disk_cluster: Callable[[dict[str, Path], int], DiskCluster], small_disk: Path
@@ -336,6 +338,7 @@ def test_a_follower_with_a_full_disk_blocks_no_writes_and_catches_up(
     assert_same_states(cluster)
 
 
+@pytest.mark.gate
 @pytest.mark.root(reason="only root can mount file systems")
 def test_a_removal_that_would_need_a_full_disk_is_refused(
     make_disk_cluster: Callable[[dict[str, Path], int], DiskCluster], small_disk: Path
@@ -407,6 +410,7 @@ def test_a_damaged_journal_keeps_the_server_from_starting(make_cluster: Make) ->
 # --- kills ---
 
 
+@pytest.mark.gate
 def test_kills_during_a_restore_leave_the_old_state_or_the_new_one(make_cluster: Make) -> None:
     cluster = make_cluster(3)
     cluster.mount()
@@ -448,6 +452,7 @@ def test_kills_during_a_restore_leave_the_old_state_or_the_new_one(make_cluster:
         assert value_of(server, "r49") == "49"
 
 
+@pytest.mark.gate
 def test_without_a_majority_writes_are_refused_in_bounded_time(make_cluster: Make) -> None:
     cluster = make_cluster(3)
     cluster.mount()
@@ -510,6 +515,7 @@ def test_a_server_that_missed_a_compaction_catches_up_by_snapshot(make_cluster: 
     assert_same_states(cluster)
 
 
+@pytest.mark.gate
 def test_a_stopping_leader_does_not_wait_for_servers_that_are_gone(make_cluster: Make) -> None:
     cluster = make_cluster(3)
     leader = cluster.leader()

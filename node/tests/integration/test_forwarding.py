@@ -124,6 +124,7 @@ def begin_unforwarded(server: Server) -> http.client.HTTPResponse:
     return connection.getresponse()
 
 
+@pytest.mark.gate
 @pytest.mark.parametrize("how", [signal.SIGKILL, signal.SIGSTOP])
 def test_a_leader_that_is_lost_breaks_a_download_visibly(make_cluster: Make, how: signal.Signals) -> None:
     cluster, leader, standby = filled(make_cluster, 40)
@@ -153,6 +154,7 @@ def test_an_upload_ends_with_its_client(make_cluster: Make) -> None:
     cluster.close()
 
 
+@pytest.mark.gate
 @pytest.mark.root(reason="only root can list the open files of a server")
 def test_a_download_ends_with_its_client_and_a_slow_one_is_waited_for(make_cluster: Make) -> None:
     cluster, leader, standby = filled(make_cluster, 40)

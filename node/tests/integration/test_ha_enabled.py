@@ -94,6 +94,7 @@ def test_end_to_end(three: Group) -> None:
         assert server.stop() == 0
 
 
+@pytest.mark.gate
 def test_a_paused_leader_neither_writes_nor_answers_from_memory(three: Group) -> None:
     judge_pauses(three)
 
@@ -124,6 +125,7 @@ def test_a_server_without_ha_enabled_cannot_take_over_the_database(group: Group,
     assert first.post("secret/data/a", {"data": {"v": 1}}).status == 200
 
 
+@pytest.mark.gate
 def test_the_database_goes_away_becomes_read_only_and_comes_back(three: Group, postgres: Postgres) -> None:
     leader = three.leader()
     assert leader.post("secret/data/a", {"data": {"v": 1}}).status == 200
@@ -159,6 +161,7 @@ def test_the_database_goes_away_becomes_read_only_and_comes_back(three: Group, p
     )
 
 
+@pytest.mark.gate
 def test_the_next_leader_picks_up_rotated_keys(three: Group) -> None:
     """Standbys read nothing while they wait, so no stored value tells them about the new key."""
     before = three.leader()

@@ -107,6 +107,7 @@ def test_invalid_joins_and_bootstraps_are_refused(group: Group) -> None:
     group.wait_voters(2)
 
 
+@pytest.mark.gate
 def test_of_bootstraps_at_once_one_forms_the_cluster(group: Group) -> None:
     servers = [filled_by_one(group), group.server("n2"), group.server("n3")]
     for server in servers[1:]:
@@ -135,6 +136,7 @@ def test_a_server_without_its_ha_storage_block_cannot_take_over_the_database(thr
         assert leader.get("secret/data/a").data["data"] == {"v": 2}
 
 
+@pytest.mark.gate
 def test_a_store_of_one_server_gets_a_cluster_by_bootstrap(group: Group) -> None:
     """The table is first used without ha_storage."""
     alone = filled_by_one(group)
@@ -150,10 +152,12 @@ def test_a_store_of_one_server_gets_a_cluster_by_bootstrap(group: Group) -> None
     assert group.servers["n2"].get("one/a").data == {"v": 1}
 
 
+@pytest.mark.gate
 def test_a_paused_leader_neither_writes_nor_answers_from_memory(three: Group) -> None:
     judge_pauses(three)
 
 
+@pytest.mark.gate
 def test_the_database_goes_away_and_comes_back(three: Group, postgres: Postgres) -> None:
     leader = three.leader()
     assert leader.post("secret/data/a", {"data": {"v": 1}}).status == 200

@@ -151,6 +151,7 @@ def test_retry_until_a_leader_comes_up(tmp_path: Path, cluster: Callable[..., Se
         assert status(server) == NOT_PENDING
 
 
+@pytest.mark.gate
 def test_stanzas_of_which_one_is_dead(tmp_path: Path, cluster: Callable[..., ServerGroup]) -> None:
     """One has its certificate inline, the other in a file; both are asked at once, and one is enough."""
     tls = certificate(tmp_path, 20)
@@ -174,6 +175,7 @@ def test_stanzas_of_which_one_is_dead(tmp_path: Path, cluster: Callable[..., Ser
         group.wait_voters(voters)  # one change of members at a time
 
 
+@pytest.mark.gate
 def test_a_leader_that_dies_between_the_phases(cluster: Callable[..., ServerGroup]) -> None:
     """The unseal keys are entered once, while there is no leader. retry_join completes the join."""
     group = cluster()
@@ -205,6 +207,7 @@ def test_a_node_id_can_be_reused_once_its_member_is_gone(cluster: Callable[..., 
         twin.kill()
 
 
+@pytest.mark.gate
 @pytest.mark.parametrize("removed", [True, False])
 def test_a_replaced_server_cannot_return_under_its_old_name(cluster: Callable[..., ServerGroup], removed: bool) -> None:
     """By name alone, the returning machine would count towards a quorum without having its successor's writes."""
@@ -246,6 +249,7 @@ def test_a_replaced_server_cannot_return_under_its_old_name(cluster: Callable[..
     assert group.configuration()[member.node_id]["address"] == address
 
 
+@pytest.mark.gate
 def test_a_clone_of_a_running_server_is_rejected(cluster: Callable[..., ServerGroup]) -> None:
     """If a clone could vote and acknowledge under the same name, acknowledged writes could be lost later."""
     group = cluster()

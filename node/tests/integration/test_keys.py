@@ -51,6 +51,7 @@ def lead(cluster: ServerGroup, server: Server) -> None:
         assert cluster.leader().post("sys/step-down").status == 204
 
 
+@pytest.mark.gate
 def test_no_request_fails_while_the_data_key_changes(make_cluster: Make) -> None:
     cluster = make_cluster(3)
     cluster.mount()
@@ -72,6 +73,7 @@ def test_no_request_fails_while_the_data_key_changes(make_cluster: Make) -> None
     assert [client.failures for client in clients] == [[], [], []]
 
 
+@pytest.mark.gate
 def test_a_server_that_was_paused_follows_and_leads(make_cluster: Make) -> None:
     cluster = make_cluster(3)
     cluster.mount()
@@ -159,6 +161,7 @@ def test_after_a_rekey_every_server_can_lead_without_being_unsealed_again(make_c
     assert value_of(cluster.leader(), "by2") == "1"
 
 
+@pytest.mark.gate
 def test_a_cluster_killed_during_a_rekey_unseals_with_the_old_or_new_keys(make_cluster: Make) -> None:
     """A server that missed the end of the transaction unseals with the old keys and then catches up."""
     cluster = make_cluster(3)

@@ -136,6 +136,7 @@ MEGABYTES = "//a-\n" * 600_000
 UNAUTHENTICATED_LENGTH = 800_000  # characters; a body without a token may have 1 MiB
 
 
+@pytest.mark.gate
 def test_megabytes_in_every_field(make_cluster: Callable[[int], ServerGroup]) -> None:
     """Such fields are refused by length before they are inspected.
 
@@ -177,6 +178,7 @@ def test_megabytes_in_every_field(make_cluster: Callable[[int], ServerGroup]) ->
     assert server.get("sys/health").status == 200
 
 
+@pytest.mark.gate
 def test_keys_with_thousands_of_folders(make_cluster: Callable[[int], ServerGroup]) -> None:
     """Building a string for each parent folder would take a gigabyte for seven keys."""
     server = make_cluster(1).leader()
@@ -186,6 +188,7 @@ def test_keys_with_thousands_of_folders(make_cluster: Callable[[int], ServerGrou
         assert len(server.request("SCAN", "cubbyhole/").data["keys"]) == 7
 
 
+@pytest.mark.gate
 def test_versions_of_a_secret(make_cluster: Callable[[int], ServerGroup]) -> None:
     cluster = make_cluster(1)
     cluster.mount()

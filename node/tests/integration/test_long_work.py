@@ -13,7 +13,7 @@ from tests.integration.harness import ServerGroup
 from tests.modes import NIGHTLY
 from tests.polling import wait_for_server
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.gate]
 
 Make = Callable[[int], ServerGroup]
 # Both are more than a batch. The larger numbers can only show a stall.

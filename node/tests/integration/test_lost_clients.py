@@ -15,7 +15,7 @@ import pytest
 from tests.integration.harness import Server, ServerGroup
 from tests.polling import wait_for
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.gate]
 
 Make = Callable[[int], ServerGroup]
 

@@ -164,6 +164,7 @@ def test_an_old_majority_is_fenced_and_a_mistaken_recovery_can_be_undone(make_cl
     assert leader.get("sys/seal-status").json["removed_from_cluster"] is False
 
 
+@pytest.mark.gate
 def test_old_members_are_fenced_after_their_names_were_reused(make_cluster: Make) -> None:
     """The old servers were only paused, and the new ones run under the same node IDs at other addresses."""
     cluster = make_cluster(3)
@@ -190,6 +191,7 @@ def test_old_members_are_fenced_after_their_names_were_reused(make_cluster: Make
     assert [value_of(cluster.servers[server.node_id], "a") for server in (survivor, *old)] == ["new"] * 3
 
 
+@pytest.mark.gate
 def test_a_static_seal_needs_no_keys_after_a_recovery(tmp_path: Path) -> None:
     cluster = ServerGroup(tmp_path)
     try:

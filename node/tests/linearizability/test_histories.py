@@ -193,6 +193,7 @@ def test_histories_round_trip_through_files(tmp_path: Path) -> None:
     assert load(tmp_path / "history.jsonl") == sorted(history, key=lambda o: o.invoked)
 
 
+@pytest.mark.gate
 @pytest.mark.parametrize(
     ("generate", "model"), [(register, Register()), (versioned, Versioned()), (revisions, Revisions())]
 )
@@ -203,6 +204,7 @@ def test_long_histories_need_about_one_step_an_operation(generate: Any, model: M
     assert Search(model, history, limit=4 * len(history)).run()
 
 
+@pytest.mark.gate
 @pytest.mark.parametrize(
     ("generate", "model"), [(register, Register()), (versioned, Versioned()), (revisions, Revisions())]
 )

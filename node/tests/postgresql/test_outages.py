@@ -20,6 +20,8 @@ from tests.stores import value_of
 
 from .conftest import database, run
 
+pytestmark = pytest.mark.gate
+
 
 @pytest.mark.parametrize("how", [signal.SIGINT, signal.SIGQUIT])
 @pytest.mark.postgres

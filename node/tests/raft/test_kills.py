@@ -14,7 +14,7 @@ from tests.modes import SEED
 from tests.raft.cluster import Cluster
 from tests.raft.kills import run
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.gate]
 
 
 def test_acknowledged_writes_survive_kills(tmp_path: Path) -> None:

@@ -27,7 +27,6 @@ def test_a_failed_command_fails_the_run(monkeypatch, failing, status):
     monkeypatch.setattr(checkout, "copy", lambda names, directory: (directory / "Makefile").write_text(makefile))
     monkeypatch.setattr(pythons, "installed", lambda version: "new")
     assert pythons.main([]) == status
-    assert pythons.main([pythons.CLUSTER_ONLY]) == (failing == "cluster")
 
 
 @pytest.mark.parametrize("repository", ["source", ".", "elsewhere"])
