@@ -12,6 +12,10 @@ steps:
   - play: build
   - release: broken
   - play: build
+    fails: an empty server does not start
+    changed: 0
+  - play: build
+    variables: {holdfast_force: true}
     fails: could not be switched
   - release: this
   - play: build
