@@ -12,7 +12,7 @@ import sys
 import pytest
 from tests.cert_logins import ROOT, WEB
 from tests.integration.harness import Server, wait_for
-from tests.integration.test_cert_logins import cluster, trust, write  # noqa: F401
+from tests.integration.test_cert_logins import cluster, trust, write  # noqa: F401  # pylint: disable=unused-import
 
 AGENT = os.environ.get("VAULT_BIN", "")
 COLLECTIONS = os.environ.get("HOLDFAST_CLIENT_COLLECTIONS", "")

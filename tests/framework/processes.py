@@ -33,8 +33,9 @@ class ServerProcess:
         home: pathlib.Path,
         node_id: str = "n1",
         certificate: pathlib.Path | None = None,
-        tuning: t.Mapping[str, str] = FAST_ELECTION,
+        tuning: t.Mapping[str, str] | None = None,
     ) -> None:
+        tuning = FAST_ELECTION if tuning is None else tuning
         self.program = program
         self.home = home
         self.node_id = node_id

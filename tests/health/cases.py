@@ -111,8 +111,8 @@ def _deal(generator: random.Random) -> list[list[Change]]:
         deck = generator.sample(list(CHANGES.values()), len(CHANGES))
         harmless = [change for change in deck if not change.harmful]
         harmful = [change for change in deck if change.harmful]
-        harmless_hands = [[harmless.pop()] for _ in range(HARMLESS_SEEDS)]
-        harmful_hands = [[harmful.pop()] for _ in range(SEEDS_PER_DECK - HARMLESS_SEEDS)]
+        harmless_hands = [[harmless.pop()] for _seed in range(HARMLESS_SEEDS)]
+        harmful_hands = [[harmful.pop()] for _seed in range(SEEDS_PER_DECK - HARMLESS_SEEDS)]
         for hand in harmful_hands[: len(harmful)]:
             hand.append(harmful.pop())
         hands = generator.sample(harmless_hands + harmful_hands, SEEDS_PER_DECK)

@@ -31,7 +31,7 @@ def require(claim: str, condition: t.Callable[[], Value]) -> Value:
     try:
         return until(condition, seconds=PATIENCE_S)
     except TimeoutError as error:
-        cause = f" ({error.__cause__})" if error.__cause__ else ""
+        cause = f" ({error.__cause__})" if error.__cause__ is not None else ""
         raise Violation(f"expected that {claim}{cause}") from None
 
 

@@ -422,7 +422,7 @@ class Actions:
     def step_down(self, times: int, settle: float) -> None:
         """Make the leader step down repeatedly, and give each new leader's autopilot `settle` seconds."""
         asked = next(iter(self._servers()))
-        for _ in range(times):
+        for _round in range(times):
             leader = self._leader(asked)
             self._write(leader, "sys/step-down")
             until(lambda old=leader: self._leader(asked) not in ("", old))

@@ -39,7 +39,7 @@ class Detector:
         self._urls: dict[str, str] = {}
         self._numbers = itertools.count()
         self._clients: dict[str, threading.Event] = {}
-        self._poller = threading.Thread()
+        self._poller = threading.Thread(target=self._look, daemon=True)
         self._keys: list[pathlib.Path] = []
         self._ca = pathlib.Path()
 

@@ -26,8 +26,9 @@ class Bao:
         version = subprocess.run([os.environ["BAO_BIN"], "version"], capture_output=True, text=True, check=True).stdout
         self.vault = version.startswith("Vault")
 
-    def add(self, node_id: str, tuning: t.Mapping[str, str] = FAST) -> ServerProcess:
+    def add(self, node_id: str, tuning: t.Mapping[str, str] | None = None) -> ServerProcess:
         """Add a server that is not started yet."""
+        tuning = FAST if tuning is None else tuning
         home = self.place / node_id.replace("/", "-")
         self.servers[node_id] = ServerProcess(os.environ["BAO_BIN"], home, node_id, self.place / "server.pem", tuning)
         return self.servers[node_id]

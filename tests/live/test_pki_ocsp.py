@@ -55,7 +55,7 @@ def verdict(server, der, method):
 
 def verdicts(server):
     server.call("pki/root/generate/internal", common_name="Second", issuer_name="second")
-    good, revoked = (server.write("pki/issuer/second/issue/web", common_name="a") for _ in range(2))
+    good, revoked = (server.write("pki/issuer/second/issue/web", common_name="a") for _number in range(2))
     of_default = server.write("pki/issue/web", common_name="a")
     server.call("pki/revoke", serial_number=revoked["serial_number"])
     queries = {

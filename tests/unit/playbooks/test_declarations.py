@@ -75,9 +75,9 @@ def test_a_playbook_calls_exactly_its_declared_steps(name):
 @pytest.mark.parametrize("name", sorted(set(PLAYBOOKS) - READ_ONLY - ENDING_SERVICE))
 def test_a_playbook_that_changes_a_cluster_checks_its_result_once_after_all_work(name):
     tasks = [task for task, variables in tasks_of(ROOT / f"playbooks/{name}.yml", {}) if "_hf_nested" not in variables]
-    ending = [task for task, _ in tasks_of(ROOT / "playbooks/steps/check_result.yml", {})]
+    ending = [task for task, _variables in tasks_of(ROOT / "playbooks/steps/check_result.yml", {})]
     if name == "rebuild":
-        ending += [task for task, _ in tasks_of(ROOT / "playbooks/status.yml", {})]
+        ending += [task for task, _variables in tasks_of(ROOT / "playbooks/status.yml", {})]
     assert tasks[-len(ending) :] == ending, "end the playbook by importing steps/check_result.yml"
     assert tasks.count(ending[0]) == 1, "set _hf_nested for the playbooks that it imports"
     checked = [playbook for playbook, step in filter(None, calls_of(name)) if step == "check_result"]
@@ -91,7 +91,9 @@ def test_the_other_playbooks_need_no_leader_at_their_end(name):
 
 
 def test_migrate_calls_exactly_the_steps_of_its_own_module():
-    tasks = [task.get("holdfast.raft.migration_step") for task, _ in tasks_of(ROOT / "playbooks/migrate.yml", {})]
+    tasks = [
+        task.get("holdfast.raft.migration_step") for task, _variables in tasks_of(ROOT / "playbooks/migrate.yml", {})
+    ]
     assert {task["step"] for task in tasks if task} == set(migration_step.SPEC["step"]["choices"])
 
 

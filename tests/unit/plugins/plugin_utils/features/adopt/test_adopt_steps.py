@@ -156,7 +156,7 @@ def serving(*dead_mounts):
     return {**members(*ALL), "observed": observed, "not_answering": []}
 
 
-def planned(reports=None, answers=None, restarting=ALL, **variables):
+def planned(reports=None, answers=None, restarting=tuple(ALL), **variables):
     hosts = {}
     for name in ALL:
         inspection = {"server": "Vault 2.0.1", "running": True, "restart": name in restarting, "change": "adopt"}

@@ -23,7 +23,8 @@ def servers_with(seal_type, product="OpenBao"):
     return Servers(raft_info={"nodes": [node.as_dict() for node in nodes], "observed": observed})
 
 
-def run(name, report=RUNNING, seal_type="shamir", key_error="", url=URLS[1], other_shares="", **variables):
+def run(name, report=None, seal_type="shamir", key_error="", url=URLS[1], other_shares="", **variables):
+    report = RUNNING if report is None else report
     result = {"resealed": [], "stale": {url: "the token may not seal"}, "key_error": key_error}
     restore = plan("restore", hosts={"n1": {}, "n2": {"_hf_host": report}, "n3": {}}, result=result, **variables)
     servers = servers_with(seal_type)

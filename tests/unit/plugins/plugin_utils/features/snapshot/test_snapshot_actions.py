@@ -82,9 +82,10 @@ def test_only_a_real_fetch_installs_rclone(host):
     host.install.assert_called_once_with("rclone")
 
 
-def run_drill(host, check_mode=False, schedule=SCHEDULE):
+def run_drill(host, check_mode=False, **changes):
     options = {name: option.get("default") for name, option in SPEC.items()}
-    options.update(schedule=schedule, package="", seal={"static": {}, "transit": {}})
+    options.update(schedule=SCHEDULE, package="", seal={"static": {}, "transit": {}})
+    options.update(changes)
     return drill.run_drill(options, "n1", lambda: host, None, None, check_mode)
 
 
