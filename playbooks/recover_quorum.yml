@@ -72,7 +72,7 @@
     - name: Keep the lost hosts out before a server starts
       ansible.builtin.import_tasks: tasks/prune_rules.yml
       vars:
-        _hf_must_prune: "{{ not _hf_force }}"
+        _hf_must_prune: "{{ 'fencing' not in holdfast_plan.overrides }}"
       when: inventory_hostname in holdfast_plan.fencing
 
     - name: Keep the CA and the certificates for the recovered cluster

@@ -32,7 +32,7 @@
         share_dir: "{{ holdfast_plan.new_cluster.share_dir or omit }}"
         allow_ephemeral: "{{ holdfast_plan.new_cluster.allow_ephemeral }}"
         rotate_root_key: "{{ holdfast_plan.rotating | length > 0 }}"
-        force: "{{ _hf_force }}"
+        force: "{{ 'running_rekey' in holdfast_plan.overrides }}"
       check_mode: true
       changed_when: false
       run_once: true

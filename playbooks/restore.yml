@@ -8,7 +8,8 @@
 #
 # For a snapshot with other keys, give its key file as holdfast_restore_shares_file. These keys are tried on the
 # snapshot before anything is sent, and they become the cluster's keys. The replaced keys are saved in
-# holdfast_old_keys_dir. With holdfast_force and holdfast_leave_sealed, no keys are needed and all servers stay sealed.
+# holdfast_old_keys_dir. With holdfast_override=missing_keys and holdfast_leave_sealed, no keys are needed and all
+# servers stay sealed.
 #
 # OpenBao and Vault act on other systems: after restoring another cluster's snapshot, they revoke its leases and rotate
 # its passwords in the real databases. That needs holdfast_take_over=true, which is safe if that cluster is gone or
@@ -19,7 +20,7 @@
 # OpenBao's standbys are resealed or restarted afterwards. If that is impossible, the run fails at its end.
 #
 # A restore also removes all tokens that were created after the snapshot. If the current token is one of them, it needs
-# holdfast_force=true. If no token on this controller works afterwards, the run fails at its end.
+# holdfast_override=newer_token. If no token on this controller works afterwards, the run fails at its end.
 #
 # With holdfast_storage=postgresql, the file is a dump of both tables. The current state is always saved first, and
 # every server is sealed while the tables are replaced. Another cluster's dump can only go into an empty database; build
@@ -91,6 +92,7 @@
             path: "{{ _hf_fetched.path | default(holdfast_plan.restored_file) }}"
             state: restored
             force: "{{ holdfast_plan.forced }}"
+            allow_newer_token: "{{ holdfast_plan.allows_newer_token }}"
             leave_sealed: "{{ holdfast_leave_sealed | default('') | holdfast.raft.flag(false) }}"
             take_over: "{{ _hf_take_over }}"
             convert: "{{ holdfast_convert | default('') | holdfast.raft.flag(false) }}"
@@ -133,7 +135,7 @@
             table: "{{ _hf_database_table }}"
             path: "{{ holdfast_plan.restored_file }}"
             state: restored
-            force: "{{ holdfast_plan.forced }}"
+            force: "{{ holdfast_plan.allows_newer_token }}"
             backup_dir: "{{ holdfast_plan.dump_backup_dir or omit }}"
             backup_name: "{{ _hf_begun.backup_name }}"
             allow_ephemeral: "{{ _hf_allow_ephemeral }}"

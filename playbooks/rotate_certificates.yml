@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-# Gives all servers new API keys and certificates, without a restart. Certificates younger than a day stay, unless
-# holdfast_force=true.
+# Gives all servers new API keys and certificates. Certificates younger than a day stay, unless
+# holdfast_override=young_certificates. The rotation needs no restart. But like build, the run also applies pending
+# changes of the inventory, which may restart the servers.
 #
 # holdfast_rotate replaces their CA in three runs, so that clients keep working. ca_begin creates the next CA and adds
 # it to ca.pem, which all clients must then get. ca_switch issues certificates from the next CA. ca_finish removes the
@@ -48,7 +49,7 @@
       ansible.builtin.debug:
         msg: >-
           The certificates of the API were made less than a day ago, for the time that is wanted, so they were left as
-          they are. After a leak, replace them all the same with holdfast_force=true
+          they are. After a leak, replace them all the same with holdfast_override=young_certificates
       run_once: true
       when:
         - _hf_rotates_certificates

@@ -34,7 +34,7 @@
         url: "{{ holdfast_plan.asked }}"
         node_ids: "{{ holdfast_plan.leaving }}"
         state: absent
-        force: "{{ _hf_force }}"
+        force: "{{ 'unhealthy_voters' in holdfast_plan.overrides }}"
         wait_timeout: "{{ _hf_wait_timeout }}"
       run_once: true
 

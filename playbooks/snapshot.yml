@@ -25,7 +25,7 @@
     - name: Save the snapshot
       holdfast.raft.raft_snapshot:
         path: "{{ holdfast_plan.snapshot_file }}"
-        force: "{{ _hf_force }}"
+        force: "{{ 'overwrite_file' in holdfast_plan.overrides }}"
         allow_ephemeral: "{{ _hf_allow_ephemeral }}"
       register: _hf_saved
       when:
@@ -37,7 +37,7 @@
         connection_url: "{{ _hf_database_url }}"
         table: "{{ _hf_database_table }}"
         path: "{{ holdfast_plan.snapshot_file }}"
-        force: "{{ _hf_force }}"
+        force: "{{ 'overwrite_file' in holdfast_plan.overrides }}"
         allow_ephemeral: "{{ _hf_allow_ephemeral }}"
       register: _hf_dumped
       when:

@@ -8,7 +8,7 @@ minor_changes:
 breaking_changes:
   - raft_gate, and every playbook that restarts a serving server - refuse the restart if a holdfast server cannot repair
     or verify its files, and no healthy member has the data. The restart discarded the only good copy. Save a snapshot,
-    and remove the cause. ``holdfast_force`` or ``allow_damage`` overrides the refusal.
+    and remove the cause. ``holdfast_override=damaged_files`` or ``allow_damage`` overrides the refusal.
   - status - fails while a holdfast server has damaged files that it cannot repair. It called such a cluster healthy.
 bugfixes:
   - status - recognises damaged data also if the server wrongly calls itself the only voter. If no other server has the

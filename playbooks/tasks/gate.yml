@@ -11,7 +11,7 @@
     members: "{{ holdfast_plan.url_of }}"
     node_id: "{{ _hf_member.node_id }}"
     state: dispensable
-    allow_damage: "{{ _hf_force }}"
+    allow_damage: "{{ 'damaged_files' in holdfast_plan.overrides }}"
     wait_timeout: "{{ _hf_wait_timeout }}"
   register: _hf_gate
   # In check mode the predicted changes do not exist, so the check in the plan has to suffice.

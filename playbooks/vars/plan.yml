@@ -29,7 +29,6 @@ _hf_leave_sealed: >-
   {{ holdfast_leave_sealed | default('') | holdfast.raft.flag(false)
      or holdfast_pgp_keys | default([], true) | length > 0 }}
 _hf_reboot: "{{ holdfast_reboot | default('') | holdfast.raft.flag(false) }}"
-_hf_force: "{{ holdfast_force | default('') | holdfast.raft.flag(false) }}"
 _hf_allow_ephemeral: "{{ holdfast_allow_ephemeral | default('') | holdfast.raft.flag(false) }}"
 _hf_partial: "{{ holdfast_partial | default('') | holdfast.raft.flag(false) }}"
 _hf_take_over: "{{ holdfast_take_over | default('') | holdfast.raft.flag(false) }}"

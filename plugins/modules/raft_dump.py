@@ -161,7 +161,7 @@ import os
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ..module_utils._base import ephemeral
+from ..module_utils._base import ephemeral, overrides
 from ..module_utils._base.errors import ArchiveError, KeyStoreError, RaftError, Refused, Unreachable
 from ..module_utils._cluster import module_base
 from ..module_utils._cluster import token as api_token
@@ -199,8 +199,7 @@ def saved(module: AnsibleModule, database: Database) -> dict[str, object]:
         new = database.save(partial.name, after)
         changed = old is None or old.sha256 != new.sha256
         if changed:
-            if not module.params["force"]:
-                overwriting.protect(path, before if old else None, after)
+            overwriting.protect(path, before if old else None, after, module.params["force"])
             publish(partial.name, path)
         else:
             keep(path)
@@ -219,8 +218,9 @@ def restored(module: AnsibleModule, database: Database) -> dict[str, object]:
     )
     dump = job.examine()
     module_base.mask(module, job.shares)
-    if job.unsealed and not params["force"]:
-        with contextlib.suppress(Unreachable):  # a dump has no timestamp, but it is at least as old as its file
+    if job.unsealed:
+        # A dump has no timestamp, but it is at least as old as its file.
+        with overrides.checking(overrides.NEWER_TOKEN, params["force"]), contextlib.suppress(Unreachable):
             leader = Cluster([node.url for node in job.unsealed], job.settings).leader()
             api_token.check_survives_restore(leader, params["path"], int(os.path.getmtime(params["path"])))
     for url in job.silent:

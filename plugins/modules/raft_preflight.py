@@ -141,6 +141,13 @@ options:
     type: bool
     default: false
     version_added: 0.3.0
+  override:
+    description: Private. The single checks of O(force_seal) to override, out of V(seal_change), V(audit_conflict)
+      and V(key_verification). Other names are ignored.
+    type: list
+    elements: str
+    default: []
+    version_added: 0.6.0
   ca_key:
     description: The private key of O(ca_cert), if the run would create or renew that CA.
     type: path
@@ -410,6 +417,7 @@ def main() -> None:
         "opening": {"type": "list", "elements": "str", "default": []},
         "port_advice": {"type": "dict", "default": {}},
         "force_seal": {"type": "bool", "default": False},
+        "override": {"type": "list", "elements": "str", "default": []},
         "recovery": {"type": "bool", "default": False},
         "new_ca": {"type": "bool", "default": False},
         "restart": {"type": "bool", "default": True},

@@ -81,6 +81,13 @@ options:
       - With O(state=saved), overwrite the file even if it is a snapshot of another cluster, or is not recognised.
     type: bool
     default: false
+  allow_newer_token:
+    description:
+      - With O(state=restored), restore a snapshot even if this task's token is not valid in it. Unlike O(force), this
+        accepts no other risk.
+      - Defaults to the value of O(force). The token is never checked if O(force) comes with the snapshot's keys.
+    type: bool
+    version_added: 0.6.0
   leave_sealed:
     description:
       - With O(force), restore another cluster's snapshot without its unseal keys. All servers then stay sealed until
@@ -369,7 +376,7 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ..module_utils._base import ephemeral, progress
+from ..module_utils._base import ephemeral, overrides, progress
 from ..module_utils._base.errors import ArchiveError, Refused
 from ..module_utils._base.products import OPENBAO, Product
 from ..module_utils._cluster import audit, forecasting, module_base
@@ -510,8 +517,10 @@ def _check_safe(module: AnsibleModule, job: Restore, leader: Client, archive: Ar
             module.warn(warning)
     if job.unproven:
         module.warn(job.unproven)
-    if not params["force"]:
-        api_token.check_survives_restore(leader, params["path"], archive.made)
+    if not (params["force"] and job.shares):  # Another token comes with the snapshot's keys.
+        is_allowed = params["force"] if params["allow_newer_token"] is None else params["allow_newer_token"]
+        with overrides.checking(overrides.NEWER_TOKEN, is_allowed):
+            api_token.check_survives_restore(leader, params["path"], archive.made)
     module_base.mask(module, job.shares)
     for url in job.left_out():
         warning = f"{url} is sealed or does not respond; the restore does not wait for it"
@@ -682,6 +691,7 @@ def main() -> None:
         "path": {"type": "path", "required": True},
         "state": {"type": "str", "choices": ["saved", "restored", "checked"], "default": "saved"},
         "force": {"type": "bool", "default": False},
+        "allow_newer_token": {"type": "bool"},
         "leave_sealed": {"type": "bool", "default": False},
         "take_over": {"type": "bool", "default": False},
         "backup": {"type": "bool", "default": True},

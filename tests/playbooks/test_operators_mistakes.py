@@ -55,7 +55,7 @@ def test_restore_with_shares_that_do_not_open_the_snapshot(
     assert "holdfast_restore_shares_file). Use the file that the build of that cluster wrote" in text
     if not check:
         assert "holdfast_restore_shares_file" in said(cluster, "restore", *option)
-        assert "holdfast_leave_sealed" in said(cluster, "restore", *option, "-e", "holdfast_force=true")
+        assert "holdfast_leave_sealed" in said(cluster, "restore", *option, "-e", "holdfast_override=missing_keys")
     assert stored(cluster) == "kept"
     assert [cluster.get("sys/seal-status", name)["sealed"] for name in ("n1", "n2", "n3")] == [False] * 3
 

@@ -70,6 +70,10 @@ class Job(t.NamedTuple):
 WAIT = Question(
     "holdfast_wait_timeout", "Wait timeout", "Seconds; empty: as in the inventory, or 120.", bounds=(10, 1200)
 )
+OVERRIDE = Question("holdfast_override", "Checks to override", "The names from an error, separated by commas.")
+FORCE = Question(
+    "holdfast_force", "Override all checks", "Prefer the question above, which is safer.", choices=("false", "true")
+)
 FILE = "On a path that is mounted into the execution environment"
 NEW = (
     Question(
@@ -174,12 +178,8 @@ JOBS = {
             Question(
                 "holdfast_wipe", "Stop and wipe them", "Empty: as in the inventory, or true.", choices=("true", "false")
             ),
-            Question(
-                "holdfast_force",
-                "Allow steps that leave no quorum of healthy voters",
-                "Use this only if the unreachable servers will never come back.",
-                choices=("false", "true"),
-            ),
+            OVERRIDE,
+            FORCE,
             WAIT,
             Question(
                 "holdfast_confirm",
@@ -314,12 +314,8 @@ JOBS = {
                 "Replacing the CA takes three runs. Give ca.pem to all clients after ca_begin.",
                 choices=("certificates", "ca_begin", "ca_switch", "ca_finish"),
             ),
-            Question(
-                "holdfast_force",
-                "Replace certificates younger than a day",
-                "Use this after a leak.",
-                choices=("false", "true"),
-            ),
+            OVERRIDE._replace(about=f"{OVERRIDE.about} After a leak: young_certificates."),
+            FORCE,
             WAIT,
         ),
     ),

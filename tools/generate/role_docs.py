@@ -64,6 +64,19 @@ COMMON = {
     "holdfast_service": "Manage servers that you installed yourself, by naming their systemd unit.",
     "holdfast_local_dir": "Run a [test cluster](use/molecule.md) on this machine.",
 }
+OVERRIDES = """
+## Checks that you can override
+
+If a check refuses a run and can be overridden, its error has the name. Remove the cause if you can. Otherwise accept
+that one risk for one run, for example with `-e holdfast_override=young_certificates`. Separate several names with
+commas. An unknown name is refused, and the run warns of each check that it has overridden.
+
+A playbook also has the checks of the playbooks that it includes. `rekey` has those of `build` while it rotates a seal
+key.
+
+| Name | Playbooks | The run may |
+|---|---|---|
+"""
 TAKEN = """
 ## Role variables that the playbooks set
 
@@ -198,7 +211,7 @@ def variables() -> str:
         text = setting.about + (
             f" One of {', '.join(f'`{choice}`' for choice in setting.choices)}." if setting.choices else ""
         )
-        readers = ", ".join(playbook.name for playbook in playbooks if name in playbook.variables) or "all"
+        readers = ", ".join(playbook.name for playbook in playbooks if name in playbook.own_variables) or "all"
         rows.append(f"| `{name}` | {setting.kind} | {setting.default} | {readers} | {text} |")
     taken = [
         "| `{}` | {} |".format(name, re.sub(r"holdfast_[a-z_]+", r"`\g<0>`", other))
@@ -210,7 +223,18 @@ def variables() -> str:
         if parts := ", ".join(part.name for part in playbook.includes):
             inclusions.append(f"`{playbook.name}` ({parts})")
     included = ", ".join(inclusions)
-    return VARIABLES.format(common=common, included=included) + "\n".join(rows) + "\n" + TAKEN + "\n".join(taken) + "\n"
+    lines = [VARIABLES.format(common=common, included=included) + "\n".join(rows), overrides(playbooks)]
+    return "\n".join([*lines, TAKEN + "\n".join(taken), ""])
+
+
+def overrides(playbooks: t.Sequence[t.Any]) -> str:
+    """Render the section with the checks that holdfast_override can name."""
+    table = importlib.import_module("ansible_collections.holdfast.raft.plugins.module_utils._base.overrides")
+    rows = []
+    for check in table.CHECKS.values():
+        names = ", ".join(playbook.name for playbook in playbooks if check in playbook.overrides)
+        rows.append(f"| `{check.name}` | {names} | {check.allows} |")
+    return OVERRIDES + "\n".join(rows)
 
 
 def main() -> int:

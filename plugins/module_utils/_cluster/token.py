@@ -13,6 +13,7 @@ import contextlib
 import time
 import typing as t
 
+from .._base import overrides
 from .._base.errors import ApiError, Forbidden, NotFound, Refused, Unreachable
 from .._http.client import Client
 
@@ -56,7 +57,8 @@ def check_survives_restore(client: Client, path: str, made: int) -> None:
     raise Refused(
         f"the token of this run {reason}, so it would be invalid after restoring {path} and could not undo the "
         "restore. Nothing was sent. Use an older token, such as the root token (in the playbook restore: "
-        "holdfast_token_file). If someone has a token that is valid in the snapshot, set force (holdfast_force=true)"
+        "holdfast_token_file). If someone has a token that is valid in the snapshot, set force (in the playbook: "
+        f"{overrides.NEWER_TOKEN.setting})"
     )
 
 

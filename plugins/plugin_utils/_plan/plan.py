@@ -17,8 +17,10 @@ from ansible.errors import AnsibleError
 
 from ...module_utils._base.errors import RaftError
 from ...module_utils._base.hcl import TRUE, means_true
+from ...module_utils._base.overrides import Check
 from ...module_utils._cluster.backup.schedule import Schedule
 from .inventory.hosts import Member, active_zone_of, check_role_only_variables, zone_of
+from .inventory.overrides import overridden_checks
 from .inventory.paths import ControllerPaths, home_of
 from .inventory.registered import Registered
 from .inventory.unmanaged import group_of, unmanaged_error
@@ -37,7 +39,8 @@ class Plan:
 
     `variables` holds the play's variables, and `hostvars` those of each host. `play_hosts` lists the hosts that are
     still in the play, which are fewer than the group with --limit. `initial_hosts` lists the hosts that the play
-    started with. `result` is the result of the task that the step follows.
+    started with. `result` is the result of the task that the step follows. `used_overrides` collects the checks that
+    the step has overridden.
     """
 
     playbook: Playbook[Plan]
@@ -49,6 +52,7 @@ class Plan:
     environment: t.Mapping[str, str]
     check_mode: bool = False
     result: t.Mapping[str, t.Any] = dataclasses.field(default_factory=dict)
+    used_overrides: list[Check] = dataclasses.field(default_factory=list)
 
     @functools.cached_property
     def group(self) -> str:
@@ -69,6 +73,18 @@ class Plan:
         if "holdfast_migrate_from" not in self.playbook.variables:
             return ""
         return self.variables.text("holdfast_migrate_from")
+
+    @functools.cached_property
+    def override_names(self) -> list[str]:
+        """Return the names of the checks that the run may override."""
+        return overridden_checks(self.variables) if "holdfast_override" in self.playbook.all_variables else []
+
+    def use_override(self, check: Check) -> bool:
+        """Return whether a check is overridden, and let the step report that. Call this only if the check matters."""
+        if check.name not in self.override_names:
+            return False
+        self.used_overrides.append(check)
+        return True
 
     def registered(self, host: str) -> Registered:
         """Return the results that earlier tasks have registered for a host."""
@@ -317,6 +333,7 @@ class Plan:
             **self.named({}),
             "api": self.api(),
             "leave_sealed": self.leave_sealed,
+            "overrides": self.override_names,
             "in_database": self.in_database,
             "has_systemd": self.has_systemd,
             "scheduled": self.wanted if schedule_state == "present" else [],

@@ -11,6 +11,8 @@ import enum
 import functools
 import typing as t
 
+from ...module_utils._base.overrides import Check
+from .inventory.overrides import OVERRIDE_VARIABLES
 from .inventory.variables import COMMON_VARIABLES
 from .modules import RunModule
 from .result import PlanResult
@@ -61,6 +63,8 @@ class Playbook(t.Generic[PlanT]):
     # The variables that it reads besides COMMON_VARIABLES, and the playbooks whose plays or tasks it shares.
     variables: tuple[str, ...] = ()
     includes: tuple[Playbook[PlanT], ...] = ()
+    # Its own checks that holdfast_override can name. It also has those of the playbooks that it includes.
+    overrides: tuple[Check, ...] = ()
     # The checks before any server is contacted. Each returns an error message, or an empty string.
     rules: tuple[t.Callable[[PlanT], str], ...] = ()
     # If it needs every host of the group, the error for a --limit that leaves out `{hosts}` of the `{cluster}`.
@@ -88,10 +92,15 @@ class Playbook(t.Generic[PlanT]):
     diagnoses: bool = False  # Its summary uses the reports of the hosts, and lists what was not checked.
     shows_ui: bool = False  # Its summary has the address of the web UI.
 
+    @property
+    def own_variables(self) -> tuple[str, ...]:
+        """Return the names of the variables that the playbook itself reads, besides COMMON_VARIABLES."""
+        return (*self.variables, *OVERRIDE_VARIABLES) if self.overrides else self.variables
+
     @functools.cached_property
     def all_variables(self) -> frozenset[str]:
         """Return the names of all variables that the playbook and its included playbooks read."""
-        names = {*COMMON_VARIABLES, *self.variables}
+        names = {*COMMON_VARIABLES, *self.own_variables}
         for included in self.includes:
             names |= included.all_variables
         return frozenset(names)

@@ -133,6 +133,7 @@ class PlanResult(t.TypedDict, total=False):
     host_of: dict[str, str]  # by node ID
     api: Options
     leave_sealed: bool
+    overrides: list[str]  # The names of the checks that the run may override.
     in_database: bool
     has_systemd: bool
     scheduled: list[str]  # the wanted hosts, if they should have a snapshot job
@@ -290,6 +291,7 @@ class PlanResult(t.TypedDict, total=False):
     replaces_keys: bool
     unsealing: bool
     forced: bool
+    allows_newer_token: bool
     backup: bool
     dump_backup_dir: str  # empty if the current state cannot be saved
     has_token: bool

@@ -15,6 +15,7 @@ import os
 from ...module_utils._base import ephemeral, secret_files
 from ...module_utils._base.errors import KeyStoreError
 from .inventory.hosts import conflicts
+from .inventory.overrides import override_error
 from .plan import Plan
 
 
@@ -41,6 +42,11 @@ def check_local_cluster(plan: Plan) -> str:
                     "the inventory"
                 )
     return ""
+
+
+def check_overrides(plan: Plan) -> str:
+    """Refuse an unknown name in holdfast_override, if the playbook reads that variable."""
+    return override_error(plan.variables) if "holdfast_override" in plan.playbook.all_variables else ""
 
 
 def check_limit(plan: Plan) -> str:
@@ -168,7 +174,7 @@ def snapshot_given(plan: Plan) -> str:
 
 def first_error(plan: Plan) -> str:
     """Return the first error that stops the playbook, or an empty string if it may run."""
-    for rule in (check_local_cluster, check_limit, *plan.playbook.rules):
+    for rule in (check_overrides, check_local_cluster, check_limit, *plan.playbook.rules):
         if error := rule(plan):
             return error
     return ""

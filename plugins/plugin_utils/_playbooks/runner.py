@@ -14,6 +14,7 @@ from .._features.restore import standbys
 from .._features.servers import failure, ports, restarts, rollback, seal_check, version_change
 from .._features.status import closing, leaders, show
 from .._plan import installed, jobs, lock, written_paths
+from .._plan.inventory.overrides import FORCE_WARNING
 from .._plan.modules import RunModule
 from .._plan.plan import Plan, old_plan
 from .._plan.playbook import Lock, Playbook, Step
@@ -130,6 +131,8 @@ def run_step(
     elif name == ("plan" if "plan" in playbook.steps else "read"):
         closing_plan = _inspect_servers(plan, run_module)
     result = dict(step(plan, run_module, earlier))
+    if notices := _override_notices(plan, is_first_step(playbook, name, earlier)):
+        result["warnings"] = [*result.get("warnings", ()), *notices]
     if name == "plan" and result.get("seal_key_due"):
         installed.check(plan, [plan.seal_key])
     if name == "plan" and in_execution_environment():
@@ -140,6 +143,14 @@ def run_step(
     if returns_plan(name):
         return {**plan.described(), **closing_plan, **result}
     return result
+
+
+def _override_notices(plan: Plan, is_first: bool) -> list[str]:
+    """Return a warning for each check that a step has overridden. The first step also warns of holdfast_force."""
+    notices = [check.notice for check in dict.fromkeys(plan.used_overrides)]
+    if is_first and plan.override_names and plan.variables.flag("holdfast_force"):
+        return [FORCE_WARNING, *notices]
+    return notices
 
 
 def _inspect_servers(plan: Plan, run_module: RunModule) -> PlanResult:

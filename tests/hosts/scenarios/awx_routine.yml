@@ -67,7 +67,7 @@ steps:
     changed: 0
   - job: rolling restart
   - job: rotate certificates
-    answers: {holdfast_force: "true"}
+    answers: {holdfast_override: young_certificates}
   - schedule: 3600
     keep: 0
   - job: snapshot schedule

@@ -18,7 +18,7 @@ steps:
   - shell: "systemctl show -p MainPID $(ls /etc | grep -x -e openbao -e vault) > /root/before"
     host: all
   - play: rotate_certificates
-    variables: {holdfast_force: true}
+    variables: {holdfast_override: young_certificates}
   - play: rotate_certificates
     variables: {holdfast_rotate: ca_begin}
   - play: rotate_certificates

@@ -26,7 +26,7 @@ steps:
     variables: {holdfast_pki_valid_days: 800, holdfast_pki_renew_before_days: 400}
   - shell: openssl s_client -connect 192.0.2.11:8200 </dev/null | openssl x509 -noout -checkend 60000000
   - play: rotate_certificates
-    variables: {holdfast_force: true}
+    variables: {holdfast_override: young_certificates}
   - shell: openssl s_client -connect 192.0.2.11:8200 </dev/null | openssl x509 -noout -checkend 60000000 || true
     prints: will expire
   - play: seal

@@ -15,7 +15,7 @@ steps:
     fails: an empty server does not start
     changed: 0
   - play: build
-    variables: {holdfast_force: true}
+    variables: {holdfast_override: mount_types}
     fails: could not be switched
   - release: this
   - play: build

@@ -14,6 +14,7 @@ from jinja2.nativetypes import NativeEnvironment
 
 from ansible_collections.holdfast.raft.plugins.filter.cluster import FilterModule
 from ansible_collections.holdfast.raft.plugins.module_utils._features.drill.report import VERDICTS, Report
+from ansible_collections.holdfast.raft.tests.unit.plugins.guards import all_checks_except
 
 
 class Undefined(jinja2.ChainableUndefined, jinja2.StrictUndefined):
@@ -272,7 +273,22 @@ def test_a_task_runs_only_when_it_is_due(playbook, name, runs, skips):
         ("restore", "Restore", "force", planned(forced=True), planned(forced=False)),
         ("restore", "Restore", "backup", planned(backup=True), planned(backup=False)),
         ("restore", "Restore", "take_over", {"_hf_take_over": True}, {"_hf_take_over": False}),
-        ("shrink", "Remove, one safe step", "force", {"_hf_force": True}, {"_hf_force": False}),
+        (
+            "restore",
+            "Restore",
+            "allow_newer_token",
+            planned(allows_newer_token=True),
+            planned(allows_newer_token=False, forced=True),
+        ),
+        *(
+            (playbook, task, option, planned(overrides=[check]), planned(overrides=all_checks_except(check)))
+            for playbook, task, option, check in (
+                ("shrink", "Remove, one safe step", "force", "unhealthy_voters"),
+                ("snapshot", "Save the snapshot", "force", "overwrite_file"),
+                ("snapshot", "Save both tables", "force", "overwrite_file"),
+                ("tasks/gate", "Wait until this server can restart", "allow_damage", "damaged_files"),
+            )
+        ),
     ],
 )
 def test_a_dangerous_option_follows_the_operators_choice(playbook, name, option, on, off):

@@ -14,6 +14,7 @@ from unittest import mock
 import pytest
 from ansible.module_utils import basic
 
+from ansible_collections.holdfast.raft.plugins.module_utils._base import overrides
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_clock import Clock
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import Lab, make_tls
 
@@ -63,6 +64,14 @@ def run_module(main: t.Callable[[], None], params: dict[str, t.Any], check: bool
 def no_environment(monkeypatch: pytest.MonkeyPatch) -> None:
     for name in CONNECTION:
         monkeypatch.delenv(name, raising=False)
+
+
+@pytest.fixture
+def override_notices(monkeypatch: pytest.MonkeyPatch) -> list[str]:
+    """Provide the warnings about the checks that a module has overridden."""
+    notices: list[str] = []
+    monkeypatch.setattr(overrides, "warn", notices.append)
+    return notices
 
 
 @pytest.fixture(scope="session")

@@ -9,6 +9,7 @@ import typing as t
 import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._base.overrides import CHECKS
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.key_store import FileKeyStore
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed
 
@@ -16,6 +17,12 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import Module
 OVERRIDES = dict.fromkeys(
     ("holdfast_force", "holdfast_take_over", "holdfast_recover_despite_quorum", "holdfast_allow_ephemeral"), True
 )
+
+
+def all_checks_except(name: str) -> list[str]:
+    """Return the value of holdfast_override that accepts every other risk."""
+    assert name in CHECKS
+    return [other for other in CHECKS if other != name]
 
 
 def expecting(error: str) -> t.ContextManager[object]:

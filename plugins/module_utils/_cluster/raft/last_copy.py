@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import typing as t
 
+from ..._base import overrides
 from ..._base.errors import Forbidden, NotPossible, RaftError, Refused
 from ..._base.waiter import Waiter
 from ..._http.client import Client, Settings
@@ -47,11 +48,11 @@ def check(
         if not _examine(observed, member_id, settings, timeout).fault:
             return [f"{risk}. {member_id} has the data. If {node_id} stays down, the playbook status has the remedy"]
     if allow_damage:
-        return [f"{risk}. No healthy member has the data. The restart was allowed anyway"]
+        return [f"{risk}. No healthy member has the data. {overrides.DAMAGED_FILES.notice}"]
     raise Refused(
         f"{node_id} is not restarted, because {files.fault}. No healthy member has the data, so its memory may hold "
         "the only good copy. Save a snapshot now, with the playbook snapshot. Then remove the cause, and run again. "
-        "To restart it anyway, set holdfast_force=true (allow_damage for the module raft_gate)"
+        f"To restart it anyway, set {overrides.DAMAGED_FILES.setting} (allow_damage for the module raft_gate)"
     )
 
 

@@ -10,7 +10,7 @@ import dataclasses
 import time
 import typing as t
 
-from ..._base import progress
+from ..._base import overrides, progress
 from ..._base.errors import ApiError, OutcomeUnknown, RaftError, Refused, Sealed, TimedOut, Unreachable
 from ..._base.waiter import Waiter
 from ..._http.client import Client
@@ -62,6 +62,9 @@ def decide(cluster: Cluster, view: ClusterView, wanted: Wanted, waiter: Waiter, 
     except Refused:
         view = _wait_for_autopilot(cluster, view, waiter)
         steps = plan(view, wanted, force)
+    if force:  # Report it only if these steps need it.
+        with overrides.checking(overrides.UNHEALTHY_VOTERS, is_overridden=True):
+            plan(view, wanted)
     return Change(view, wanted, steps, force)
 
 

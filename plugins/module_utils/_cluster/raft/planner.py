@@ -23,6 +23,7 @@ from __future__ import annotations
 import dataclasses
 import typing as t
 
+from ..._base import overrides
 from ..._base.errors import Refused
 from ..models import NON_VOTER, VOTER, ClusterView, Server
 
@@ -234,7 +235,7 @@ def _check(view: ClusterView, step: Step, wanted: Wanted, force: bool) -> None:
         raise Refused(
             f"after {step.action} of {step.node_id} only {rest.healthy_voters} of {len(rest.voters)} voters would be "
             f"known to be healthy{reason}, which is not a quorum; bring servers back or remove the dead ones first, "
-            "or use force"
+            f"or use force (in the playbook shrink: {overrides.UNHEALTHY_VOTERS.setting})"
         )
 
 

@@ -14,7 +14,7 @@ import json
 import re
 import typing as t
 
-from ..._base import hcl
+from ..._base import hcl, overrides
 from .key_parser import seal_key_in
 
 PREVIOUS_KEY_FILE = "previous.seal.key"  # Beside seal.key. While it exists, the servers get its key as previous_key.
@@ -30,7 +30,7 @@ VARIABLE_NAMES = re.compile(
     re.IGNORECASE,
 )
 UNKNOWN = "unknown"  # A disabled block of this type stands for whatever an invalid configuration has lost.
-FORCE = "If you are sure that the new seal opens the data, set holdfast_force=true"
+FORCE = f"If you are sure that the new seal opens the data, set {overrides.SEAL_CHANGE.setting}"
 
 
 class Block(t.TypedDict):

@@ -15,7 +15,7 @@ import os
 import time
 import typing as t
 
-from ..._base import secret_files
+from ..._base import overrides, secret_files
 from ..._base.errors import ApiError, Forbidden, KeyStoreError, RaftError, Refused, os_error_as
 from ..._http.client import Client
 from .key_format import check_replaceable, replace_shares
@@ -202,11 +202,12 @@ def _cancel_running_rekey(job: Rekey, backups: t.Sequence[str], force: bool) -> 
     if not nonce:
         return
     is_from_interrupted_run = any(path.endswith(f"-{nonce[:8]}.keys.json") for path in backups)
-    if not is_from_interrupted_run and not force:
-        raise Refused(
-            "someone else has a rekey of this cluster in progress; nothing was changed. Let them finish, or cancel "
-            "their attempt with force (in the playbook: holdfast_force=true)"
-        )
+    with overrides.checking(overrides.RUNNING_REKEY, force):
+        if not is_from_interrupted_run:
+            raise Refused(
+                "someone else has a rekey of this cluster in progress; nothing was changed. Let them finish, or cancel "
+                f"their attempt with force (in the playbook: {overrides.RUNNING_REKEY.setting})"
+            )
     job.cancel(nonce)
 
 

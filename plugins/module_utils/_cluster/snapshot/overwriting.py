@@ -13,7 +13,7 @@ import typing as t
 
 from ansible.module_utils.common.warnings import warn
 
-from ..._base import durable, progress
+from ..._base import durable, overrides, progress
 from ..._base.errors import ArchiveError, Refused
 from .metadata import SnapshotContents
 
@@ -68,21 +68,24 @@ def is_among(path: str, files: t.Iterable[str]) -> bool:
     return os.path.exists(path) and any(os.path.exists(file) and os.path.samefile(path, file) for file in files)
 
 
-def protect(path: str, old: SnapshotContents | None, new: SnapshotContents) -> None:
+def protect(path: str, old: SnapshotContents | None, new: SnapshotContents, force: bool = False) -> None:
     """Prepare `path` for the backup `new`, so that only an empty file or this cluster's backup is replaced.
 
     `old` is the backup at `path`, or None if there is no readable one. Raise Refused if it is another cluster's. Move
-    any other file aside.
+    any other file aside. With `force`, only warn that it will be overwritten.
     """
+    is_recognised = old is not None and old.origin == new.origin
+    if is_recognised or not _has_content(path):
+        return
+    if force:
+        warn(overrides.OVERWRITE_FILE.notice)
+        return
     if old and old.origin and new.origin and old.origin != new.origin:
         raise Refused(
             f"{path} holds the state of another cluster, which may be its only copy, so it was left as it is and "
             "nothing was saved. Name another file, or move that one away; to replace it, set force (in the playbooks: "
-            "holdfast_force)"
+            f"{overrides.OVERWRITE_FILE.setting})"
         )
-    is_recognised = old is not None and old.origin == new.origin
-    if is_recognised or not _has_content(path):
-        return
     destination = unused_path(f"{path}.replaced")
     os.rename(path, destination)
     progress.record(f"moved {path} to {destination}")

@@ -10,7 +10,9 @@ import contextlib
 import dataclasses
 import typing as t
 
-from ..._base import progress
+from ansible.module_utils.common.warnings import warn
+
+from ..._base import overrides, progress
 from ..._base.errors import (
     ApiError,
     ArchiveError,
@@ -168,6 +170,7 @@ class Restore:
             )
             return
         if self.force and self.leave_sealed:
+            warn(overrides.MISSING_KEYS.notice)
             return
         if seal_keys and not self.same_cluster and not self.keys.servers_have(self.keys.opening_key_file):
             raise Refused(compatibility.OTHER_KEY.format(self.path, self.contents.seal_type, url))
@@ -175,8 +178,8 @@ class Restore:
             f"{self.path} is a snapshot with other recovery keys than {url}: it is from before a rekey, or from "
             "another cluster. After the restore, the current recovery keys could not generate a root token; "
             f"nothing was sent. {self.keys.advice()} If only the seal key has changed since, give the current "
-            "keys. If key holders have the snapshot's keys, set force and leave_sealed (holdfast_force, "
-            "holdfast_leave_sealed)"
+            "keys. If key holders have the snapshot's keys, set force and leave_sealed (in the playbook restore: "
+            f"{overrides.MISSING_KEYS.setting} and holdfast_leave_sealed=true)"
         )
 
     def keep_present(self, leader: Client, directory: str, name: str = "") -> None:
@@ -232,6 +235,7 @@ class Restore:
                 "leave_sealed (in the playbook restore: holdfast_leave_sealed)",
                 **details,
             ) from cause
+        warn(overrides.MISSING_KEYS.notice)
 
     @contextlib.contextmanager
     def explaining_failures(self) -> t.Iterator[None]:

@@ -49,7 +49,7 @@ def save(cluster: Cluster, path: str, force: bool = False) -> tuple[bool, archiv
     """Download a snapshot from the leader, verify it, and rename it to `path` (mode 0600).
 
     Returns whether the file changed, and the snapshot's metadata. A file with the same state is left unchanged.
-    Without `force`, `overwriting.protect` decides about any other file.
+    `overwriting.protect` decides about any other file.
     """
     old_contents = SnapshotContents(path)
     new_contents = SnapshotContents(path)
@@ -64,8 +64,7 @@ def save(cluster: Cluster, path: str, force: bool = False) -> tuple[bool, archiv
         if old is not None and old.state_sha256 == new.state_sha256:
             keep(path)
             return False, old
-        if not force:
-            overwriting.protect(path, old_contents if old else None, new_contents)
+        overwriting.protect(path, old_contents if old else None, new_contents, force)
         publish(partial.name, path)
     return True, new
 

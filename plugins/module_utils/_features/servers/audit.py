@@ -11,6 +11,7 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
+from ..._base import overrides
 from ..._base.errors import Forbidden, Refused
 from ..._base.products import HOLDFAST, KINDS, OPENBAO, Product
 from ..._cluster import audit
@@ -18,6 +19,7 @@ from ..._cluster.audit import Device
 from ..._cluster.raft.restart_check import ClusterObservation
 from ..._cluster.session import Cluster
 from .installation import kind_to_install
+from .work import is_overridden
 
 # The result `audit_blocks` of holdfast_node by node ID, for the inspected hosts that have data.
 Blocks = t.Mapping[str, t.Mapping[str, t.Sequence[str]]]
@@ -74,7 +76,7 @@ def check_without_leader(blocks: Blocks) -> None:
             f"holdfast_audit adds or changes the audit device {', '.join(sorted(paths))}, and the enabled devices "
             "cannot be read without a leader and a token. A conflict with them would keep OpenBao from electing a "
             "leader. Bring the cluster into service without this change first. If the change is the repair, set "
-            "holdfast_force=true. Nothing was changed"
+            f"{overrides.AUDIT_CONFLICT.setting}. Nothing was changed"
         )
 
 
@@ -90,8 +92,9 @@ def check_devices(module: AnsibleModule, cluster: Cluster, observed: ClusterObse
         if entry["state"] and entry["audit_blocks"]:
             audit_blocks[entry["node_id"]] = entry["audit_blocks"]
     if observed.view is None or observed.view.leader is None:
-        if product == OPENBAO and not params["force_seal"]:
-            check_without_leader(audit_blocks)
+        if product == OPENBAO:
+            with overrides.checking(overrides.AUDIT_CONFLICT, is_overridden(params, overrides.AUDIT_CONFLICT)):
+                check_without_leader(audit_blocks)
         return
     try:
         enabled = cluster.leader().get("sys/audit").data

@@ -11,6 +11,7 @@ import typing as t
 
 from ansible.module_utils.parsing.convert_bool import boolean
 
+from ..._base import overrides
 from ..._base.errors import MissingLibrary, RaftError, Refused
 from ..._host.pki import ca_checks, store
 from ..._http.client import Settings
@@ -47,11 +48,12 @@ def check_certificates(params: dict[str, t.Any]) -> bool:
     supplied = [_host_certificates(entry, params) for entry in present if entry["tls_cert"] or not options]
     ca_checks.check_there(supplied)
 
-    if not params["new_ca"] and not params["older_certificates"]:
+    if not params["new_ca"]:
         reissued = {entry["host"] for entry in present if f"{entry['host']}.pem" in due and not entry["tls_cert"]}
         new_keys = bool(options) and boolean(options.get("new_keys") or False)
         certificates = [_host_certificates(entry, params) for entry in present]
-        ca_checks.check_newest(params["ca_cert"] or "", certificates, reissued, new_keys)
+        with overrides.checking(overrides.OLDER_CERTIFICATES, params["older_certificates"]):
+            ca_checks.check_newest(params["ca_cert"] or "", certificates, reissued, new_keys)
     return bool(due)
 
 

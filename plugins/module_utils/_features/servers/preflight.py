@@ -12,6 +12,7 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
+from ..._base import overrides
 from ..._base.errors import (
     Forbidden,
     NotPossible,
@@ -32,7 +33,17 @@ from ..._cluster.session import Cluster, read_nodes
 from ..status import info
 from . import audit as audit_checks
 from . import certificates, credentials, data_format, installation, members, seal
-from .work import UNCHANGED, Host, Work, common_seal_type, is_silent, leader_among, work_of, work_of_recovery
+from .work import (
+    UNCHANGED,
+    Host,
+    Work,
+    common_seal_type,
+    is_overridden,
+    is_silent,
+    leader_among,
+    work_of,
+    work_of_recovery,
+)
 
 HOST_FIELDS = ("host", "node_id", "url", "non_voter", "present", "running", "state", "restart")
 ELECTION_WAIT_S = 15.0
@@ -192,12 +203,13 @@ class PlannedRun:
         if not self.work.threshold or not self.work.needing_shares(self.leave_sealed):
             return
         proofs = share_checks.prove_keys(self._cluster().leader(), self.keys.shares)
-        if proofs.snapshot_error and self.work.restarting and not self.params["force_seal"]:
-            raise Refused(
-                f"the unseal keys cannot be verified before a restart, because the leader sends no snapshot: "
-                f"{proofs.snapshot_error}; {UNCHANGED}. Run the playbook status. If the restart is "
-                "the repair, set holdfast_force=true"
-            )
+        with overrides.checking(overrides.KEY_VERIFICATION, is_overridden(self.params, overrides.KEY_VERIFICATION)):
+            if proofs.snapshot_error and self.work.restarting:
+                raise Refused(
+                    f"the unseal keys cannot be verified before a restart, because the leader sends no snapshot: "
+                    f"{proofs.snapshot_error}; {UNCHANGED}. Run the playbook status. If the restart is "
+                    f"the repair, set {overrides.KEY_VERIFICATION.setting}"
+                )
         if proofs.shares.status == "wrong":
             problem = f"those in {credentials.key_source(self.module)} do not open the cluster's root key"
             credentials.check_shares(self.work, self.leave_sealed, problem)

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from ansible.module_utils.basic import AnsibleModule
 
+from ..._base import overrides
 from ..._base.errors import Refused
 from ..._base.products import HOLDFAST
 from ..._cluster.models import Node
@@ -15,7 +16,7 @@ from ..._cluster.seal import blocks
 from ..._cluster.snapshot.present import present_state
 from ..._http.client import Client, Settings
 from .data_format import check_auto_unseal
-from .work import UNCHANGED, common_seal_type, leader_among
+from .work import UNCHANGED, common_seal_type, is_overridden, leader_among
 
 
 def check_seal(module: AnsibleModule, nodes: list[Node], settings: Settings) -> None:
@@ -45,10 +46,13 @@ def check_seal(module: AnsibleModule, nodes: list[Node], settings: Settings) -> 
         seal_type = common_seal_type(node for node in nodes if not node.migrates)
         protection = blocks.Protection(seal_type)
 
+    force = is_overridden(module.params, overrides.SEAL_CHANGE)
     for wanted in changed:
-        problem = blocks.change_error(wanted, configured, protection, module.params["force_seal"])
+        problem = blocks.change_error(wanted, configured, protection, force)
         if problem:
             raise Refused(f"{problem}. Nothing was changed")
+        if force and blocks.change_error(wanted, configured, protection):
+            module.warn(overrides.SEAL_CHANGE.notice)
     if leader and leader_node and leader_node.product == HOLDFAST.name:
         if any(blocks.enabled(wanted) != "shamir" for wanted in changed):
             check_auto_unseal(leader)

@@ -9,6 +9,7 @@ from __future__ import annotations
 import shlex
 import time
 
+from ..._base import overrides
 from .evidence import Evidence, ServerFacts
 from .finding import Command, module, on_host, only_if, playbook
 
@@ -152,6 +153,6 @@ def renew_certificate(evidence: Evidence, server: ServerFacts) -> tuple[str, lis
         if server.expected.certificate_expiry in (None, server.probe.certificate_expiry):
             return "Issue and install a new certificate", [playbook("build")]
         # The playbook build refuses to replace a certificate that is newer than the controller's.
-        rotation = playbook("rotate_certificates", force="true")
+        rotation = playbook("rotate_certificates", override=overrides.YOUNG_CERTIFICATES.name)
         return "It is not the one on this controller. Give all servers new certificates", [rotation]
     return "Replace its certificate on the controller (holdfast_tls_cert), and install it", [playbook("build")]

@@ -15,6 +15,7 @@ import os
 import re
 import typing as t
 
+from ..._base import overrides
 from ..._base.errors import ApiError, RaftError, Refused
 from ..._base.products import HOLDFAST, VAULT
 from ..._base.reading import file_digest
@@ -29,7 +30,7 @@ from .mounts import Mount
 SEAL_PACKAGE = re.compile(rb"go-kms-wrapping/(?:wrappers|v2)/([a-z0-9]+)")
 MAX_PATHS = 10  # For each type in a message.
 NOT_FOUND = "is neither built in nor registered as a plugin"
-OVERRIDE = "holdfast_force=true skips this check"
+OVERRIDE = f"{overrides.MOUNT_TYPES.setting} skips this check"
 
 
 def check(settings: Settings, old_plugins: PluginSetup, mounts: t.Sequence[Mount], data_dir: str, title: str) -> None:

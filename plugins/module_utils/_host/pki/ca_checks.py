@@ -19,6 +19,7 @@ import typing as t
 from concurrent.futures import ThreadPoolExecutor
 from urllib.parse import urlsplit
 
+from ..._base import overrides
 from ..._base.errors import Refused
 from ..._http.proxy.connect import connect
 from ..._http.proxy.url import Proxy
@@ -139,8 +140,9 @@ def check_newest(ca_cert: str, hosts: t.Sequence[HostCertificates], remade: t.Co
             f"{names}: the host's certificate is newer than {older[0].own}, "
             "which would replace it and could bring back a key that was retired after a leak; nothing was changed. "
             "Copy the PKI directory from the controller that issued the newer certificates. If it is lost, the "
-            "playbook rotate_certificates with holdfast_force=true gives all servers new keys. To install older "
-            "certificates from your own CA (holdfast_pki=false), set holdfast_force=true"
+            f"playbook rotate_certificates with {overrides.YOUNG_CERTIFICATES.setting} gives all servers new keys. To "
+            "install older certificates from your own CA (holdfast_pki=false), set "
+            f"{overrides.OLDER_CERTIFICATES.setting}"
         )
 
 

@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+from ....module_utils._base import overrides
 from ..._plan import changes, validation, written_paths
 from ..._plan.plan import Plan
 from ..._plan.playbook import Playbook
@@ -21,10 +22,10 @@ ADOPT = Playbook[Plan](
         "holdfast_export_file",
         "holdfast_accept_differences",
         "holdfast_undo_adoption",
-        "holdfast_force",
         "holdfast_confirm",
     ),
     includes=(BUILD,),
+    overrides=(overrides.STATUS_PROBLEMS,),
     rules=(validation.check_in_service, rules.check_adoption, *SERVER_RULES, *SCHEDULE_RULES),
     limit_error="An adoption needs all servers, and the play leaves out {hosts}. Run it without --limit",
     policies=("members", "snapshot", "status"),

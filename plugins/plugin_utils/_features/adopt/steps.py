@@ -11,6 +11,7 @@ import os
 import re
 import typing as t
 
+from ....module_utils._base import overrides
 from ....module_utils._base.errors import RaftError
 from ....module_utils._base.products import version_numbers
 from ....module_utils._base.results import Adoption, ClusterInfo, Difference
@@ -174,12 +175,15 @@ def _key_errors(plan: Plan, run_module: RunModule) -> list[str]:
 
 def _status_errors(plan: Plan, info: ClusterInfo) -> list[str]:
     """Return the problems that the playbook status would report for the old servers."""
-    if plan.variables.flag("holdfast_force"):
+    if plan.use_override(overrides.STATUS_PROBLEMS):
         return []
     diagnosing = dataclasses.replace(plan, playbook=dataclasses.replace(plan.playbook, diagnoses=True))
     problems = summary.problems(diagnose(gather(diagnosing, info, plan.described())))
     causes = [problem.cause for problem in problems if problem.rule != "adoption_unfinished"]
-    return [f"{cause}. The playbook status, with the old inventory, has the remedy" for cause in causes]
+    errors = [f"{cause}. The playbook status, with the old inventory, has the remedy" for cause in causes]
+    if errors:
+        errors[-1] += f". To adopt the servers as they are, set {overrides.STATUS_PROBLEMS.setting}"
+    return errors
 
 
 def require_snapshot(plan: Plan, _run_module: RunModule, earlier: PlanResult) -> ModuleResult:

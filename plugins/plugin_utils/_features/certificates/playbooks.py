@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+from ....module_utils._base import overrides
 from ..._plan import addresses, changes, validation, zones
 from ..._plan.plan import Plan
 from ..._plan.playbook import Playbook, Repair
@@ -24,8 +25,9 @@ RENEW_CERTIFICATES = Playbook[Plan](
 )
 ROTATE_CERTIFICATES = Playbook[Plan](
     "rotate_certificates",
-    variables=("holdfast_allow_ephemeral", "holdfast_rotate", "holdfast_force", "holdfast_snapshot_schedule"),
+    variables=("holdfast_allow_ephemeral", "holdfast_rotate", "holdfast_snapshot_schedule"),
     includes=(BUILD,),
+    overrides=(overrides.YOUNG_CERTIFICATES,),
     rules=(
         validation.check_in_service,
         validation.check_managed_servers,

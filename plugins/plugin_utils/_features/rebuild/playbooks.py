@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+from ....module_utils._base import overrides
 from ..._plan import validation, written_paths
 from ..._plan.plan import Plan
 from ..._plan.playbook import Playbook
@@ -18,6 +19,7 @@ REBUILD = Playbook[Plan](
     "rebuild",
     variables=("holdfast_snapshot_file", "holdfast_restore_from", "holdfast_take_over", "holdfast_confirm"),
     includes=(BUILD, RESTORE, STATUS),
+    overrides=(overrides.SNAPSHOT_SEAL,),
     rules=(steps.check_rebuild, steps.check_source, *BUILD_RULES, validation.check_token_password),
     policies=("members", "status"),
     steps={

@@ -13,6 +13,7 @@ import os
 import time
 import typing as t
 
+from ....module_utils._base import overrides
 from ....module_utils._base.errors import RaftError
 from ....module_utils._base.products import HOLDFAST
 from ....module_utils._base.secret_files import same_content
@@ -157,10 +158,10 @@ def _mismatch(plan: Plan, snapshot: ModuleResult) -> str:
     """Return why the cluster that the inventory describes would refuse the snapshot, or an empty string."""
     variables = plan.variables
     seals = [name for name in variables.value("holdfast_seal") or () if name not in plan.disabled_seals]
-    if snapshot["seal_type"] not in (seals or ["shamir"]) and not variables.flag("holdfast_force"):
+    if snapshot["seal_type"] not in (seals or ["shamir"]) and not plan.use_override(overrides.SNAPSHOT_SEAL):
         return (
             f"The snapshot has the seal {snapshot['seal_type']}. Set holdfast_seal as it was then, or set "
-            "holdfast_force=true if the servers get that seal in another way"
+            f"{overrides.SNAPSHOT_SEAL.setting} if the servers get that seal in another way"
         )
     if variables.flag("holdfast_convert") or variables.value("holdfast_leave_behind") or not snapshot["product"]:
         return ""

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import typing as t
 
+from ....module_utils._base import overrides
 from ....module_utils._base.address import endpoint
 from ....module_utils._base.errors import Refused
 from ....module_utils._features.status.membership import SAFE_VOTERS
@@ -77,11 +78,11 @@ def hosts_to_fence(
             old_addresses.update(endpoint(peer.address) for peer in host.members)
     unmoved = [host for host, address in addresses.items() if endpoint(address) in old_addresses]
     exposed = [host for host in unmoved if host not in firewalled]
-    if exposed and plan.active_zone and not plan.variables.flag("holdfast_force"):
+    if exposed and plan.active_zone and not plan.use_override(overrides.FENCING):
         setting = "cluster_addr and cluster_address" if plan.service else "holdfast_node_cluster_addr"
         raise Refused(
             f"If the lost servers return, they take {', '.join(exposed)} back, and all writes since the failover are "
             f"lost. Give these hosts another port in {setting}, or let the playbooks manage their firewalls "
-            "(docs/operate/sites.md). If the lost servers can never reach them again, set holdfast_force=true"
+            f"(docs/operate/sites.md). If the lost servers can never reach them again, set {overrides.FENCING.setting}"
         )
     return [] if plan.check_mode else list(firewalled)

@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+from ....module_utils._base import overrides
 from ..._plan import addresses, changes, validation, written_paths, zones
 from ..._plan.plan import Plan
 from ..._plan.playbook import Playbook
@@ -20,11 +21,11 @@ RECOVER_QUORUM = Playbook[Plan](
         "holdfast_firewall",
         "holdfast_leave_sealed",
         "holdfast_remove",
-        "holdfast_force",
         "holdfast_recover_despite_quorum",
         "holdfast_confirm",
     ),
     includes=(BUILD, SNAPSHOT),
+    overrides=(overrides.FENCING,),
     rules=(
         validation.check_in_service,
         validation.check_service_is_known,

@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+from ....module_utils._base import overrides
 from ..._plan import changes, validation, written_paths
 from ..._plan.plan import Plan
 from ..._plan.playbook import Playbook
@@ -20,9 +21,9 @@ REKEY = Playbook[Plan](
         "holdfast_pgp_keys",
         "holdfast_seal",
         "holdfast_rotate_seal_key",
-        "holdfast_force",
         "holdfast_snapshot_schedule",
     ),
+    overrides=(overrides.RUNNING_REKEY,),
     rules=(
         validation.check_in_service,
         rules.check_seal_key_rotation,

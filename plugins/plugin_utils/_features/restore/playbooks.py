@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+from ....module_utils._base import overrides
 from ..._plan import changes, validation, written_paths, zones
 from ..._plan.plan import Plan
 from ..._plan.playbook import Playbook
@@ -19,7 +20,6 @@ RESTORE = Playbook[Plan](
         "holdfast_audit",
         "holdfast_postgresql_controller_url",
         "holdfast_leave_sealed",
-        "holdfast_force",
         "holdfast_snapshot_file",
         "holdfast_snapshot_schedule",
         "holdfast_restore_from",
@@ -31,6 +31,7 @@ RESTORE = Playbook[Plan](
         "holdfast_leave_behind",
         "holdfast_confirm",
     ),
+    overrides=(overrides.NEWER_TOKEN, overrides.MISSING_KEYS),
     rules=(
         validation.check_in_service,
         zones.check_active_zone,

@@ -11,6 +11,7 @@ import os
 import time
 import typing as t
 
+from ....module_utils._base import overrides
 from ....module_utils._base.errors import RaftError
 from ....module_utils._base.products import OPENBAO
 from ....module_utils._base.results import ClusterInfo
@@ -99,7 +100,8 @@ def restore(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResul
         "resumed": resumed,
         "restore_token": token,
         "unsealing": bool(snapshot_keys) and bool(info.get("sealed")) and not leader,
-        "forced": bool(snapshot_keys) or variables.flag("holdfast_force"),
+        "forced": bool(snapshot_keys) or overrides.MISSING_KEYS.name in plan.override_names,
+        "allows_newer_token": bool(snapshot_keys) or overrides.NEWER_TOKEN.name in plan.override_names,
         "directories": [path for path in dict.fromkeys(directories) if path],
         "can_save": can_save,
         "backup": backup and can_save,

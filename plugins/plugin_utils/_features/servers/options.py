@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import json
 
+from ....module_utils._base import overrides
 from ..._plan.inventory.hosts import preflight_host
 from ..._plan.plan import Plan
 from ..._plan.result import Options
@@ -30,6 +31,7 @@ def preflight_options(plan: Plan) -> Options:
     audit_devices = None
     if audit and server_versions(plan) and not plan.reboots:
         audit_devices = json.dumps(audit, default=str)
+    allows_older = overrides.OLDER_CERTIFICATES.name in plan.override_names
     return {
         "servers": server_versions(plan),
         "audit_devices": audit_devices,
@@ -39,8 +41,8 @@ def preflight_options(plan: Plan) -> Options:
         "certificate_dir": paths.certificates.directory,
         "own_certificates": plan.own_certificates,
         # With the collection's own CA, the better remedy is to issue new keys for all hosts.
-        "older_certificates": not paths.certificates.own_ca and variables.flag("holdfast_force"),
-        "force_seal": variables.flag("holdfast_force"),
+        "older_certificates": allows_older and not paths.certificates.own_ca,
+        "override": plan.override_names,
         "leave_sealed": plan.leave_sealed,
         "ha_storage": plan.in_database,
         **new_cluster(plan),
@@ -99,4 +101,4 @@ def rotated_after(plan: Plan) -> int:
 
     With one day, a second run right after the first changes nothing.
     """
-    return 0 if plan.variables.flag("holdfast_force") else 1
+    return 0 if plan.use_override(overrides.YOUNG_CERTIFICATES) else 1

@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+from ....module_utils._base import overrides
 from ..._plan import addresses, changes, validation, zones
 from ..._plan.inventory.variables import RELEASE_VARIABLES, role_variables
 from ..._plan.plan import Plan
@@ -43,6 +44,15 @@ BUILD_VARIABLES = (
     "holdfast_restart",
     "holdfast_snapshot_schedule",
 )
+RESTART_CHECKS = (
+    overrides.SEAL_TEST,
+    overrides.SEAL_CHANGE,
+    overrides.KEY_VERIFICATION,
+    overrides.AUDIT_CONFLICT,
+    overrides.MOUNT_TYPES,
+    overrides.DAMAGED_FILES,
+    overrides.OLDER_CERTIFICATES,
+)
 ZONE_RULES = (zones.check_zones, zones.check_active_zone)
 SERVER_RULES = (
     *ZONE_RULES,
@@ -55,7 +65,8 @@ SERVER_RULES = (
 BUILD_RULES = (validation.check_in_service, validation.check_managed_servers, *SERVER_RULES, *SCHEDULE_RULES)
 BUILD = Playbook[Plan](
     "build",
-    variables=(*BUILD_VARIABLES, *CONFIG_VARIABLES, "holdfast_remove", "holdfast_force"),
+    variables=(*BUILD_VARIABLES, *CONFIG_VARIABLES, "holdfast_remove"),
+    overrides=(*RESTART_CHECKS, overrides.CLOSED_PORTS),
     rules=(*BUILD_RULES, check_config, validation.check_token_password),
     policies=("members",),
     steps={
@@ -73,7 +84,7 @@ BUILD = Playbook[Plan](
 )
 GROW = Playbook[Plan](
     "grow",
-    variables=(*BUILD_VARIABLES, "holdfast_force"),
+    variables=BUILD_VARIABLES,
     includes=(BUILD,),
     rules=(*BUILD_RULES, validation.check_ca_is_present, validation.check_token_password),
     policies=("members",),
@@ -92,8 +103,8 @@ ROLLING_RESTART = Playbook[Plan](
         "holdfast_reboot_timeout",
         "holdfast_before_host",
         "holdfast_after_host",
-        "holdfast_force",
     ),
+    overrides=RESTART_CHECKS,
     rules=(
         validation.check_in_service,
         validation.check_service_is_known,
@@ -113,9 +124,9 @@ SHRINK = Playbook[Plan](
         "holdfast_firewall",
         "holdfast_remove",
         "holdfast_wipe",
-        "holdfast_force",
         "holdfast_confirm",
     ),
+    overrides=(overrides.UNHEALTHY_VOTERS,),
     rules=(validation.check_service_is_known, validation.check_removed_hosts, validation.check_removed_hosts_cluster),
     policies=("members",),
     steps={"read": shrink.all_hosts, "plan": shrink.shrink},

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import typing as t
 
+from ....module_utils._base import overrides
 from ....module_utils._base.address import endpoint
 from ....module_utils._base.errors import RaftError
 from ....module_utils._cluster.anonymous import cut_off
@@ -71,10 +72,13 @@ def check_ports(plan: Plan, _run_module: RunModule, earlier: PlanResult) -> Modu
         if failure.target not in predicted and _is_closed(plan, checked, failure):
             closed.append(failure)
     messages = [_describe(plan, failure, failure.target in opened) for failure in closed]
-    if any(_is_needed(plan, checked, failure) for failure in closed) and not plan.variables.flag("holdfast_force"):
-        raise RaftError(
-            "\n".join([*messages, "No server was changed. Run the playbook again when these ports are open"])
+    is_needed = any(_is_needed(plan, checked, failure) for failure in closed)
+    if is_needed and not plan.use_override(overrides.CLOSED_PORTS):
+        advice = (
+            "No server was changed. Run the playbook again when these ports are open. If only this check cannot "
+            f"connect, set {overrides.CLOSED_PORTS.setting}"
         )
+        raise RaftError("\n".join([*messages, advice]))
     # raft_preflight could not try these hosts from the controller, because they had no rules yet.
     waiting = [plan.members[host] for host in opened if host not in predicted and not _is_running(plan, host)]
     if waiting:

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import typing as t
 
+from ....module_utils._base import overrides
 from ....module_utils._base.errors import RaftError
 from ....module_utils._base.products import HOLDFAST
 from ....module_utils._base.results import HostInfo, Preflight
@@ -19,18 +20,19 @@ from ..._plan.result import ModuleResult, PlanResult
 
 def plan_test(plan: Plan, preflight: Preflight) -> PlanResult:
     """Choose the hosts that try their seal. Raise RaftError if the API has shown that a restart would fail."""
-    if plan.variables.flag("holdfast_force"):
-        return {}
     unsealed = [host for host in preflight["restarting"] if host not in preflight["unsealing"]]
     hosts = [host for host in unsealed if not _gets_new_seal(plan, host)]
     errors = {host: error for host, error in preflight["seal_errors"].items() if host in hosts}
     has_key_service = preflight["seal_type"] in KEY_SERVICES
     is_holdfast = preflight["product"] == HOLDFAST.name
+    has_untested_file = preflight["seal_type"] == "static" and not is_holdfast
+    testing_hosts = hosts if has_key_service or has_untested_file else []
+    if (errors or testing_hosts) and plan.use_override(overrides.SEAL_TEST):
+        return {}
     # The host may have new credentials. But only holdfast itself can tell whether its root key is decrypted.
     if is_holdfast or not has_key_service:
         _refuse(errors)
-    has_untested_file = preflight["seal_type"] == "static" and not is_holdfast
-    return {"testing_seal": hosts if has_key_service or has_untested_file else [], "seal_errors": errors}
+    return {"testing_seal": testing_hosts, "seal_errors": errors}
 
 
 def _gets_new_seal(plan: Plan, host: str) -> bool:
@@ -66,5 +68,5 @@ def _refuse(errors: t.Mapping[str, str]) -> None:
         raise RaftError(
             f"{', '.join(errors)}: the seal does not work, so a restart would leave the server sealed ({reasons}). "
             "Nothing was restarted. Repair the key service, or give the seal new credentials. If the restart brings "
-            "the repair in another way, set holdfast_force=true."
+            f"the repair in another way, set {overrides.SEAL_TEST.setting}"
         )

@@ -14,6 +14,7 @@ from __future__ import annotations
 import os
 import typing as t
 
+from ....module_utils._base import overrides
 from ....module_utils._base.products import HOLDFAST, version_numbers
 from ....module_utils._base.results import Preflight
 from ..._plan import installed
@@ -96,7 +97,7 @@ def plan_safeguards(
 
 def _plan_type_check(plan: Plan, change: VersionChange, preflight: Preflight, unseals_first: bool) -> PlanResult:
     """Plan where and when the new version is asked for the types of the mounts and the seal."""
-    if plan.variables.flag("holdfast_force") or plan.reboots:  # A reboot starts the old version.
+    if plan.reboots or plan.use_override(overrides.MOUNT_TYPES):  # A reboot starts the old version.
         return {}
     hosts = change.hosts
     if plan.registered(hosts[0]).inspection["server"] == HOLDFAST.name and len(change.new_builds) == 1:

@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+from ....module_utils._base import overrides
 from ..._plan import changes, written_paths
 from ..._plan.plan import Plan
 from ..._plan.playbook import Lock, Playbook, Repair
@@ -18,10 +19,10 @@ SNAPSHOT = Playbook[Plan](
     variables=(
         "holdfast_allow_ephemeral",
         "holdfast_postgresql_controller_url",
-        "holdfast_force",
         "holdfast_snapshot_file",
         "holdfast_snapshot_keep",
     ),
+    overrides=(overrides.OVERWRITE_FILE,),
     policies=("snapshot",),
     steps={"plan": steps.snapshot, "report_snapshot": steps.report_snapshot},
     first_step="plan",

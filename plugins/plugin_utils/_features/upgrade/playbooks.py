@@ -20,7 +20,6 @@ UPGRADE = Playbook[Plan](
         "holdfast_finish_upgrade",
         "holdfast_accept_policies",
         "holdfast_snapshot_file",
-        "holdfast_force",
     ),
     includes=(BUILD, SNAPSHOT),
     rules=(*BUILD_RULES, validation.check_token_password),

@@ -272,17 +272,15 @@ SETTINGS = {
         "them alone.",
     ),
     "holdfast_wipe": Setting("bool", "Stop and wipe the servers that left.", default="true"),
+    # Overriding checks
+    "holdfast_override": Setting(
+        "list",
+        "The [checks to override](#checks-that-you-can-override), as a list or separated by commas. Set it for one "
+        "run, with `-e`.",
+    ),
     "holdfast_force": Setting(
         "bool",
-        "shrink: allow steps that leave no quorum of healthy voters. restore: accept another cluster's snapshot, or "
-        "one that lacks the current token. snapshot: overwrite another cluster's snapshot. rotate_certificates: "
-        "replace certificates younger than a day. build: accept external certificates that are older than the "
-        "installed ones, and a changed seal that cannot be verified. rekey: cancel another rekey that is in progress. "
-        "recover_quorum: fail over although the lost site could reach the recovered one. "
-        "Any restart: go on although the seal does not work, or the files of the only server with the data are "
-        "damaged. build, grow, recover_quorum: go on although a "
-        "port between two hosts is closed. upgrade, and every playbook that changes the version: skip the check that "
-        "the new one has the types of all mounts and of the seal. adopt: go on although status finds a problem.",
+        "Override all of those checks. Prefer holdfast_override, which accepts only the risks that you name.",
         default="false",
     ),
     # Quorum loss
@@ -478,6 +476,7 @@ ADDED_AFTER_0_2 = (
     "holdfast_undo_adoption",
     "holdfast_tls_server_name",
     "holdfast_old_keys_dir",
+    "holdfast_override",
     "holdfast_recover_despite_quorum",
     "holdfast_release_checksum",
     "holdfast_release_key",

@@ -9,7 +9,7 @@ import pytest
 
 from ansible_collections.holdfast.raft.tests.unit.plugins.building import IDS, LEADER_LAST
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import RAFT
-from ansible_collections.holdfast.raft.tests.unit.plugins.guards import failing
+from ansible_collections.holdfast.raft.tests.unit.plugins.guards import all_checks_except, failing
 
 OVERRIDES = dict.fromkeys(("force_seal", "allow_ephemeral", "older_certificates"), True)
 STATIC = {"static": {"disabled": False, "fingerprints": {"a": "b"}, "key_name": ""}}
@@ -101,6 +101,25 @@ def test_the_seal_that_protects_the_data_cannot_be_left_out(build):
 
 
 @pytest.mark.parametrize(
+    ("options", "error"),
+    [
+        ({"override": all_checks_except("seal_change")}, "holdfast_override=seal_change"),
+        ({"override": ["seal_change"]}, ""),
+        ({"force_seal": True}, ""),
+    ],
+)
+def test_another_transit_key_needs_its_override(build, options, error):
+    use_openbao(build, "transit")
+    build.cluster.state = build.cluster.seal.state(kind="transit")
+    old, new = ({"transit": {"disabled": False, "fingerprints": {}, "key_name": name}} for name in ("old", "new"))
+    for host in build.hosts.values():
+        host["seal"] = {"configured": old, "wanted": new, "missing": []}
+    build.options.update(options)
+    with failing(error):
+        build.run()
+
+
+@pytest.mark.parametrize(
     ("enabled_devices", "error", "error_with_force"),
     [
         ((200, {"data": {}}), "", ""),
@@ -117,11 +136,13 @@ def test_a_new_audit_device_must_not_conflict_with_an_enabled_one(build, enabled
         build.hosts[node_id].update(restart=True, audit_blocks={"configured": [], "added": ["file/"]})
         node.responses["sys/audit"] = enabled_devices
         node.sealed = enabled_devices is None
+    build.options["override"] = all_checks_except("audit_conflict")
     with failing(error):
         build.run()
-    build.options.update(OVERRIDES)
-    with failing(error_with_force):
-        build.run()
+    for options in ({"override": ["audit_conflict"]}, {"override": [], **OVERRIDES}):
+        build.options.update(options)
+        with failing(error_with_force):
+            build.run()
 
 
 def test_a_recovery_must_trust_unmanaged_servers(build):

@@ -93,7 +93,9 @@ def test_dead_servers_are_removed_before_live_ones(lab: Lab, cluster: FakeCluste
     assert result["steps"] == ["remove n5", "remove n2"]
 
 
-def test_an_unsafe_removal_is_refused_before_any_step(lab: Lab, cluster: FakeCluster) -> None:
+def test_an_unsafe_removal_is_refused_before_any_step(
+    lab: Lab, cluster: FakeCluster, override_notices: list[str]
+) -> None:
     """The second removal would be unsafe, so the first is not done either."""
     cluster.members["n4"].healthy = cluster.members["n5"].healthy = False
     with pytest.raises(ModuleFailed, match="not a quorum"):
@@ -101,6 +103,9 @@ def test_an_unsafe_removal_is_refused_before_any_step(lab: Lab, cluster: FakeClu
     assert cluster.calls == []
     run(lab.params(cluster, node_ids=["n2"], state="absent", force=True))
     assert cluster.calls == ["remove-peer n2"]
+    assert "unhealthy_voters" in override_notices.pop()
+    run(lab.params(cluster, node_ids=["n2"], state="absent", force=True))
+    assert override_notices == []
 
 
 def test_the_last_voter_is_never_removed(lab: Lab) -> None:

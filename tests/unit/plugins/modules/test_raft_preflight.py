@@ -17,6 +17,7 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import Module
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import FakeCluster, Lab
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_shared import shared
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_state import Seal, record
+from ansible_collections.holdfast.raft.tests.unit.plugins.guards import all_checks_except
 
 
 def test_a_pending_change_is_allowed_with_the_keys(build: Build) -> None:
@@ -150,8 +151,12 @@ def test_a_restart_needs_force_if_the_leader_fails_to_send_a_snapshot(build: Bui
     build.pending()
     with pytest.raises(ModuleFailed, match="cannot be verified before a restart"):
         build.run()
-    build.options["force_seal"] = True
-    assert build.run()["restarting"] == LEADER_LAST
+    build.options["override"] = all_checks_except("key_verification")
+    with pytest.raises(ModuleFailed, match="holdfast_override=key_verification"):
+        build.run()
+    for options in ({"override": ["key_verification"]}, {"override": [], "force_seal": True}):
+        build.options.update(options)
+        assert build.run()["restarting"] == LEADER_LAST
 
 
 def test_keys_that_cannot_be_verified_are_accepted(build: Build) -> None:

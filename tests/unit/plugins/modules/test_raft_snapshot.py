@@ -24,6 +24,7 @@ from ansible_collections.holdfast.raft.plugins.modules import raft_snapshot
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import FakeCluster, Lab
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_state import NAMES, Seal, archive, record
+from ansible_collections.holdfast.raft.tests.unit.plugins.guards import failing
 
 
 def run(params: dict[str, t.Any], check: bool = False) -> dict[str, t.Any]:
@@ -91,7 +92,7 @@ def test_the_snapshot_of_another_cluster_is_not_replaced(
     assert run(lab.params(cluster, path=str(path)))["changed"]
     before = path.read_bytes()
     cluster.state = state(b"another", b"tuesday")
-    with pytest.raises(ModuleFailed, match=r"holds the state of another cluster.*nothing was saved.*holdfast_force"):
+    with pytest.raises(ModuleFailed, match=r"holds the state of another cluster.*nothing was saved.*=overwrite_file"):
         run(lab.params(cluster, path=str(path)))
     assert path.read_bytes() == before
     assert os.listdir(path.parent) == ["a.snap"]
@@ -711,6 +712,23 @@ def test_a_token_that_is_newer_than_the_snapshot_is_refused(
         assert sent(cluster) == []
         assert backups(path) == []
     assert run({**wish, "force": bool(refused)})["changed"]
+
+
+@pytest.mark.usefixtures("dated")
+@pytest.mark.parametrize(
+    ("options", "error"),
+    [
+        ({"force": True}, ""),
+        ({"allow_newer_token": True}, ""),
+        ({"force": True, "leave_sealed": True, "allow_newer_token": False}, "holdfast_override=newer_token"),
+    ],
+)
+def test_a_newer_token_has_its_own_override(lab, cluster, path, override_notices, options, error):
+    run(lab.params(cluster, path=str(path)))
+    cluster.about_token = {"creation_time": NOW - 3600}
+    with failing(error):
+        run(lab.params(cluster, path=str(path), state="restored", **options))
+    assert ["newer_token" in notice for notice in override_notices] == ([] if error else [True])
 
 
 def test_a_token_is_renewed_when_it_is_used(lab: Lab, cluster: FakeCluster, path: pathlib.Path) -> None:

@@ -83,7 +83,8 @@ def test_an_unrecognised_file_is_moved_aside(lab, cluster, tmp_path, warnings, c
     assert described(str(path)).index == cluster.index
     moved = list(tmp_path.glob("a.snap.replaced-*"))
     assert [file.read_bytes() for file in moved] == ([old_bytes] if is_kept else [])
-    assert len(warnings) == len(moved)
+    assert len(warnings) == (1 if force else len(moved))
+    assert any("overwrite_file was overridden" in warning for warning in warnings) is force
     assert all(str(file) in warnings[0] for file in moved)
 
 

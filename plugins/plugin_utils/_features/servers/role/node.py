@@ -15,6 +15,7 @@ import typing as t
 
 from ansible.module_utils.parsing.convert_bool import boolean
 
+from .....module_utils._base import overrides
 from .....module_utils._base.address import url
 from .....module_utils._base.errors import RaftError
 from .....module_utils._host.installation.install_holdfast import PYTHON_PACKAGE
@@ -25,6 +26,7 @@ from ...._actions.release import download
 from ...._actions.release.package import INSTALLER, SUPERVISOR, Package
 from ...._plan.inventory.cache import prepare_cache
 from ...._plan.inventory.extra_vars import cut_value_errors
+from ...._plan.inventory.overrides import overridden_checks, override_error
 from ...._plan.inventory.templates import check_templates
 from ...._plan.inventory.unknown import ignored_variable_warnings
 from ...._plan.inventory.values import RunVariables
@@ -177,8 +179,7 @@ class NodeTask:
         settled = inspection.get("running") and not inspection.get("planned") and not inspection.get("restart")
         if inspection.get("digest") == digest and settled and options["state"] == "present" and not self._adoption:
             return {**inspection, "changed": False, "done": []}
-        if not boolean(self._variable("holdfast_force") or False, strict=False):
-            controller_inputs.update(self._type_check(options))
+        controller_inputs.update(self._type_check(options))
         # If the inspection has shown that the archive is needed, the host is not asked again.
         if inspection.get("archive_for") and not dry_run:
             result = inspection
@@ -211,8 +212,18 @@ class NodeTask:
         if mounts is not None:
             return {"mounts": mounts}
         if forecast.is_users_play(self.task_vars) and options["state"] in ("present", "restarted"):
-            return {"asks_for_mounts": True}
+            return {} if self._skips_type_check() else {"asks_for_mounts": True}
         return {}
+
+    def _skips_type_check(self) -> bool:
+        """Return whether a user's play overrides that check, and warn of it. Raise RaftError for an unknown name."""
+        variables = RunVariables(Templated(self.task_vars, self.templar.template))
+        if error := override_error(variables):
+            raise RaftError(error)
+        is_overridden = overrides.MOUNT_TYPES.name in overridden_checks(variables)
+        if is_overridden:
+            self.warn(overrides.MOUNT_TYPES.notice)
+        return is_overridden
 
     def _read_mounts(self, options: Values) -> list[Values]:
         """Return the cluster's mounts for a user's play, which may have no token and no access to the API."""

@@ -20,7 +20,12 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers im
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.snapshot import steps as snapshot
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status import steps as status
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult
-from ansible_collections.holdfast.raft.tests.unit.plugins.guards import OVERRIDES, expecting, record_owners
+from ansible_collections.holdfast.raft.tests.unit.plugins.guards import (
+    OVERRIDES,
+    all_checks_except,
+    expecting,
+    record_owners,
+)
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import (
     HOSTS,
     JUDGED,
@@ -101,16 +106,18 @@ def test_a_cluster_that_does_not_exist_cannot_grow() -> None:
 
 
 @pytest.mark.parametrize(
-    ("rotate", "force", "options"),
+    ("rotate", "given", "options"),
     [
-        ("", "", {"new_keys": True, "older_than": 1}),
-        ("certificates", "yes", {"new_keys": True, "older_than": 0}),
-        ("ca_begin", "", {"ca_rotation": "begin"}),
+        ("", {"holdfast_force": ""}, {"new_keys": True, "older_than": 1}),
+        ("", {"holdfast_override": all_checks_except("young_certificates")}, {"new_keys": True, "older_than": 1}),
+        ("", {"holdfast_override": "young_certificates"}, {"new_keys": True, "older_than": 0}),
+        ("certificates", {"holdfast_force": "yes"}, {"new_keys": True, "older_than": 0}),
+        ("ca_begin", {}, {"ca_rotation": "begin"}),
     ],
 )
-def test_the_rotation_mode_selects_the_certificates_to_reissue(rotate: str, force: str, options: ModuleResult) -> None:
+def test_the_rotation_mode_selects_the_certificates_to_reissue(rotate: str, given: dict, options: ModuleResult) -> None:
     run_module = Servers(raft_preflight=JUDGED)
-    found = build.build(plan("rotate_certificates", holdfast_rotate=rotate, holdfast_force=force), run_module, {})
+    found = build.build(plan("rotate_certificates", holdfast_rotate=rotate, **given), run_module, {})
     assert {
         name: found["pki"].get(name) for name in ("new_keys", "older_than", "ca_rotation") if name in found["pki"]
     } == options

@@ -62,7 +62,7 @@ PRESENT, BOTH = static("old", OLD), static("new", NEW, previous_key_id="old", pr
         (PRESENT, {"transit": TRANSIT}, TYPE_ONLY, False, "add disabled: true"),
         (static("old", OLD, disabled=True), {}, KNOWN, False, "remove it only after that"),
         (PRESENT, static("new", NEW), KNOWN, True, "protected by the seal key old, which is not among"),
-        (PRESENT, static("new", NEW), UNKNOWN, False, "set holdfast_force=true"),
+        (PRESENT, static("new", NEW), UNKNOWN, False, "set holdfast_override=seal_change"),
         (PRESENT, static("new", NEW), TYPE_ONLY, True, ""),
         (PRESENT, static("new", NEW, disabled=True), KNOWN, False, "not among the keys"),
         (PRESENT, static("old", NEW), KNOWN, False, "not among the keys"),

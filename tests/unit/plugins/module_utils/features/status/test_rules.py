@@ -537,7 +537,7 @@ CASES = {
             "controller": {"issues_certificates": True},
         },
         ["certificate_expiring n3"],
-        ["rotate_certificates -e holdfast_force=true"],
+        ["rotate_certificates -e holdfast_override=young_certificates"],
     ),
     "a short-lived certificate": ({"n3": SOON, "controller": {"certificate_days": 2}}, [], []),
     "a certificate for ten days": (

@@ -16,7 +16,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._features.adopt impo
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.adopt.rules import check_adoption
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import check_limit
 from ansible_collections.holdfast.raft.tests.unit.plugins import clusters
-from ansible_collections.holdfast.raft.tests.unit.plugins.guards import OVERRIDES, expecting
+from ansible_collections.holdfast.raft.tests.unit.plugins.guards import OVERRIDES, all_checks_except, expecting
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import JUDGED, Servers, members, plan, step
 
 ALL = ["n1", "n2", "n3"]
@@ -259,6 +259,9 @@ def test_a_cluster_with_a_problem_is_adopted_only_with_force(monkeypatch, server
     monkeypatch.setattr(adopt, "gather", lambda *_arguments: clusters.evidence("Vault", n3=server))
     with expecting(error):
         planned(holdfast_force=False)
+    with expecting(error and "holdfast_override=status_problems"):
+        planned(holdfast_force=False, holdfast_override=all_checks_except("status_problems"))
+    planned(holdfast_force=False, holdfast_override="status_problems")
     planned(holdfast_force=True)
 
 

@@ -13,7 +13,12 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._features.snapshot i
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.snapshot.steps import rollback_path
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import jobs, shell_file
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import first_error
-from ansible_collections.holdfast.raft.tests.unit.plugins.guards import OVERRIDES, expecting, record_owners
+from ansible_collections.holdfast.raft.tests.unit.plugins.guards import (
+    OVERRIDES,
+    all_checks_except,
+    expecting,
+    record_owners,
+)
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import Servers, plan, step
 
 SNAPSHOT = {"product": "holdfast", "seal_type": "shamir", "secret_shares": 2, "secret_threshold": 2}
@@ -317,6 +322,10 @@ def test_the_snapshot_must_fit_the_inventory(rebuild, variables, snapshot, error
     for name, value in {**OVERRIDES, "holdfast_convert": True, "holdfast_leave_behind": ["kv/"]}.items():
         with expecting("" if name in lifted_by else error):
             phases(rebuild(**variables, **{name: value}), snapshot)
+    with expecting("" if "holdfast_force" in lifted_by else error):
+        phases(rebuild(**variables, holdfast_override="snapshot_seal"), snapshot)
+    with expecting(error):
+        phases(rebuild(**variables, holdfast_override=all_checks_except("snapshot_seal")), snapshot)
 
 
 @pytest.mark.parametrize(

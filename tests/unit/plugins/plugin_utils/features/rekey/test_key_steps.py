@@ -271,6 +271,23 @@ def test_what_a_restore_forces_saves_and_resumes(home, other, variables, info, t
     found = home.run("restore", "plan", servers, holdfast_restore_shares_file=keys, **variables)
     assert {name for name in ("backup", "forced", "replaces_keys", "resumed", "unsealing") if found[name]} == true
     assert found["restore_token"]["token_file"] == (keys if "resumed" in true else found["api"]["token_file"])
+
+
+@pytest.mark.parametrize(
+    ("other", "variables", "forced", "allows_newer_token"),
+    [
+        (None, {"holdfast_override": "newer_token"}, False, True),
+        (None, {"holdfast_override": "missing_keys"}, True, False),
+        (None, {"holdfast_force": True}, True, True),
+        ("other keys", {}, True, True),
+    ],
+)
+def test_the_two_overrides_of_a_restore_are_separate(home, other, variables, forced, allows_newer_token):
+    home.add("secrets/init.json")
+    keys = home.add("given.json", text=other) if other else ""
+    servers = Servers(raft_info=members("n1"), raft_keys_info=PROOFS)
+    found = home.run("restore", "plan", servers, holdfast_restore_shares_file=keys, **variables)
+    assert (found["forced"], found["allows_newer_token"]) == (forced, allows_newer_token)
     assert found["dump_api"]["shares_file"] == (keys or found["api"]["shares_file"])
     assert (f"{home.path}/old-keys" in found["directories"]) == bool(other)
 

@@ -9,6 +9,7 @@ import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers import build, firewall, ports, shrink
+from ansible_collections.holdfast.raft.tests.unit.plugins.guards import all_checks_except
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import JUDGED, Servers, members, plan
 
 ALL = ["n1", "n2", "n3"]
@@ -106,6 +107,8 @@ def verdict(
         ({"n3:8200": SILENT}, {"origin": "n1"}, "warning"),
         ({"n3:8201": SILENT}, {"origin": "n1"}, "error"),
         ({"n1:8201": SILENT}, {"holdfast_force": True}, "warning"),
+        ({"n1:8201": SILENT}, {"holdfast_override": "closed_ports"}, "warning"),
+        ({"n1:8201": SILENT}, {"holdfast_override": all_checks_except("closed_ports")}, "error"),
         ({"n1:8201": SILENT}, {"check_mode": True}, "error"),
         ({"n1:8201": SILENT}, {"check_mode": True, "holdfast_firewall": True}, ""),
     ],

@@ -11,6 +11,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import 
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.blocks import settings_in
 from ansible_collections.holdfast.raft.plugins.module_utils._host.configuration.settings import parse_environment
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers import seal_check
+from ansible_collections.holdfast.raft.tests.unit.plugins.guards import all_checks_except
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import JUDGED, plan
 
 FAILS = {"seal_errors": {"n1": "403"}}
@@ -33,6 +34,9 @@ WORKS_ON_HOST = {"_hf_host": {"seal_error": ""}}
         (FAILS, NEW_SEAL, {}, False),
         (FAILS, NEW_SEAL, {"holdfast_reboot": True}, True),
         (FAILS, {}, {"holdfast_force": True}, False),
+        (FAILS, {}, {"holdfast_override": "seal_test"}, False),
+        ({}, {"_hf_host": {"seal_error": "403"}}, {"holdfast_override": "seal_test"}, False),
+        (FAILS, {}, {"holdfast_override": all_checks_except("seal_test")}, True),
         ({**FAILS, "unsealing": ["n1"]}, {}, {}, False),
         ({**FAILS, "restarting": []}, {}, {}, False),
     ],

@@ -16,7 +16,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers im
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import first_error
 from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.runner import run_step
 from ansible_collections.holdfast.raft.tests.unit.plugins import clusters
-from ansible_collections.holdfast.raft.tests.unit.plugins.guards import OVERRIDES, expecting
+from ansible_collections.holdfast.raft.tests.unit.plugins.guards import OVERRIDES, all_checks_except, expecting
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import JUDGED, Servers, members, plan, step
 
 ZONES = {"n1": "east", "n2": "west", "n3": "west"}
@@ -208,7 +208,13 @@ def fence(ports=(8201, 8201), firewalled=(), cluster_id="", active="west", **var
 
 @pytest.mark.parametrize(
     "options",
-    [{}, {"ports": (8301, 8201)}, {"firewalled": ["n2"]}, {**OVERRIDES, "holdfast_force": False}, {"check_mode": True}],
+    [
+        {},
+        {"ports": (8301, 8201)},
+        {"firewalled": ["n2"]},
+        {**OVERRIDES, "holdfast_force": False, "holdfast_override": all_checks_except("fencing")},
+        {"check_mode": True},
+    ],
 )
 def test_every_survivor_of_openbao_needs_a_fence(options):
     with pytest.raises(RaftError, match="n3 back, and all writes since the failover are lost"):
@@ -221,6 +227,7 @@ def test_every_survivor_of_openbao_needs_a_fence(options):
         ({"firewalled": ["n2", "n3"]}, ["n2", "n3"]),
         ({"ports": (8301, 8301)}, []),
         ({"holdfast_force": True}, []),
+        ({"holdfast_override": "fencing"}, []),
         ({"active": ""}, []),
         ({"cluster_id": "c1", "firewalled": ["n2", "n3"]}, []),
     ],

@@ -9,6 +9,7 @@ import pytest
 
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers import version_change
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import installed
+from ansible_collections.holdfast.raft.tests.unit.plugins.guards import all_checks_except
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import HOME, JUDGED, Servers, plan, step
 
 OLD, NEW = "vault-1.19.0", "vault-2.0.1"
@@ -141,6 +142,8 @@ def test_the_report_names_the_file_or_warns(path, obstacle, arguments, line, cau
         ({"hosts": dict.fromkeys(ALL, host("0.3.0-aa", "0.4.0-bb", server="holdfast"))}, ["n1"], None),
         ({"hosts": dict.fromkeys(ALL, host(version=OLD))}, None, None),
         ({"holdfast_force": True}, None, None),
+        ({"holdfast_override": "mount_types"}, None, None),
+        ({"holdfast_override": all_checks_except("mount_types")}, ALL, None),
     ],
 )
 def test_a_new_version_is_asked_for_its_types(arguments, first, after_unseal):

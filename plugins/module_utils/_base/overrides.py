@@ -1,0 +1,68 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""The checks that holdfast_override can name. Their table in docs/variables.md is generated from this file."""
+
+from __future__ import annotations
+
+import contextlib
+import typing as t
+
+from ansible.module_utils.common.warnings import warn
+
+from .errors import RaftError
+
+
+class Check(t.NamedTuple):
+    """A check that guards against one risk. `allows` completes the sentence "The run may …"."""
+
+    name: str
+    allows: str
+
+    @property
+    def setting(self) -> str:
+        """Return the setting that overrides only this check, for an error's advice."""
+        return f"holdfast_override={self.name}"
+
+    @property
+    def notice(self) -> str:
+        """Return the warning of a run that has overridden this check."""
+        return f"The check {self.name} was overridden, so this run may {self.allows}"
+
+
+# Restarts
+SEAL_TEST = Check("seal_test", "restart a server whose auto-unseal does not work")
+SEAL_CHANGE = Check("seal_change", "change to a seal that seems unable to decrypt the root key")
+KEY_VERIFICATION = Check("key_verification", "restart a server with unseal keys that could not be verified")
+AUDIT_CONFLICT = Check("audit_conflict", "add an audit device to OpenBao without comparing it with the enabled ones")
+MOUNT_TYPES = Check("mount_types", "start a version that lacks the type of a mount or of the seal")
+DAMAGED_FILES = Check("damaged_files", "restart the only server with the data, although its files may be damaged")
+# Members
+CLOSED_PORTS = Check("closed_ports", "add a server although a port between two hosts is closed")
+UNHEALTHY_VOTERS = Check("unhealthy_voters", "remove a server although the healthy voters are then no quorum")
+FENCING = Check("fencing", "fail over although the lost servers could reach the recovered ones")
+STATUS_PROBLEMS = Check("status_problems", "adopt servers for which the playbook status reports a problem")
+# Certificates and keys
+YOUNG_CERTIFICATES = Check("young_certificates", "replace certificates that are less than a day old")
+OLDER_CERTIFICATES = Check("older_certificates", "replace a certificate of your own CA with an older one")
+RUNNING_REKEY = Check("running_rekey", "cancel a rekey that someone else has begun")
+# Snapshots
+OVERWRITE_FILE = Check("overwrite_file", "overwrite a file that is no backup of this cluster")
+NEWER_TOKEN = Check("newer_token", "restore a snapshot in which its own token is not valid")
+MISSING_KEYS = Check("missing_keys", "restore a snapshot without its keys, if the servers are to be left sealed")
+SNAPSHOT_SEAL = Check("snapshot_seal", "rebuild from a snapshot whose seal is not in holdfast_seal")
+
+# All of the above, by name.
+CHECKS = {check.name: check for check in list(globals().values()) if isinstance(check, Check)}
+
+
+@contextlib.contextmanager
+def checking(check: Check, is_overridden: bool) -> t.Iterator[None]:
+    """Run a check in a module. If it is overridden, replace its error with a warning."""
+    try:
+        yield
+    except RaftError:
+        if not is_overridden:
+            raise
+        warn(check.notice)
