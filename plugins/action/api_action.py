@@ -20,10 +20,11 @@ from ..plugin_utils._actions import forecast
 from ..plugin_utils._actions.controller import Templated, Values, use_controller, with_api_defaults
 from ..plugin_utils._actions.progress import showing_meters
 from ..plugin_utils._actions.proxy.action import routes_despite_become, uses_proxy
+from ..plugin_utils._ansible import internals
 from ..plugin_utils._ansible.vault_files import can_serve_cipher, serve_cipher, with_decrypted_files
 from ..plugin_utils._features.migrate import converter
 from ..plugin_utils._plan.inventory.values import RunVariables
-from ..plugin_utils._playbooks.api import add_needed_policies, moves_to_controller
+from ..plugin_utils._playbooks.api import add_needed_policies, exposed_keys_warning, moves_to_controller
 
 
 class ActionModule(NormalAction):  # type: ignore[misc]
@@ -42,6 +43,8 @@ class ActionModule(NormalAction):  # type: ignore[misc]
         is_local = self._connection.transport.rpartition(".")[2] == "local"
         if is_local and not can_serve_cipher(self):
             self._task.args = with_decrypted_files(self._loader, self._task.args)
+        if warning := exposed_keys_warning(self._task.args, bool(internals.become_plugin(self)), is_local):
+            self._display.warning(warning)
         if self._task.check_mode and forecast.is_users_play(values):
             self._task.args["forecast"] = forecast.read()
         with serve_cipher(self), routes_despite_become(self), showing_meters():

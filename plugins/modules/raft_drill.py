@@ -18,8 +18,8 @@ description:
     copy and compares the data.
   - For the seals C(transit) and C(awskms), a relay lets the copy use the key of this host's server. If that fails, or
     with another key service, it verifies only the archive.
-  - All paths except O(location) and O(python) are on the controller. Keys and the snapshot reach the host on standard
-    input, and are never written to its disk. So C(become) must work without a terminal, as for pipelining.
+  - All paths except O(location) and O(python) are on the controller. Keys and the snapshot reach the host on the
+    connection's standard input. They neither pass through the C(become) program nor reach the host's disk.
   - Installs bubblewrap and rclone from the host's distribution if they are needed and missing. Nothing else counts as a
     change.
 author:
@@ -260,6 +260,7 @@ def inspect(module: AnsibleModule) -> dict[str, t.Any]:
         "installation": os.path.basename(home),
         "processor": platform.machine(),
         "interpreter": sys.executable,
+        "uid": os.geteuid(),
         "python": python_path,
         "target": python_target,
         "places": program.places(module, *executables),

@@ -7,14 +7,44 @@
 from __future__ import annotations
 
 import os
+import shlex
 import typing as t
 
+from ansible import constants
+from ansible.module_utils.common.text.converters import to_text
 from ansible.plugins.action import ActionBase
 
 
-def run_command(action: ActionBase, command: str, stdin: bytes | None = None) -> dict[str, t.Any]:
+def run_command(action: ActionBase, command: str) -> dict[str, t.Any]:
     """Run a shell command on the action's host, and return its `rc`, `stdout` and `stderr`."""
-    return dict(action._low_level_execute_command(command, in_data=stdin))
+    return dict(action._low_level_execute_command(command))
+
+
+def become_plugin(action: ActionBase) -> t.Any:
+    """Return the become plugin that Ansible uses for the action's commands, or None."""
+    become = action._connection.become
+    if not become or constants.BECOME_ALLOW_SAME_USER:
+        return become
+    login_user = action._get_remote_user()
+    is_same_user = login_user and login_user == action.get_become_option("become_user")
+    return None if is_same_user else become
+
+
+def become_command(action: ActionBase, command: str) -> str:
+    """Return the shell command that runs `command` with `become`."""
+    return str(action._connection.become.build_become_command(command, action._connection._shell))
+
+
+def run_as_login_user(action: ActionBase, command: str, stdin: bytes, has_become: bool = False) -> dict[str, t.Any]:
+    """Run a shell command like `run_command`, but never add `become` to it.
+
+    With `has_become`, it starts the result of `become_command` itself, and the connection answers a password prompt.
+    """
+    if not has_become:
+        return dict(action._low_level_execute_command(command, sudoable=False, in_data=stdin))
+    shell_command = f"{action._play_context.executable or '/bin/sh'} -c {shlex.quote(command)}"
+    status, output, errors = action._connection.exec_command(shell_command, in_data=stdin, sudoable=True)
+    return {"rc": status or 0, "stdout": to_text(output, errors="replace"), "stderr": to_text(errors, errors="replace")}
 
 
 def environment_prefix(action: ActionBase) -> str:

@@ -26,6 +26,17 @@ def moves_to_controller(is_delegated: bool, is_async: bool) -> bool:
     return True
 
 
+def exposed_keys_warning(arguments: Values, uses_become: bool, is_local: bool) -> str:
+    """Return a warning if a task's arguments have keys that `become` or another host may record, or an empty string."""
+    has_keys = arguments.get("shares") or arguments.get("decrypted_files")
+    if not has_keys or (is_local and not uses_become):
+        return ""
+    return (
+        "this task has keys in its arguments, which sudo may record and Ansible may write to a temporary file on the "
+        "task's host. Run it on the controller, with become: false (docs/reference/security.md)"
+    )
+
+
 def add_needed_policies(result: Values, module: str, plan: object) -> None:
     """Add the policies that the running playbook needs to a result that reports a denied request."""
     if not result.get("failed") or not isinstance(result.get("msg"), str) or not isinstance(plan, dict):

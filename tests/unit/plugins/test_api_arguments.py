@@ -14,6 +14,7 @@ import yaml
 from framework import ROOT
 
 from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.controller import API_OPTIONS, with_api_defaults
+from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.api import exposed_keys_warning
 
 API = {
     "url": ["https://a"],
@@ -43,6 +44,22 @@ SHARES = {"shares_file": "/init.json", "shares_command": []}
 )
 def test_omitted_options_come_from_holdfast_api(module: str, given: dict[str, t.Any], found: dict[str, t.Any]) -> None:
     assert with_api_defaults(module, given, API) == found
+
+
+@pytest.mark.parametrize(
+    ("arguments", "uses_become", "is_local", "warns"),
+    [
+        ({"shares": ["x"]}, False, True, False),
+        ({"shares": ["x"]}, True, True, True),
+        ({"shares": ["x"]}, False, False, True),
+        ({"decrypted_files": {"/init.json": "eA=="}}, True, True, True),
+        (SHARES, True, False, False),
+    ],
+)
+def test_keys_in_arguments_that_may_be_recorded_get_a_warning(
+    arguments: dict[str, t.Any], uses_become: bool, is_local: bool, warns: bool
+) -> None:
+    assert bool(exposed_keys_warning(arguments, uses_become, is_local)) == warns
 
 
 @pytest.mark.parametrize("module", ["raft_info", *API_OPTIONS])

@@ -5,19 +5,17 @@
 """The host on which an action plugin opens a snapshot in a sandbox.
 
 Ansible writes a module's arguments into a file on the host. So a module only inspects the host, and the keys go to a
-program's input.
+program's input, which does not pass through `become`.
 """
 
 from __future__ import annotations
 
 import contextlib
 import copy
-import io
 import json
 import os
 import secrets
 import shlex
-import shutil
 import threading
 import time
 import typing as t
@@ -35,6 +33,7 @@ from ..._actions.host_python import explain_old_python
 from ..._actions.packages import install_package
 from ..._actions.progress import showing
 from ..._ansible import internals
+from .private_command import run_python
 
 PACKAGES = {"bwrap": "bubblewrap", "rclone": "rclone"}
 PROGRESS_MARK = "progress:"  # A login script may print other text.
@@ -89,12 +88,17 @@ class SandboxHost:
         server = {name: self.server[name] for name in ("product", "program", "places", "python", "unit", "files")}
         order = Order(**server, **fields, sizes=sizes, progress_name=f"holdfast-{secrets.token_hex(8)}")
         program = pack("_features.drill.host", order.inside)
-        payload = _joined(program + order.line(), filter(None, paths.values()))
         threading.Thread(target=_end_with_the_playbook, args=[os.getppid()], daemon=True).start()
-        command = shlex.join([self.server["interpreter"], "-I", "-S", "-c", host.START, str(len(program))])
         second_connection = copy.copy(self._action._connection)
         with showing(lambda: self._progress(second_connection, order)):
-            process = internals.run_command(self._action, f"exec {command}", stdin=payload)
+            process = run_python(
+                self._action,
+                self.server["interpreter"],
+                self.server["uid"],
+                arguments=["-c", host.START, str(len(program))],
+                start=program + order.line(),
+                paths=filter(None, paths.values()),
+            )
         with contextlib.suppress(ValueError, IndexError):
             if process["rc"] == 0:
                 return dict(json.loads(process["stdout"].strip().splitlines()[-1]))
@@ -110,16 +114,6 @@ class SandboxHost:
                 _status, output, _errors = connection.exec_command(command, sudoable=False)
                 line = output.decode("ascii", "replace").partition(PROGRESS_MARK)[2].strip()
         return f"{self._task_vars['inventory_hostname']}: {line or 'Working on the snapshot'}"
-
-
-def _joined(start: bytes, paths: t.Iterable[str]) -> bytes:
-    """Return `start` followed by the content of the files, which is in memory only once."""
-    content = io.BytesIO()
-    content.write(start)
-    for path in paths:
-        with open(path, "rb") as stream:
-            shutil.copyfileobj(stream, content)
-    return content.getvalue()
 
 
 def _end_with_the_playbook(parent: int) -> None:
