@@ -86,6 +86,7 @@ GROW = Playbook[Plan](
     "grow",
     variables=BUILD_VARIABLES,
     includes=(BUILD,),
+    overrides=BUILD.overrides,
     rules=(*BUILD_RULES, validation.check_ca_is_present, validation.check_token_password),
     policies=("members",),
     steps={**BUILD.steps, "plan": build.grow},

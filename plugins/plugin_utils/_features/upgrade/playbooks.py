@@ -22,6 +22,7 @@ UPGRADE = Playbook[Plan](
         "holdfast_snapshot_file",
     ),
     includes=(BUILD, SNAPSHOT),
+    overrides=(*BUILD.overrides, *SNAPSHOT.overrides),
     rules=(*BUILD_RULES, validation.check_token_password),
     policies=("members", "snapshot", "upgrade"),
     steps={**BUILD.steps, "check_product": build.check_product},
