@@ -288,19 +288,20 @@ def test_check_mode_and_bad_variables_restore_nothing(
 # A step lasts for as long as its process is there. Each victim is identified by a word in its command line.
 STEPS = {"download": "hanging-rclone", "restore": "-config=server.json"}
 KILLS = [
-    ("download", "memfd_create"),
-    *(pytest.param("download", victim, marks=gate) for victim in ("playbook", "worker", "hanging-rclone")),
+    ("download", "memfd_create", False),
+    *(pytest.param("download", victim, False, marks=gate) for victim in ("playbook", "worker", "hanging-rclone")),
+    *(pytest.param("restore", victim, True, marks=gate) for victim in ("playbook", "worker", "offer(source")),
     *(
-        pytest.param("restore", victim, marks=gate)
+        pytest.param("restore", victim, False, marks=gate)
         for victim in ("playbook", "worker", "memfd_create", "bwrap", "import main; main()", "-config=")
     ),
 ]
 
 
 @any_product
-@pytest.mark.parametrize(("step", "victim"), KILLS)
+@pytest.mark.parametrize(("step", "victim", "become"), KILLS)
 def test_nothing_is_left_after_a_kill(
-    server: SingleServer, tmp_path: pathlib.Path, schedule: dict, step: str, victim: str
+    server: SingleServer, tmp_path: pathlib.Path, schedule: dict, step: str, victim: str, become: bool
 ) -> None:
     store(server, tmp_path, schedule)
     if step == "download":
@@ -310,7 +311,14 @@ def test_nothing_is_left_after_a_kill(
             f'#!/bin/bash\n[[ $* == cat*.snap ]] || exec {shutil.which("rclone")} "$@"\n{hang}\n'
         )
         (tmp_path / "bin" / "rclone").chmod(0o755)
-    drill, found = Drill(server, tmp_path, holdfast_snapshot_schedule=schedule), {}
+    variables: dict[str, t.Any] = {"holdfast_snapshot_schedule": schedule}
+    if become:
+        sudo = tmp_path / "sudo"  # It changes no account.
+        sudo.write_text('#!/bin/sh\nwhile [ "$1" != -u ]; do shift; done\nshift 2\n"$@"\n')
+        sudo.chmod(0o755)
+        variables.update(holdfast_node_become=True, ansible_become_exe=str(sudo), ansible_become_user="another")
+        variables.update(ansible_pipelining=True, ansible_local_become_success_timeout=120)
+    drill, found = Drill(server, tmp_path, **variables), {}
 
     def step_has_begun() -> list[int]:
         found.clear()

@@ -12,6 +12,9 @@ socket, and executes the command with them. Neither reads the data. Each checks 
 This file is sent as text, so it imports only the standard library.
 """
 
+# This is a program of its own, without an AnsibleModule.
+# pylint: disable=ansible-bad-function
+
 from __future__ import annotations
 
 import array
@@ -38,7 +41,7 @@ def offer(source: str, become_command: str, become_uid: int, with_terminal: bool
     """Run `become_command`, which must execute its input as Python, and exit with its status. `source` is this file."""
     if os.isatty(0):
         sys.exit("the connection sends no input to a terminal. Set ansible_pipelining to true")
-    process = subprocess.Popen(  # pylint: disable=consider-using-with,subprocess-popen-preexec-fn
+    process = subprocess.Popen(
         ["/bin/sh", "-c", become_command],
         bufsize=0,
         stdin=subprocess.PIPE,
