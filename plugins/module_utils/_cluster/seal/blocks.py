@@ -18,7 +18,6 @@ from ..._base import hcl, overrides
 from .key_parser import seal_key_in
 
 PREVIOUS_KEY_FILE = "previous.seal.key"  # Beside seal.key. While it exists, the servers get its key as previous_key.
-KEY_SERVICES = ("transit", "awskms")  # the seals whose key services this collection can call
 # The settings that a server needs in order to start. OpenBao and Vault have defaults for those in HOLDFAST_NEEDS.
 NEEDED = {"transit": ("mount_path", "key_name"), "awskms": ("kms_key_id",), "static": ("current_key_id",)}
 HOLDFAST_NEEDS = {"transit": ("address",)}

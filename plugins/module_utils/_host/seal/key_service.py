@@ -20,7 +20,6 @@ import typing as t
 from urllib.parse import quote, urlsplit
 
 from ..._base.errors import NotPossible, RaftError, Refused
-from ..._cluster.seal.blocks import KEY_SERVICES
 from ..._http.bulk.connection import Response
 from ..._http.host_client import CONNECTION_ERRORS, UNIX, send
 from ..._http.tls import verifying_context
@@ -28,6 +27,7 @@ from ..configuration.settings import Settings
 from ..facts import text_of
 from . import aws
 
+KEY_SERVICES = ("transit", "awskms")  # the seals whose key services this collection can call
 TIMEOUT_S = 10
 # The variables that override a setting of the seal transit, and those that only replace a missing one.
 TRANSIT_OVERRIDES = {name: f"TRANSIT_SEAL_{name.upper()}" for name in ("token", "mount_path", "key_name")}

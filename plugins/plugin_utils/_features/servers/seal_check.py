@@ -12,7 +12,7 @@ from ....module_utils._base import overrides
 from ....module_utils._base.errors import RaftError
 from ....module_utils._base.products import HOLDFAST
 from ....module_utils._base.results import HostInfo, Preflight
-from ....module_utils._cluster.seal.blocks import KEY_SERVICES
+from ....module_utils._host.seal.key_service import KEY_SERVICES
 from ..._plan.modules import RunModule
 from ..._plan.plan import Plan
 from ..._plan.result import ModuleResult, PlanResult
