@@ -15,6 +15,7 @@ from ..module_utils._base.errors import RaftError
 from ..modules.cluster_plan import SPEC
 from ..plugin_utils._actions.controller import Action, Templated, Values, run_module, use_controller, with_api_defaults
 from ..plugin_utils._actions.proxy.action import uses_proxy
+from ..plugin_utils._ansible import as_written
 from ..plugin_utils._ansible.forked import preload
 from ..plugin_utils._plan import installed
 from ..plugin_utils._plan.inventory.generated import GeneratedFiles
@@ -59,6 +60,7 @@ class ActionModule(Action):
             environment=os.environ,
             check_mode=bool(self._task.check_mode),
             result=options.get("result", {}),
+            as_written=lambda host: as_written.variables_of(task_vars["hostvars"], self._loader, host),
         )
         import_variables = self._task.get_play().get_vars()
         self._variables = TaskVariables(task_vars, import_variables, self._loader, self._templar, self._display.warning)

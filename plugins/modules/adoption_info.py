@@ -51,6 +51,12 @@ obstacles:
   type: list
   elements: str
   sample: []
+notes:
+  description: Private. A line for each file that was left out, wholly or in part, because it is no configuration.
+  returned: success
+  type: list
+  elements: str
+  sample: []
 """
 
 import typing as t
@@ -97,7 +103,7 @@ def describe(module: AnsibleModule) -> dict[str, t.Any]:
         "holdfast_node_config_dir": f"/etc/{word}-managed",
         **variables_of(server.setup, module.params["url"]),
     }
-    return {"variables": variables, "obstacles": obstacles}
+    return {"variables": variables, "obstacles": obstacles, "notes": server.configuration.notes}
 
 
 def main() -> None:
@@ -106,7 +112,7 @@ def main() -> None:
     try:
         result = describe(module)
     except (RaftError, OSError) as exc:  # With no_log, a failure would show no reason.
-        result = {"variables": {}, "obstacles": [str(exc)]}
+        result = {"variables": {}, "obstacles": [str(exc)], "notes": []}
     module.exit_json(changed=False, **result)
 
 

@@ -140,23 +140,11 @@ import typing as t
 from ansible.module_utils.basic import AnsibleModule
 
 from ..module_utils._base.errors import RaftError
+from ..module_utils._base.quiet_module import QuietModule
 from ..module_utils._cluster import module_base
 from ..module_utils._features.configure import entries, pruning
 from ..module_utils._features.configure.change import Change
 from ..module_utils._features.configure.namespaces import Namespace
-
-
-class QuietModule(AnsibleModule):  # type: ignore[misc]
-    """A module that keeps its arguments, which hold secrets, out of the system log and of verbose output."""
-
-    def log(self, msg: str, log_args: t.Any = None) -> None:
-        """Log nothing."""
-
-    def exit_json(self, **kwargs: t.Any) -> None:
-        super().exit_json(**{**kwargs, "invocation": {}})
-
-    def fail_json(self, msg: str, **kwargs: t.Any) -> None:
-        super().fail_json(msg=msg, **{**kwargs, "invocation": {}})
 
 
 def outcome(changes: t.Sequence[Change]) -> dict[str, t.Any]:

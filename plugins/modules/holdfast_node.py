@@ -591,6 +591,7 @@ from ..module_utils._base import progress
 from ..module_utils._base.errors import RaftError
 from ..module_utils._base.hcl import redact
 from ..module_utils._base.lists import tidy
+from ..module_utils._base.quiet_module import QuietModule
 from ..module_utils._base.results import Inspection, NetworkFacts
 from ..module_utils._features.adopt.node import AdoptingNode, ReturningNode
 from ..module_utils._features.recover_quorum.directory import DataDirectory
@@ -733,7 +734,7 @@ def run(module: AnsibleModule) -> Inspection:
 
 def main() -> None:
     needed = [("state", state, ("node_id", "api_addr")) for state in ("present", "planned", "restarted")]
-    module = AnsibleModule(argument_spec=SPEC, required_if=needed, supports_check_mode=True)
+    module = QuietModule(argument_spec=SPEC, required_if=needed, supports_check_mode=True)
     progress.reset()
     try:
         tidy(module.params)

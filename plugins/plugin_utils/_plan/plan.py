@@ -40,7 +40,7 @@ class Plan:
     `variables` holds the play's variables, and `hostvars` those of each host. `play_hosts` lists the hosts that are
     still in the play, which are fewer than the group with --limit. `initial_hosts` lists the hosts that the play
     started with. `result` is the result of the task that the step follows. `used_overrides` collects the checks that
-    the step has overridden.
+    the step has overridden. `as_written` returns a host's variables without evaluating or decrypting them.
     """
 
     playbook: Playbook[Plan]
@@ -53,6 +53,7 @@ class Plan:
     check_mode: bool = False
     result: t.Mapping[str, t.Any] = dataclasses.field(default_factory=dict)
     used_overrides: list[Check] = dataclasses.field(default_factory=list)
+    as_written: t.Callable[[str], Variables] = lambda _host: {}
 
     @functools.cached_property
     def group(self) -> str:

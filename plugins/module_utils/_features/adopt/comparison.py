@@ -12,26 +12,38 @@ import typing as t
 from ..._base import hcl
 from ..._base.hcl import means_true
 from ..._base.results import Difference
-from ..._host.configuration.diff import PRIVATE, SECRET_NAME, has_secret
+from ..._host.configuration import known_settings
+from ..._host.configuration.diff import SECRET_NAME, has_secret
 from . import unit
 from .setup import Block, Data, Setup, address_of, cluster_address_of
 
 
+class _Setting(t.NamedTuple):
+    """An effective value. `path` has the names that lead to it, without the labels of blocks."""
+
+    path: tuple[str, ...]
+    value: t.Any
+
+
 def differences(old: Setup, new: Setup) -> list[Difference]:
-    """Return each setting that has another effect in `new`. The values of secrets are left out."""
-    old_values = effective(old)
-    new_values = effective(new)
+    """Return each setting that has another effect in `new`. Only values that are known to be public are shown."""
+    old_settings = _settings(old)
+    new_settings = _settings(new)
     changes = []
-    for name in sorted({*old_values, *new_values}):
-        old_value = old_values.get(name)
-        new_value = new_values.get(name)
-        if old_value != new_value:
-            changes.append(Difference(name=name, old=_describe(name, old_value), new=_describe(name, new_value)))
+    for name in sorted({*old_settings, *new_settings}):
+        old_setting = old_settings.get(name)
+        new_setting = new_settings.get(name)
+        if not old_setting or not new_setting or old_setting.value != new_setting.value:
+            changes.append(Difference(name=name, old=_describe(old_setting), new=_describe(new_setting)))
     return changes
 
 
 def effective(setup: Setup) -> dict[str, t.Any]:
     """Return each setting by its full name, with the server's default wherever this collection writes a value."""
+    return {name: setting.value for name, setting in _settings(setup).items()}
+
+
+def _settings(setup: Setup) -> dict[str, _Setting]:
     settings = {
         **setup.settings,
         "api_addr": str(setup.settings.get("api_addr") or "").rstrip("/"),
@@ -42,14 +54,16 @@ def effective(setup: Setup) -> dict[str, t.Any]:
         "log_format": setup.log_format,
         "log_level": setup.log_level,
     }
+    values = dict(_flattened("", (), settings))
+    taken_names = set(settings)
     for block in setup.blocks:
         name, body = _name_and_body(block)
-        while name in settings:
+        while name in taken_names:
             name += "+"
-        settings[name] = body
-    values = dict(_flattened("", settings))
-    values.update({f"environment.{name}": value for name, value in setup.environment.items()})
-    values.update({f"unit.{name}": value for name, value in setup.unit.items()})
+        taken_names.add(name)
+        values.update(_flattened(f"{name}.", (block.name,), body) if body else {name: _Setting((block.name,), {})})
+    for group, table in (("environment", setup.environment), ("unit", setup.unit)):
+        values.update({f"{group}.{name}": _Setting((group, name), value) for name, value in table.items()})
     return values
 
 
@@ -72,12 +86,12 @@ def _name_and_body(block: Block) -> tuple[str, Data]:
     return name, body
 
 
-def _flattened(prefix: str, settings: Data) -> t.Iterator[tuple[str, t.Any]]:
+def _flattened(prefix: str, path: tuple[str, ...], settings: Data) -> t.Iterator[tuple[str, _Setting]]:
     for key, value in settings.items():
         if isinstance(value, dict) and value:
-            yield from _flattened(f"{prefix}{key}.", value)
+            yield from _flattened(f"{prefix}{key}.", (*path, key), value)
         elif value is not None:
-            yield prefix + key, _comparable(value)
+            yield prefix + key, _Setting((*path, key), _comparable(value))
 
 
 def _comparable(value: t.Any) -> t.Any:
@@ -89,12 +103,14 @@ def _comparable(value: t.Any) -> t.Any:
     return value if isinstance(value, str) else json.dumps(value)
 
 
-def _describe(name: str, value: t.Any) -> str:
-    if value is None:
+def _describe(setting: _Setting | None) -> str:
+    if setting is None:
         return "not set"
-    group, _dot, directive = name.partition(".")
-    is_secret = group in PRIVATE or SECRET_NAME.search(name) or has_secret(value)
-    is_command = group == "unit" and directive in unit.unknown({directive: [value]})
-    if is_secret or is_command:
+    path, value = setting
+    if path[0] == "unit":
+        is_known = not unit.unknown({path[-1]: [str(value)]})
+    else:
+        is_known = known_settings.is_known(path, value)
+    if not is_known or SECRET_NAME.search(path[-1]) or has_secret(value):
         return "a value that is not shown"
     return json.dumps(value, ensure_ascii=False)

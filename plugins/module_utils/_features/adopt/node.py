@@ -136,7 +136,7 @@ class AdoptingNode(_TransferredNode):
             return self._unchanged(report, "adopt")
         if old := self._read_old(report, self.instance.options["_given"]["version"]):
             wanted = self._setup(texts[self.instance.paths.configuration], unit_file.variables(self.instance.options))
-            report["differences"] = comparison.differences(old.with_unknown_directives(), wanted)
+            report["differences"] = comparison.differences(old.with_unknown_directives(), old.without_ignored(wanted))
             report["obstacles"] += old.obstacles()
             if self._stage == "old":
                 report["obstacles"] += old.process_obstacles(self.instance.service.pid)
@@ -192,7 +192,8 @@ class ReturningNode(_TransferredNode):
         if old := self._read_old(report, version):
             environment = read_environment([self.instance.paths.environment])
             installed = self._setup(facts.text_of(self.instance.paths.configuration), environment)
-            report["differences"] = comparison.differences(installed, old.setup)
+            report["differences"] = comparison.differences(old.without_ignored(installed), old.setup)
+            report["obstacles"] += old.configuration.obstacles
         self._refuse(report)
         if not (always or switch):
             return {**self._unchanged(report, "undo"), "restart": True}

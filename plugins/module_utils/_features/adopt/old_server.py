@@ -17,14 +17,14 @@ import shutil
 import subprocess
 import typing as t
 
-from ..._base import hcl
 from ..._base.errors import RaftError
 from ..._base.products import KINDS, Product
 from ..._host import facts
 from ..._host.account import switch_to
-from ..._host.configuration.settings import Settings, read_environment
+from ..._host.configuration.settings import read_environment
 from ..._host.next_start.launch import PROGRAM
 from . import needs, unit
+from .old_configuration import OldConfiguration
 from .setup import Setup
 
 VERSION_TIMEOUT_S = 30
@@ -38,7 +38,7 @@ DROP_INS = "its unit has drop-in files, which would also apply to ours. Merge th
 
 @dataclasses.dataclass
 class OldServer:
-    """A server as its unit would start it. `files` are all that it reads then, and `command` is its command line."""
+    """A server as its unit would start it. `files` are all that configure it, and `command` is its command line."""
 
     directives: unit.Directives = dataclasses.field(repr=False)
     command: list[str]
@@ -46,6 +46,7 @@ class OldServer:
     environment: dict[str, str] = dataclasses.field(repr=False)
     version: str
     setup: Setup
+    configuration: OldConfiguration
 
     @classmethod
     def read(cls, unit_file: str, unit_text: str) -> OldServer:
@@ -65,15 +66,16 @@ class OldServer:
         user, group = _account(directives)
         product, version = _identify(program, user)
         working_directory = unit.last(directives, "WorkingDirectory").lstrip("-")
-        configuration_files, overrides = _read_flags(arguments[1:], working_directory)
-        setup = Setup.of(product, _read_configuration(configuration_files), environment)
+        configuration_paths, overrides = _read_flags(arguments[1:], working_directory)
+        configuration = OldConfiguration.read(configuration_paths)
+        setup = Setup.of(product, configuration.items, environment, configuration.files_by_setting)
         setup.settings.update(overrides)
         _complete_storage(setup)
-        own_paths = {program, *configuration_files, *map(os.path.dirname, configuration_files)}
+        own_paths = {program, *configuration.files, *map(os.path.dirname, configuration.files)}
         directives = unit.without_conditions(directives, own_paths)
         setup.unit = {**needs.unit_settings(setup, directives), "User": user.pw_name, "Group": group}
-        files = [unit_file, *environment_files, *configuration_files]
-        return cls(directives, [program, *arguments], files, environment, version, setup)
+        files = [unit_file, *environment_files, *configuration.files]
+        return cls(directives, [program, *arguments], files, environment, version, setup, configuration)
 
     @property
     def program(self) -> str:
@@ -83,9 +85,16 @@ class OldServer:
         """Return the setup with the directives that no inventory gets automatically."""
         return dataclasses.replace(self.setup, unit={**self.setup.unit, **unit.unknown(self.directives)})
 
+    def without_ignored(self, setup: Setup) -> Setup:
+        """Return another setup without what was left out of this one. Inventories from version 0.5.0 can have that."""
+        ignored = self.configuration.ignored_names - set(self.setup.settings)
+        settings = {name: value for name, value in setup.settings.items() if name not in ignored}
+        return dataclasses.replace(setup, settings=settings)
+
     def obstacles(self) -> list[str]:
         """Return the reasons why our unit could not run this server."""
         errors = [*needs.hidden_paths(self.setup, self.directives), *needs.unsupported_settings(self.setup)]
+        errors += self.configuration.obstacles
         if os.path.islink(self.files[0]):
             errors.append(f"its unit {self.files[0]} is a symbolic link. Replace it with the file")
         return errors
@@ -163,8 +172,8 @@ def _identify(program: str, account: pwd.struct_passwd) -> tuple[Product, str]:
 
 
 def _read_flags(arguments: t.Sequence[str], directory: str) -> tuple[list[str], dict[str, str]]:
-    """Return the configuration files that a command line names, and the settings that it overrides."""
-    files: list[str] = []
+    """Return the paths of the configuration that a command line names, and the settings that it overrides."""
+    paths = []
     overrides = {}
     words = iter(arguments)
     for word in words:
@@ -177,23 +186,11 @@ def _read_flags(arguments: t.Sequence[str], directory: str) -> tuple[list[str], 
             raise RaftError(f"its command has the flag -{flag}, which our unit cannot pass on. Remove it")
         if not sign:
             value = next(words, "")
-        path = os.path.join("/", directory, value)
-        if flag != "config":
-            overrides[flag.replace("-", "_")] = value
-        elif os.path.isdir(path):
-            files += facts.configuration_files_in(path.rstrip("/"))
+        if flag == "config":
+            paths.append(os.path.join("/", directory, value))
         else:
-            files.append(path)
-    return list(dict.fromkeys(files)), overrides
-
-
-def _read_configuration(files: t.Sequence[str]) -> tuple[hcl.Item, ...]:
-    errors = [f"{file} is missing or unreadable" for file in files if not os.access(file, os.R_OK)]
-    settings = Settings.of_files("", files, {})
-    errors += settings.errors
-    if errors:
-        raise RaftError(f"its configuration cannot be read: {'; '.join(errors)}")
-    return settings.items
+            overrides[flag.replace("-", "_")] = value
+    return paths, overrides
 
 
 def _complete_storage(setup: Setup) -> None:

@@ -55,7 +55,13 @@ class Setup:
     unit: dict[str, str] = dataclasses.field(default_factory=dict, repr=False)
 
     @classmethod
-    def of(cls, product: Product, items: t.Iterable[hcl.Item], environment: t.Mapping[str, str]) -> Setup:
+    def of(
+        cls,
+        product: Product,
+        items: t.Iterable[hcl.Item],
+        environment: t.Mapping[str, str],
+        files_by_setting: t.Mapping[str, t.Sequence[str]] | None = None,
+    ) -> Setup:
         """Combine a configuration with an environment.
 
         Raise RaftError if a setting has two values, because the servers merge each one in its own way.
@@ -73,7 +79,7 @@ class Setup:
         if len(setup.named("storage")) > 1:
             repeated.append("storage")
         if repeated:
-            raise RaftError(f"its configuration sets {', '.join(repeated)} more than once. Keep one value")
+            raise RaftError(_repetition_error(repeated, files_by_setting or {}))
         for storage_name, name in STORAGE_ADDRESSES.items():
             if address := setup.raft.pop(storage_name, ""):
                 setup.settings[name] = setup.settings.get(name) or address
@@ -113,6 +119,14 @@ class Setup:
     @property
     def locks_memory(self) -> bool:
         return self.product == VAULT and not means_true(self.settings.get("disable_mlock"))
+
+
+def _repetition_error(names: t.Iterable[str], files_by_setting: t.Mapping[str, t.Sequence[str]]) -> str:
+    repetitions = []
+    for name in dict.fromkeys(names):
+        files = ", ".join(files_by_setting.get(name, ["the inventory"]))
+        repetitions.append(f"{name} more than once (in {files})")
+    return f"its configuration sets {' and '.join(repetitions)}. Keep one value, or move another program's file away"
 
 
 def address_of(listener: Block) -> str:

@@ -12,8 +12,8 @@ from ..._base import address as server_address
 from ..._base import hcl
 from ..._base.errors import RaftError
 from ..._base.hcl import means_true
-from ..._host.configuration import rendering
-from ..._host.configuration.diff import PRIVATE, has_secret
+from ..._host.configuration import known_settings, rendering
+from ..._host.configuration.diff import has_secret
 from .setup import Block, Data, Setup, address_of, cluster_address_of, port_of
 
 # These have a variable of their own, or our configuration cannot have them. The comparison names the latter.
@@ -61,7 +61,7 @@ def _main_listener(setup: Setup, url: str) -> Block:
 
 
 def _settings(setup: Setup, main_listener: Block) -> tuple[Data, Data]:
-    """Return the other top-level settings and blocks: those without secrets, and those that may have some."""
+    """Return the other top-level settings and blocks: those known to be public, and the rest."""
     everything = _without(setup.settings, *NOT_SETTINGS)
     for block in setup.blocks:
         if block.name in rendering.LABELS and block is not main_listener:
@@ -72,7 +72,7 @@ def _settings(setup: Setup, main_listener: Block) -> tuple[Data, Data]:
     settings: Data = {"cluster_name": ""}  # An empty name keeps the one that the cluster has generated.
     private_settings = {}
     for name, value in everything.items():
-        if name in PRIVATE or has_secret({name: value}):
+        if has_secret({name: value}) or not known_settings.is_known_at_top_level(name, value):
             private_settings[name] = value
         else:
             settings[name] = value

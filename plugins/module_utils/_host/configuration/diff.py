@@ -15,7 +15,7 @@ import re
 import typing as t
 
 from ..._base import hcl
-from . import rendering
+from . import known_settings, rendering
 from .config_file import ConfigFile
 
 HIDDEN = '"…"'
@@ -27,9 +27,20 @@ SECRET_TEXT = re.compile(
     r'://[^/]*(:\S*)?@|(token|secret|passw|credential|(api|access|private)_?key)\w*"?\s*=|PRIVATE KEY', re.IGNORECASE
 )
 # These directives of a unit may hold a secret in any form.
-PRIVATE_DIRECTIVES = ("Environment=", "SetCredential", "StandardInput")
+PRIVATE_DIRECTIVES = (
+    "Environment=",
+    "ExecCondition",
+    "ExecReload",
+    "ExecStartP",
+    "ExecStop",
+    "SetCredential",
+    "StandardInput",
+)
 # The lines of a unit or a logrotate file that often change, and cannot hold a secret.
-PUBLIC_LINE = re.compile(r"Environment=HOLDFAST_CONFIG_HASH=[\w-]*|ExecStart=/\S+( server -config=\S+)?| +rotate -?\d+")
+PUBLIC_LINE = re.compile(
+    r"Environment=HOLDFAST_CONFIG_HASH=[\w-]*|ExecStart=/\S+( server -config=\S+)?|ExecReload=/bin/kill -HUP \$MAINPID"
+    r"| +rotate -?\d+"
+)
 
 # The name and the labels of a setting or block, and its value.
 Entry = t.Tuple[t.Tuple[str, ...], t.Any]
@@ -61,12 +72,15 @@ def _without_joins(configuration: ConfigFile) -> list[Entry]:
     return entries
 
 
-def masked_configuration(text: str, wanted: ConfigFile) -> str:
-    """Return a configuration in a uniform spelling that is safe to show. Of its plain HCL, only names are shown."""
+def masked_configuration(text: str, wanted: ConfigFile, only_known: bool = False) -> str:
+    """Return a configuration in a uniform spelling that is safe to show. Of its plain HCL, only names are shown.
+
+    With `only_known`, the same applies to each setting of OpenBao or Vault that is not known to be public.
+    """
     configuration = ConfigFile(text)
     if configuration.error:
         return f"# This file is not shown, because {configuration.error}\n"
-    lines = list(_lines(_generated(configuration), _generated(wanted), ""))
+    lines = list(_lines(_generated(configuration), _generated(wanted), (), only_known))
     if configuration.plain_items:
         lines += [rendering.PLAIN_HCL, *(f"{item.name} = {HIDDEN}" for item in configuration.plain_items)]
     return "".join(f"{line}\n" for line in lines)
@@ -99,19 +113,21 @@ def _nested(values: t.Iterable[t.Any]) -> list[Entry]:
     return [((key,), block[key]) for block in blocks for key in sorted(block)]
 
 
-def _lines(entries: list[Entry], wanted: list[Entry], indent: str) -> t.Iterator[str]:
+def _lines(entries: list[Entry], wanted: list[Entry], path: tuple[str, ...], only_known: bool) -> t.Iterator[str]:
+    indent = "  " * len(path)
     for head, value in entries:
         name, *labels = head
         counterparts = [wanted_value for wanted_head, wanted_value in wanted if wanted_head == head]
         is_private = name in PRIVATE or name in ("hsm", "kms", "connection_url") or SECRET_NAME.search(name)
+        is_unknown = only_known and not known_settings.is_known([*path, name], value)
         blocks = hcl.as_blocks(value)
         if blocks and (counterparts or labels):
             public_entries = [] if is_private else _nested(counterparts)
             for block in blocks:
                 yield indent + " ".join([name, *map(json.dumps, labels), "{"])
-                yield from _lines(_nested([block]), public_entries, f"{indent}  ")
+                yield from _lines(_nested([block]), public_entries, (*path, name), only_known)
                 yield indent + "}"
-        elif counterparts and not is_private and not has_secret(value):
+        elif counterparts and not is_private and not is_unknown and not has_secret(value):
             yield f"{indent}{name} = {json.dumps(value, ensure_ascii=False)}"
         else:
             yield f"{indent}{name} = {HIDDEN}"

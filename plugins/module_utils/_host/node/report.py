@@ -45,7 +45,8 @@ def pending_diff(instance: Instance, home: str, texts: t.Mapping[str, str]) -> l
 def mask_for(instance: Instance, path: str, wanted: str) -> t.Callable[[str], str] | None:
     """Return the function that removes the secrets from a file for a diff, or None if it is never shown."""
     if path == instance.paths.configuration:
-        return functools.partial(diff.masked_configuration, wanted=ConfigFile(wanted))
+        only_known = instance.kind != HOLDFAST  # An adopted server may have any setting.
+        return functools.partial(diff.masked_configuration, wanted=ConfigFile(wanted), only_known=only_known)
     if path == instance.paths.unit_file and not replaced_unit.is_foreign(path):
         return functools.partial(diff.masked_unit, wanted=wanted)
     return None

@@ -6,14 +6,17 @@
 
 from __future__ import annotations
 
-import json
 import re
 import typing as t
 
 import yaml
 
 from ....module_utils._base import address as server_address
+from ....module_utils._cluster import audit
+from ....module_utils._features.adopt import unit
+from ....module_utils._host.configuration import known_settings
 from ....module_utils._host.configuration.diff import has_secret
+from ..._ansible.as_written import TEMPLATE_SYNTAX, Encrypted, Template
 
 Values = t.Dict[str, t.Any]
 
@@ -26,6 +29,12 @@ SECRETS_HEADER = "# The secrets of an adopted cluster. Back this file up. You ma
 PRIVATE = re.compile(
     r"holdfast_(environment|node_hcl|seal|snapshot_schedule|token)|ansible_\w*(pass|password|passphrase|private_key)"
 )
+# The variables that hold a block of the configuration, each with the block's place in it.
+BLOCKS = {
+    "holdfast_node_listener_settings": ("listener",),
+    "holdfast_node_storage_settings": ("storage",),
+    "holdfast_retry_join": ("storage", "retry_join"),
+}
 # A new host must not inherit these, even if all present hosts agree.
 HOST_ONLY = ("ansible_host", "holdfast_node_id", "holdfast_node_non_voter", "holdfast_retry_join")
 ADDRESSES = tuple(
@@ -34,10 +43,6 @@ ADDRESSES = tuple(
 ADDRESS_SETTINGS = ("api_addr", "cluster_addr", "listener")
 # The playbooks read these for the whole cluster, so the group needs a value even if the hosts differ.
 CLUSTER_WIDE = ("holdfast_audit", "holdfast_release", "holdfast_seal")
-
-
-class Template(str):
-    """A string that Ansible is to evaluate. Braces in any other string are data."""
 
 
 class _Dumper(yaml.SafeDumper):  # type: ignore[misc,unused-ignore]
@@ -59,14 +64,23 @@ def _represent_text(dumper: yaml.SafeDumper, text: str) -> yaml.Node:
 
 
 def _represent_data(dumper: yaml.SafeDumper, text: str) -> yaml.Node:
-    if re.search(r"\{[{%#]", text):
+    if TEMPLATE_SYNTAX.search(text):
         return dumper.represent_scalar("!unsafe", text)
     return _represent_text(dumper, text)
 
 
+def _represent_template(dumper: yaml.SafeDumper, template: Template) -> yaml.Node:
+    return _represent_text(dumper, template.text)
+
+
+def _represent_encrypted(dumper: yaml.SafeDumper, value: Encrypted) -> yaml.Node:
+    return dumper.represent_scalar("!vault", value.ciphertext, style="|")
+
+
 _Dumper.add_representer(str, _represent_text)
 _InventoryDumper.add_representer(str, _represent_data)
-_InventoryDumper.add_representer(Template, _represent_text)
+_InventoryDumper.add_representer(Template, _represent_template)
+_InventoryDumper.add_representer(Encrypted, _represent_encrypted)
 
 
 def render(group: str, variables_by_host: t.Mapping[str, Values], secrets_path: str) -> tuple[str, str]:
@@ -74,8 +88,7 @@ def render(group: str, variables_by_host: t.Mapping[str, Values], secrets_path: 
 
     `secrets_path` is the Jinja expression for the path of the latter.
     """
-    plain = json.loads(json.dumps(variables_by_host, default=str))  # Ansible's own types have no YAML form.
-    hosts = {host: _with_address_templates(host, variables) for host, variables in plain.items()}
+    hosts = dict(variables_by_host)
     common = _common(list(hosts.values()))
     for host, variables in hosts.items():
         hosts[host] = {name: value for name, value in variables.items() if common.get(name) != value}
@@ -96,15 +109,16 @@ def _dump(data: Values, dumper: type[_Dumper]) -> str:
     return str(yaml.dump(data, Dumper=dumper, sort_keys=False, allow_unicode=True, width=1000))
 
 
-def _with_address_templates(host: str, variables: Values) -> Values:
-    """Return the variables with addresses that follow the host's own, so that they also suit a new host."""
-    address = str(variables.get("ansible_host") or host)
-    variable = "ansible_host" if "ansible_host" in variables else "inventory_hostname"
+def with_address_templates(variables: Values, variable: str, address: str) -> Values:
+    """Return the variables with addresses that follow the host's own, so that they also suit a new host.
+
+    `variable` is the name of the one that has the host's `address`.
+    """
     result = dict(variables)
     if result.get("holdfast_node_api_addr") == server_address.url(address):
         del result["holdfast_node_api_addr"]
     for name in ADDRESSES:
-        if match := re.fullmatch(rf"(https?://)?{re.escape(address)}(:\d+)", result.get(name, "")):
+        if match := re.fullmatch(rf"(https?://)?{re.escape(address)}(:\d+)", str(result.get(name))):
             result[name] = Template(f"{match[1] or ''}{{{{ {variable} }}}}{match[2]}")
     return result
 
@@ -119,7 +133,7 @@ def _common(hosts: t.Sequence[Values]) -> Values:
             continue
         if name in ADDRESSES and is_alone and not isinstance(value, Template):
             continue
-        if isinstance(value, dict) and name not in CLUSTER_WIDE:
+        if all(isinstance(other, dict) for other in values) and name not in CLUSTER_WIDE:
             common[name] = _shared_entries(values, ADDRESS_SETTINGS if is_alone else ())
         elif name in CLUSTER_WIDE or all(other == value for other in values):
             common[name] = value
@@ -138,8 +152,33 @@ def _take_secrets(variables: Values, source: str) -> Values:
     """Return the variables that may hold a secret, and replace each with a reference to it in `source`."""
     secrets = {}
     for name, value in variables.items():
-        has_headers = name == "holdfast_audit" and any(device["type"] == "http" for device in value)
-        if value and (PRIVATE.fullmatch(name) or has_secret(value) or has_headers):
+        has_expression = any(isinstance(scalar, (Template, Encrypted)) for scalar in scalars_in(value))
+        if value and is_private(name, value) and not has_expression:
             secrets[name] = value
             variables[name] = Template(f"{{{{ {source}.{name} }}}}")
     return secrets
+
+
+def scalars_in(value: t.Any) -> list[t.Any]:
+    """Return the values at every depth of lists and dictionaries."""
+    if isinstance(value, dict):
+        return scalars_in(list(value.values()))
+    if isinstance(value, list):
+        return [scalar for element in value for scalar in scalars_in(element)]
+    return [value]
+
+
+def is_private(name: str, value: t.Any) -> bool:
+    """Return whether a variable may hold a secret. Of a server's settings, only the known ones are public."""
+    if PRIVATE.fullmatch(name) or has_secret(value):
+        return True
+    if name in BLOCKS:
+        return not known_settings.is_known(BLOCKS[name], value)
+    if name == "holdfast_node_settings":
+        return not all(known_settings.is_known_at_top_level(setting, inner) for setting, inner in value.items())
+    if name == "holdfast_node_unit_settings":
+        unknown = unit.unknown({directive: [text] for directive, text in value.items()})
+        return bool(set(unknown) - {"AmbientCapabilities"})  # The export has chosen the capabilities itself.
+    if name == "holdfast_audit":
+        return any(device["type"] == "http" or set(device.get("options", ())) - set(audit.PUBLIC) for device in value)
+    return False

@@ -6,8 +6,8 @@
 
 from __future__ import annotations
 
+import json
 import os
-import re
 import typing as t
 
 from ....module_utils._base import durable
@@ -17,36 +17,12 @@ from ....module_utils._base.results import ClusterInfo
 from ....module_utils._cluster import audit
 from ....module_utils._host.facts import text_of
 from ..._plan import command_line, jobs
-from ..._plan.inventory.variables import LOCATION_VARIABLES, known
+from ..._plan.inventory.values import Variables
 from ..._plan.modules import RunModule, raft_info
 from ..._plan.plan import Plan
 from ..._plan.result import ModuleResult, PlanResult
-from . import adopted
+from . import adopted, carried
 from .adopted import Values
-
-CONNECTION = re.compile(
-    r"ansible_(host|port|user|password|connection|timeout|pipelining|remote_tmp|private_key\w*|python_interpreter"
-    r"|host_key_checking|shell_\w+|ssh_(?!host_key_\w+_public)\w+|become\w*|sudo\w*)"
-)
-# The variables of the old inventory that the new one gets.
-CARRIED = (
-    *(name for name in LOCATION_VARIABLES if name not in ("holdfast_group", "holdfast_service")),
-    "holdfast_certificate_days",
-    "holdfast_leave_sealed",
-    "holdfast_node_become",
-    "holdfast_pgp_keys",
-    "holdfast_proxy",
-    "holdfast_release",
-    "holdfast_release_checksum",
-    "holdfast_release_key",
-    "holdfast_release_mirror",
-    "holdfast_snapshot_keep",
-    "holdfast_snapshot_schedule",
-    "holdfast_token",
-    "holdfast_wait_timeout",
-)
-# These describe the old servers or this run.
-OBSOLETE = ("holdfast_data_dir", "holdfast_export_file", "holdfast_group", "holdfast_plan", "holdfast_service")
 
 
 def write_inventory(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> ModuleResult:
@@ -61,42 +37,64 @@ def write_inventory(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> 
 
     info = raft_info(run_module, probe=False)
     enabled_devices = run_module("audit_devices", devices=[])["present"]
+    written = {host: plan.as_written(host) for host in servers}
     hosts = {}
     for host, server in servers.items():
-        hosts[host] = _host_variables(plan, host, dict(server["variables"]), info)
-    _add_api_devices(list(hosts.values()), enabled_devices)
+        server_variables = _server_variables(host, _plain(server["variables"]), info)
+        hosts[_plain(host)] = _host_variables(plan, host, written[host], server_variables)
+    _add_api_devices(list(hosts.values()), _plain(enabled_devices))
 
     path = plan.variables.path("holdfast_export_file")
     secrets_path = f"{os.path.splitext(path)[0]}.secrets.yml"
     location = f"inventory_dir ~ {'/' + os.path.basename(secrets_path)!r}"
     if in_execution_environment():  # A job's inventory is a copy in another directory.
         location = repr(secrets_path)
-    inventory, secrets = adopted.render(plan.group, hosts, location)
+    inventory, secrets = adopted.render(_plain(plan.group), hosts, location)
     texts = {secrets_path: secrets, path: inventory} if secrets else {path: inventory}
     changed = _write(texts, plan.check_mode)
     jobs.mark_home(plan, run_module)  # Jobs with the new inventory would refuse an empty home.
 
     lines = [f"{'would write' if plan.check_mode else 'wrote'} {file}" for file in reversed(texts)]
     lines += [f"WARNING: {obstacle}" for obstacle in obstacles]
-    first_host = plan.wanted[0]
-    left_out = (set(plan.hostvars[first_host]) & known()) - {*hosts[first_host], *CARRIED, *OBSOLETE}
+    lines += [f"WARNING: {host}: {note}" for host, server in servers.items() for note in server.get("notes", ())]
+    if any(_changes_directory(written[host], hosts[host], path) for host in hosts):
+        lines.append("WARNING: its templates use inventory_dir. Move it beside the old inventory, or correct them")
+    left_out = {name for host in hosts for name in carried.missing_names(written[host], hosts[host])}
     if left_out:
         lines.append(f"copy these variables yourself, if you still need them: {', '.join(sorted(left_out))}")
     command = command_line.command("adopt --check --diff", plan.variables.text("playbook_dir"), [path])
     return {"changed": changed, "summary": [*lines, "next:", command]}
 
 
-def _host_variables(plan: Plan, host: str, server_variables: Values, info: ClusterInfo) -> Values:
-    """Combine a host's old variables with those that describe its server."""
-    values = plan.hostvars[host]
-    variables: Values = {"holdfast_cluster_name": plan.name}
-    for name in values:
-        if (CONNECTION.fullmatch(name) or name in CARRIED) and values[name] is not None:
-            variables[name] = values[name]
-    # The host keeps its certificate, and the rotation of its audit log.
-    variables.update(holdfast_pki=False, holdfast_node_audit_log_days=0)
-    variables.update({name: value for name, value in server_variables.items() if name not in variables})
+def _plain(data: t.Any) -> t.Any:
+    """Return data in Python's own types, because those of Ansible have no YAML form."""
+    return json.loads(json.dumps(data, default=str))
 
+
+def _changes_directory(written: Variables, new_variables: Values, path: str) -> bool:
+    """Return whether a copied template uses inventory_dir, and would get another value in the inventory at `path`."""
+    if "inventory_dir" not in carried.used_names(written, new_variables):
+        return False
+    return os.path.realpath(str(written.get("inventory_dir"))) != os.path.realpath(os.path.dirname(path))
+
+
+def _host_variables(plan: Plan, host: str, written: Variables, server_variables: Values) -> Values:
+    """Combine a host's old variables, as they are `written`, with those that describe its server."""
+    copied, withheld = carried.split(written)
+    # The host keeps its certificate, and the rotation of its audit log.
+    defaults = {"holdfast_cluster_name": _plain(plan.name), "holdfast_pki": False, "holdfast_node_audit_log_days": 0}
+    address = plan.hostvars[host].get("ansible_host")
+    variable = "ansible_host" if address else "inventory_hostname"
+    server_variables = adopted.with_address_templates(server_variables, variable, str(address or host))
+    variables = dict(copied)
+    for name, value in {**defaults, **server_variables}.items():
+        if name not in withheld:
+            variables.setdefault(name, value)
+    return variables
+
+
+def _server_variables(host: str, variables: Values, info: ClusterInfo) -> Values:
+    """Complete the variables that describe a server with what the leader knows about it."""
     member = next((member for member in info["members"] if member["node_id"] == variables["holdfast_node_id"]), None)
     if not member:
         raise RaftError(
@@ -104,7 +102,7 @@ def _host_variables(plan: Plan, host: str, server_variables: Values, info: Clust
             "the playbook status"
         )
     if "cluster_addr" in variables["holdfast_node_settings"]:  # That may be a template, which the server resolves.
-        variables["holdfast_node_cluster_addr"] = member["address"]
+        variables["holdfast_node_cluster_addr"] = _plain(member["address"])
     if not member["voter"]:
         variables["holdfast_node_non_voter"] = True
         storage_settings = variables.get("holdfast_node_storage_settings", {})

@@ -122,6 +122,8 @@ def test_a_diff_shows_no_secret_that_was_added_to_the_unit(line):
 def test_a_diff_shows_no_secret_of_the_wanted_unit():
     wanted = "Environment=VAULT_TOKEN=planted\nEnvironment=BAO_HSM_PIN=planted\nNice=1\n"
     assert diff.masked_unit(wanted, wanted) == "Environment=…\nEnvironment=…\nNice=1\n"
+    command = "ExecStartPost=/bin/unseal planted\n"
+    assert diff.masked_unit(command, command) == "ExecStartPost=…\n"
 
 
 def test_a_diff_shows_no_command_that_was_added_to_a_system_file(tmp_path):

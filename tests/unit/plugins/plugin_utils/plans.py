@@ -62,6 +62,7 @@ def plan(
         environment=env or {},
         check_mode=check_mode,
         result=result,
+        as_written=hosts.__getitem__,
     )
 
 

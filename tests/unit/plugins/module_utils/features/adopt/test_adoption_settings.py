@@ -16,6 +16,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._features.adopt impo
 from ansible_collections.holdfast.raft.plugins.module_utils._features.adopt.old_server import OldServer
 from ansible_collections.holdfast.raft.plugins.module_utils._features.adopt.setup import Setup
 from ansible_collections.holdfast.raft.plugins.module_utils._host.configuration.diff import has_secret
+from ansible_collections.holdfast.raft.plugins.module_utils._host.configuration.known_settings import is_known
 from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import text_of
 
 SECRET = "s3cr3t-value"
@@ -198,6 +199,98 @@ def test_a_difference_shows_no_secret(host):
     names = {difference["name"] for difference in result["adoption"]["differences"]}
     assert {"seal.transit.address", "telemetry.circonus_api_token", "unit.ExecStartPost", "environment.A"} <= names
     assert SECRET not in json.dumps(result)
+
+
+def with_directory(host, files):
+    """Let the unit name its configuration directory, and add files to that."""
+    host.edit(host.layout.unit_file, r"-config=\S+", f"-config={host.root}/etc/vault.d")
+    for name, text in files.items():
+        host.write(f"{host.root}/etc/vault.d/{name}", text)
+
+
+@pytest.mark.parametrize(
+    ("name", "text"),
+    [
+        ("init.json", json.dumps({"unseal_keys_b64": [SECRET], "unseal_shares": 1, "root_token": SECRET})),
+        ("init.json", json.dumps({"keys": [SECRET], "keys_base64": [SECRET], "recovery_keys": None})),
+        ("init.json", json.dumps({"cluster_name": "a", "data": {"recovery_keys_hex": [SECRET]}, "note": SECRET})),
+        ("keys.hcl", f'first = "{SECRET}"'),
+        ("admin.hcl", f'path "{SECRET}" {{ capabilities = ["read"] }}\npath "b" {{ capabilities = ["list"] }}'),
+        ("account.json", json.dumps({"type": "service_account", "project": {"name": SECRET}})),
+    ],
+)
+def test_a_file_that_is_no_configuration_is_named_and_left_out(host, name, text):
+    with_directory(host, {name: text})
+    exported = host.export()
+    options = host.options()
+    assert [note.split()[0] for note in exported["notes"]] == [f"{host.root}/etc/vault.d/{name}"]
+    assert host.differences(options) == []
+    result = host.run(options, "adopt", "restarted")
+    assert SECRET not in json.dumps([exported, result]) + text_of(result["configuration"])
+
+
+@pytest.mark.parametrize("text", [f'["{SECRET}"]', f"Unseal Key 1: {SECRET}"])
+def test_a_file_with_which_the_old_unit_cannot_start_is_an_obstacle(host, text):
+    with_directory(host, {"keys.json": text})
+    exported = host.export()
+    assert exported["variables"]
+    assert "keys.json is no configuration" in exported["obstacles"][0]
+    assert SECRET not in json.dumps(exported)
+
+
+def test_only_a_configuration_must_be_older_than_the_process(host):
+    with_directory(host, {"init.json": '{"keys": []}', "emptied.hcl": "# ui = true"})
+    files = OldServer.read(host.layout.unit_file, text_of(host.layout.unit_file)).files
+    assert {"init.json", "emptied.hcl"} & set(map(os.path.basename, files)) == {"emptied.hcl"}
+
+
+def test_an_inventory_of_an_earlier_version_may_have_what_is_now_left_out(host):
+    with_directory(host, {"other.json": '{"colour": "red"}'})
+    options = host.options()
+    options["settings"].update(colour="red", size=1)
+    assert host.differences(options) == ["size"]
+
+
+def test_the_error_about_a_repeated_setting_names_the_files(host):
+    with_directory(host, {"z.hcl": "ui = false"})
+    directory = f"{host.root}/etc/vault.d"
+    assert f"sets ui more than once (in {directory}/vault.hcl, {directory}/z.hcl)" in host.export()["obstacles"][0]
+
+
+@pytest.mark.parametrize(
+    ("pattern", "replacement"),
+    [
+        ("storage", f'note = "{SECRET}"\nstorage'),
+        ("storage", f'cache_size {{ note = "{SECRET}" }}\nstorage'),
+        ("storage", f'telemetry {{ note = ["{SECRET}"] }}\nstorage'),
+        ("storage", f'user_lockout "all" {{ note = "{SECRET}" }}\nstorage'),
+        ("storage", f'listener "unix" {{\naddress = "/run/a"\nnote = "{SECRET}"\n}}\nstorage'),
+        ("tls_key_file", f'note = "{SECRET}"\ntls_key_file'),
+        ("tls_key_file", f'telemetry {{ note = "{SECRET}" }}\ntls_key_file'),
+        ("node_id ", f'note = "{SECRET}"\nnode_id '),
+        ("node_id ", f'retry_join {{ auto_join = "provider=os login={SECRET}" }}\nnode_id '),
+    ],
+)
+def test_an_unknown_setting_is_kept_but_private(host, pattern, replacement):
+    options_without_it = host.options()
+    host.edit(f"{host.root}/etc/vault.d/vault.hcl", pattern, replacement)
+    assert SECRET not in json.dumps(host.export()["variables"]["holdfast_node_settings"])
+    assert host.differences(host.options()) == []
+
+    differences = host.run(options_without_it, "adopt", "planned")["adoption"]["differences"]
+    assert differences
+    assert SECRET not in json.dumps(differences)
+    result = host.run({**host.options(), "_ansible_diff": True}, "adopt", "restarted")
+    assert SECRET in text_of(result["configuration"])
+    assert "storage" in json.dumps(result["diff"])
+    assert result["invocation"] == {}
+    assert SECRET not in json.dumps(result)
+
+
+def test_the_settings_of_each_layout_are_known(any_host):
+    setup = OldServer.read(any_host.layout.unit_file, text_of(any_host.layout.unit_file)).setup
+    blocks = [(block.name, block.body) for block in setup.blocks if block.name in ("listener", "storage")]
+    assert [name for name, value in [*setup.settings.items(), *blocks] if not is_known([name], value)] == []
 
 
 @pytest.mark.parametrize(

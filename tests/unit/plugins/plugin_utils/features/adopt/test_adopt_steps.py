@@ -3,15 +3,20 @@
 
 from __future__ import annotations
 
+import dataclasses
 import json
+import os
 import pathlib
+import re
 import subprocess
 import sys
 
 import pytest
 import yaml
+from ansible.parsing.vault import VaultLib, VaultSecret
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ansible_collections.holdfast.raft.plugins.plugin_utils._ansible.as_written import Template, Withheld
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.adopt import steps as adopt
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.adopt.rules import check_adoption
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import check_limit
@@ -45,8 +50,10 @@ def old_host(name, **variables):
     }
 
 
-def export(path, hosts):
+def export(path, hosts, written=None):
+    """Write the inventory. `written` has the variables that the old one does not have as plain values."""
     run = plan("adopt", hosts=hosts, holdfast_service="vault", holdfast_export_file=str(path))
+    run = dataclasses.replace(run, as_written=lambda host: {**hosts[host], **(written or {})})
     servers = Servers(raft_info=members(*ALL), audit_devices={"present": AUDIT})
     return step("adopt", "write_inventory")(run, servers, {})
 
@@ -86,6 +93,117 @@ def test_the_group_has_what_a_new_host_needs_and_no_secret(tmp_path):
     path.write_text("edited")
     with pytest.raises(RaftError, match="was not replaced"):
         export(path, hosts)
+
+
+@pytest.mark.parametrize(
+    "variables",
+    [
+        {"holdfast_audit": [{"type": "file", "path": "a", "options": {"note": SECRET}}]},
+        {"holdfast_retry_join": [{"leader_api_addr": "https://a", "note": SECRET}]},
+        {"holdfast_retry_join": [{"auto_join": f"provider=os login={SECRET}"}]},
+        {"holdfast_node_listener_settings": {"telemetry": {"note": SECRET}}},
+        {"holdfast_node_storage_settings": {"note": SECRET}},
+        {"holdfast_node_unit_settings": {"ExecStartPost": SECRET}},
+    ],
+)
+def test_a_variable_with_an_unknown_setting_is_private(tmp_path, variables):
+    export(tmp_path / "new.yml", {"n1": old_host("n1", **variables)})
+    assert "s3cr3t" not in (tmp_path / "new.yml").read_text()
+
+
+@pytest.mark.parametrize(
+    ("name", "value", "is_copied"),
+    [
+        ("holdfast_token", Template("{{ lookup('env', 'MY_TOKEN') | trim }}"), True),
+        ("holdfast_token", Template("{{ lookup('env', 'MY_TOKEN') | default('s3cr3t') }}"), False),
+        ("holdfast_token", Template("{{ 's3cr3t' }}"), False),
+        ("holdfast_proxy", Template("http://ann:s3cr3t@{{ inventory_hostname }}"), False),
+        ("holdfast_snapshot_schedule", {"to": Template("{{ inventory_hostname }}"), "a": "s3cr3t"}, False),
+        ("holdfast_home", Template("/srv/{{ holdfast_service }}"), False),
+        ("holdfast_node_api_addr", Template("https://{{ inventory_hostname }}:8200"), True),
+        ("holdfast_node_api_addr", Withheld(), False),
+        ("holdfast_cluster_name", Withheld(), False),
+    ],
+)
+def test_an_expression_is_copied_or_named(tmp_path, name, value, is_copied):
+    path = tmp_path / "new.yml"
+    result = export(path, {name: old_host(name) for name in ALL}, {name: value})
+    copied = yaml.safe_load(path.read_text())["holdfast"]["vars"].get(name)
+    assert copied == (value.text if is_copied else None)
+    assert (name in "".join(result["summary"])) != is_copied
+    assert "s3cr3t" not in path.read_text()
+
+
+def test_the_run_names_left_out_files_and_a_changed_inventory_dir(tmp_path):
+    hosts = {"n1": old_host("n1")}
+    hosts["n1"]["_hf_old_server"]["notes"] = ["init.json was left out"]
+    written = {"holdfast_home": Template("{{ inventory_dir }}/a"), "inventory_dir": "/elsewhere"}
+    summary = export(tmp_path / "new.yml", hosts, written)["summary"]
+    assert "WARNING: n1: init.json was left out" in summary
+    assert "its templates use inventory_dir" in "".join(summary)
+
+
+# Reads the variables in a process of its own, because Ansible keeps the passwords and -e in global state.
+READER = """
+import pathlib, sys
+from ansible.cli.inventory import InventoryCLI
+from ansible.plugins.loader import init_plugin_loader
+from ansible.vars.hostvars import HostVars
+from ansible_collections.holdfast.raft.plugins.plugin_utils._ansible import as_written
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.adopt import adopted, carried
+
+cli = InventoryCLI(["ansible-inventory", "--list", *sys.argv[1:]])
+cli.parse()
+init_plugin_loader()
+loader, inventory, manager = cli._play_prereqs()
+written = as_written.variables_of(HostVars(inventory, manager, loader), loader, "n1")
+copied, _withheld = carried.split(written)
+inventory_text, secrets_text = adopted.render("vault", {"n1": copied}, "'secrets.yml'")
+pathlib.Path("new.yml").write_text(inventory_text)
+pathlib.Path("secrets.yml").write_text(secrets_text)
+print(*sorted(carried.missing_names(written, copied)))
+"""
+
+
+@pytest.mark.slow
+def test_templates_and_encrypted_values_are_never_evaluated(tmp_path):
+    def encrypted(text):
+        return VaultLib().encrypt(text, VaultSecret(b"password")).decode()
+
+    ciphertext = encrypted("s3cr3t")
+    files = {
+        "password": "password",
+        "old/hosts": encrypted("[vault]\nn1 ansible_port=2222"),
+        "old/host_vars/n1.yml": encrypted("ansible_password: s3cr3t"),
+        "extra.yml": encrypted('{"holdfast_token_command": "echo s3cr3t"}'),
+        "old/group_vars/vault.yml": f"""
+ansible_become_password: !vault {json.dumps(ciphertext)}
+ansible_user: "{{{{ admin }}}}"
+admin: "{{{{ first_name }}}}"
+first_name: ann
+holdfast_token: "{{{{ lookup('env', 'HOME') }}}}"
+holdfast_pgp_keys: ["{{{{ inventory_dir }}}}/a.asc", !unsafe "{{{{ text }}}}"]
+""",
+    }
+    for name, text in files.items():
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / name).write_text(text)
+    command = [sys.executable, "-c", READER, "-i", "old", "-e", "@extra.yml", "--vault-password-file", "password"]
+    environment = {**os.environ, "PYTHONPATH": os.pathsep.join(sys.path)}
+    done = subprocess.run(
+        command, cwd=tmp_path, env=environment, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False
+    )
+    assert done.returncode == 0, done.stderr
+    assert done.stdout.split() == ["admin", "ansible_password", "ansible_port", "first_name", "holdfast_token_command"]
+    inventory = (tmp_path / "new.yml").read_text()
+    assert yaml.load(inventory, yaml.BaseLoader)["vault"]["vars"] == {
+        "ansible_become_password": ciphertext,
+        "ansible_user": "{{ admin }}",
+        "holdfast_token": "{{ lookup('env', 'HOME') }}",
+        "holdfast_pgp_keys": ["{{ inventory_dir }}/a.asc", "{{ text }}"],
+    }
+    assert re.findall(r"![a-z]+ \S+", inventory) == ["!vault |", "!unsafe '{{"]
+    assert (tmp_path / "secrets.yml").read_text() == ""
 
 
 def test_no_inventory_is_written_for_servers_that_were_not_understood(tmp_path):

@@ -1,0 +1,110 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""A host's variables as the user has written them. Nothing here evaluates a template or returns decrypted text.
+
+Before ansible-core 2.19, every string is a template unless it is marked as unsafe. Since then, only marked ones are.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import json
+import os
+import re
+import typing as t
+
+from ansible import template
+from ansible.parsing import vault
+
+from ...module_utils._base import secret_files
+from ...module_utils._base.errors import KeyStoreError
+from . import vault_files
+
+TEMPLATE_SYNTAX = re.compile(r"\{[{%#]|\A#jinja2:")
+
+
+@dataclasses.dataclass(frozen=True)
+class Template:
+    """A string that Ansible is to evaluate. Braces in any other string are data."""
+
+    text: str
+
+
+@dataclasses.dataclass(frozen=True)
+class Encrypted:
+    """A value with the tag !vault."""
+
+    ciphertext: str
+
+
+class Withheld:
+    """A value that has no form in which it may be copied, such as one from an encrypted file."""
+
+
+def variables_of(hostvars: t.Any, loader: t.Any, host: str) -> dict[str, t.Any]:
+    """Return a host's variables as plain data, in which a value can also be a Template, Encrypted or Withheld."""
+    variables = hostvars.raw_get(host)  # This loads the host's files, so it comes first.
+    withheld = _names_in_encrypted_files(loader)
+    withheld |= _names_in_encrypted_inventories(loader, variables.get("ansible_inventory_sources") or ())
+    return {str(name): Withheld() if name in withheld else _as_written(value) for name, value in variables.items()}
+
+
+def _as_written(value: t.Any) -> t.Any:
+    if ciphertext := _ciphertext(value):
+        return Encrypted(ciphertext)
+    if isinstance(value, t.Mapping):
+        return {_plain(key): _as_written(inner) for key, inner in value.items()}
+    if isinstance(value, (list, tuple)):
+        return [_as_written(element) for element in value]
+    if isinstance(value, str) and TEMPLATE_SYNTAX.search(value) and _is_trusted(value):
+        return Template(_plain(value))
+    return _plain(value)
+
+
+def _plain(value: t.Any) -> t.Any:
+    """Return a scalar in one of Python's own types, because those of Ansible have no YAML form."""
+    return json.loads(json.dumps(value, default=str))
+
+
+def _ciphertext(value: t.Any) -> str:
+    if helper := getattr(vault, "VaultHelper", None):
+        return str(helper.get_ciphertext(value, with_tags=False) or "")
+    return bytes(getattr(value, "_ciphertext", b"")).decode()
+
+
+def _is_trusted(text: str) -> bool:
+    if is_trusted := getattr(template, "is_trusted_as_template", None):
+        return bool(is_trusted(text))
+    return not hasattr(text, "__UNSAFE__")
+
+
+def _names_in_encrypted_files(loader: t.Any) -> set[str]:
+    """Return the names in the encrypted files of variables that Ansible has loaded, and in pipes such as -e @<(…)."""
+    names: set[str] = set()
+    for path, content in loader._FILE_CACHE.items():
+        if isinstance(content, t.Mapping) and (not os.path.isfile(path) or secret_files.is_encrypted(path)):
+            names.update(content)
+    return names
+
+
+def _names_in_encrypted_inventories(loader: t.Any, sources: t.Iterable[str]) -> set[str]:
+    """Return each word that an encrypted inventory assigns a value to, in YAML, JSON, INI or TOML."""
+    names: set[str] = set()
+    for path in _inventory_files(sources):
+        if secret_files.is_encrypted(path):
+            with contextlib.suppress(KeyStoreError):  # Without the password, Ansible has not read it either.
+                text = vault_files.read(loader, path).decode(errors="replace")
+                names.update(re.findall(r"""(\w+)["']?\s*[:=]""", text))
+    return names
+
+
+def _inventory_files(sources: t.Iterable[str]) -> t.Iterator[str]:
+    for source in sources:
+        if os.path.isfile(source):
+            yield source
+        elif os.path.isdir(source):
+            names = set(os.listdir(source)) - {"group_vars", "host_vars"}
+            yield from _inventory_files(os.path.join(source, name) for name in names if not name.startswith("."))
