@@ -69,7 +69,7 @@ def test_the_order_the_snapshot_and_the_report_avoid_the_become_program(tmp_path
     report = host.run(str(tmp_path / "saved.snap"), cluster="test", snapshot="saved.snap", timeout=5, shares=[SECRET])
 
     assert report["sha256"] == hashlib.sha256(content).hexdigest()
-    log = (tmp_path / "sudo.log").read_text()
+    log = (tmp_path / "sudo.log").read_text(errors="replace")
     assert "BECOME-SUCCESS" in log
     assert [text for text in (SECRET, "the snapshot's content", report["sha256"]) if text in log] == []
 
