@@ -83,7 +83,7 @@
       when: _hf_controller_files.kept is not defined
       run_once: true
       block:
-        - name: Save the keys of the remaining snapshots
+        - name: Save the keys that may still be needed
           when:
             - _hf_controller_files.saved | length > 0
             - not ansible_check_mode
@@ -102,9 +102,7 @@
 
             - name: Show where the keys are
               ansible.builtin.debug:
-                msg: >-
-                  The snapshots that stay open only with {{ _hf_controller_files.saved | map(attribute='dest')
-                  | join(' and ') }}. Delete these files with the last of those snapshots
+                msg: "{{ _hf_controller_files.saved_note }}"
 
         # They are removed by name, because other clusters may use the same directories.
         - name: Remove the certificates

@@ -81,7 +81,7 @@
         rolespec_validate: false
       vars:
         holdfast_node_state: absent
-        holdfast_node_remove_only: left
+        holdfast_node_remove_only: "{{ 'removed' if inventory_hostname in holdfast_plan.leaving_hosts else 'left' }}"
       when:
         - not holdfast_plan.service
         - _hf_reached is not unreachable
@@ -91,8 +91,8 @@
       ansible.builtin.assert:
         that: not _holdfast_node_seen.kept | default('') or inventory_hostname not in holdfast_plan.removed
         fail_msg: >-
-          {{ _holdfast_node_seen.kept | default('') }}. If a firewall keeps it from learning that it was removed, stop
-          its service and run this playbook again
+          {{ _holdfast_node_seen.kept | default('') }}. If it hangs, or a firewall keeps it from learning that it was
+          removed, stop its service and run this playbook again
         quiet: true
       when:
         - not holdfast_plan.service

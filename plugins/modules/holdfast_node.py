@@ -91,10 +91,12 @@ options:
   remove_only:
     description:
       - With O(state=absent), limits which servers may be removed. V(any) sets no limit. V(cluster) requires that the
-        server belongs to O(cluster_name). V(left) also requires that it is no longer a member.
+        server belongs to O(cluster_name). V(left) also requires that it is no longer a member, and keeps a running
+        server that does not respond. V(removed) is like V(left), but removes such a server. Use it if the leader has
+        confirmed the removal.
       - Any other server is kept with its data, and RV(kept) gives the reason.
     type: str
-    choices: [any, cluster, left]
+    choices: [any, cluster, left, removed]
     default: any
   non_voter:
     description: With O(retry_join), join as a non-voter.
@@ -636,7 +638,7 @@ SPEC = {
     "instance": text("default"),
     **dict.fromkeys(("node_id", "api_addr", "cluster_addr", "listen_address", "cluster_listen_address", "group"), TEXT),
     "cluster_name": text("holdfast"),
-    "remove_only": text("any", "any", "cluster", "left"),
+    "remove_only": text("any", "any", "cluster", "left", "removed"),
     "non_voter": SWITCH,
     "archive": text("auto", kind="path"),
     "extras": {"type": "list", "elements": "str", "default": []},

@@ -96,6 +96,11 @@ installed:
   returned: success
   type: bool
   sample: true
+running:
+  description: Private. Whether the service runs, or is about to be restarted.
+  returned: with O(state=read) or O(state=stopped)
+  type: bool
+  sample: true
 node_id:
   description: The server's node ID, or an empty string if neither its environment, its configuration nor its data has
     one.
@@ -327,6 +332,7 @@ class Host:
             recoverable = self._server.has_recover_command()
         return {
             "changed": False,
+            "running": self._server.running,
             "audit_errors": audit_errors,
             "listening": [node_id for node_id in other_voters if node_id in answering],
             "answering": answering,
@@ -336,8 +342,8 @@ class Host:
     def stopped(self) -> Result:
         changed = self._server.running or self._server.enabled
         if changed and not self._check_mode:
-            self._server.stop()
-        return {"changed": changed}
+            self._server.stop()  # This fails unless the server has stopped.
+        return {"changed": changed, "running": self._check_mode and self._server.running}
 
     def copied(self) -> Result:
         log = self._log_of_stopped_server()

@@ -134,7 +134,8 @@ options:
   replace:
     description: Allow an empty server to take the place of a voter with the same node ID, for example after its disk
       was wiped or replaced. The old member is removed first, if that is safe. Without this option, the task fails for
-      such a server.
+      such a server. It is also needed for a non-voter at another address, if nothing shows whether that still runs.
+      A member that is known to run at another address is never replaced.
     type: bool
     default: false
 seealso:

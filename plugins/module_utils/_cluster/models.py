@@ -296,6 +296,14 @@ class Node:
         return t.cast(NodeStatus, {**dataclasses.asdict(self), "reachable": self.reachable})
 
 
+def is_port_closed(error: str) -> bool:
+    """Return whether the `error` of a Node shows that nothing listens at its address.
+
+    A timeout or a TLS error does not. Nor does a refusal through a proxy, because some report every failure alike.
+    """
+    return "connection refused" in error.lower() and ", through " not in error
+
+
 def parse_node(url: str, seal: Json, health: Json, leader: Json) -> Node:
     """Build a Node from the seal-status, health and leader responses of one address.
 

@@ -220,6 +220,7 @@ class PlanResult(t.TypedDict, total=False):
     all_hosts: list[str]
     removed: list[str]
     leaving: list[str]  # node IDs
+    leaving_hosts: list[str]  # the hosts of those members
     wiped: list[str]
     left_behind: dict[str, str]  # the warning for each host, in case it is unreachable
     removal_warnings: list[str]

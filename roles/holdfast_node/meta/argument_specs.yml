@@ -85,12 +85,15 @@ argument_specs:
         type: str
         description: With V(absent), limits which servers may be removed. V(any) sets no limit.
           V(cluster) requires that the server belongs to O(holdfast_node_cluster_name). V(left)
-          also requires that it is no longer a member. Any other server is kept with its data,
-          and C(kept) of the result gives the reason.
+          also requires that it is no longer a member, and keeps a running server that does
+          not respond. V(removed) is like V(left), but removes such a server. Use it if the
+          leader has confirmed the removal. Any other server is kept with its data, and C(kept)
+          of the result gives the reason.
         choices:
           - any
           - cluster
           - left
+          - removed
         default: any
       holdfast_node_non_voter:
         type: bool

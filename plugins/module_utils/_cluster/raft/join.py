@@ -13,10 +13,10 @@ from ..._base import progress
 from ..._base.errors import ApiError, RaftError, Refused, Sealed, TimedOut, Unreachable
 from ..._base.waiter import Waiter
 from ..._http.client import Client, check_address
-from ..models import LEARNER, VOTER, ClusterView, Node, Server, role_of
+from ..models import LEARNER, VOTER, ClusterView, Node, Server, is_port_closed, role_of
 from ..seal.key_sources import from_file
 from ..seal.unseal import needed, unseal
-from ..session import NO_ACTIVE, RAFT, Cluster, check_not_removed, read_node, try_node
+from ..session import NO_ACTIVE, RAFT, Cluster, check_not_removed, read_node, read_nodes, try_node
 from . import membership
 from .auto_join import settings_of
 from .join_status import JoinStatus, read_join_status
@@ -390,12 +390,31 @@ class Join:
             raise Refused(self._unlisted_server_message())
         if member and member.voter and node.outside and not self.replace:
             raise Refused(taken(self.node_id, node.url))
-        if member and member.healthy and node.outside and member.api_address.rstrip("/") not in ("", node.url):
-            raise Refused(
-                f"{self.node_id} is in use by the server at {member.api_address}; give {node.url} another node_id"
-            )
+        if member and node.outside and member.api_address.rstrip("/") not in ("", node.url):
+            self._check_gone(member)
         if node.initialized and node.sealed and node.seal_type == "shamir" and self.shares:
             needed(node, self.shares)
+
+    def _check_gone(self, member: Server) -> None:
+        """Raise Refused if the member that has this node ID at another address may still be running."""
+        address = member.api_address
+        advice = f"give {self.node.url} another node_id"
+        in_use = Refused(f"{self.node_id} is in use by the server at {address}; {advice}")
+        if member.healthy:
+            raise in_use
+        if member.healthy is False or not self.cluster or not self.view:
+            return
+        (old_node,) = read_nodes([address.rstrip("/")], self.cluster.settings)
+        # Members that share an address are behind a load balancer, so the response may be another one's.
+        is_shared = any(other.api_address == address for other in self.view.without(self.node_id).servers)
+        if old_node.reachable and not is_shared:
+            if not old_node.outside and not old_node.removed:
+                raise in_use
+        elif not self.replace and not is_port_closed(old_node.error):
+            raise Refused(
+                f"{self.node_id} may be in use by the server at {address}, because neither it nor the leader reports "
+                f"its health; {advice}. If that server is gone, set replace, or remove its member first"
+            )
 
     def _shares_storage(self) -> bool:
         """Return whether the server uses the leader's storage and is in no Raft cluster yet, so that it may join."""

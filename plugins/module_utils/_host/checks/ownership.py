@@ -18,6 +18,7 @@ from ..configuration.config_file import ConfigFile
 ANY = "any"
 CLUSTER = "cluster"
 LEFT = "left"
+REMOVED = "removed"  # The leader has confirmed the removal, so the server need not respond.
 REMOVAL_TIMEOUT_S = 20.0  # seconds for a server to learn that it was removed from its cluster
 
 
@@ -25,14 +26,14 @@ def reason_to_keep(configuration: str, only: str, cluster: str, running: bool) -
     """Return the reason why this host's server must not be removed, or "" if it may be.
 
     - `configuration`: the text of the server's configuration.
-    - `only`: ANY, CLUSTER or LEFT, from the option `remove_only`.
+    - `only`: ANY, CLUSTER, LEFT or REMOVED, from the option `remove_only`.
     - `cluster`: the name of the cluster whose server may be removed.
     """
     if only == ANY or not configuration:
         return ""
     installed = ConfigFile(configuration)
     cluster_name = installed.cluster
-    must_have_left = only == LEFT and running
+    must_have_left = only in (LEFT, REMOVED) and running
     if installed.error and (not cluster_name or (must_have_left and not _seal_status(installed))):
         return (
             f"the server on this host cannot be identified by its configuration ({installed.error}): it and its data "
@@ -40,9 +41,18 @@ def reason_to_keep(configuration: str, only: str, cluster: str, running: bool) -
         )
     if cluster_name != cluster:
         return f"the server on this host belongs to the cluster {cluster_name}, not to {cluster}: it and its data stay"
+    if not must_have_left:
+        return ""
+    status: dict[str, t.Any] = {}
     for _round in Waiter(REMOVAL_TIMEOUT_S).rounds(0.5):
-        if not must_have_left or not _is_member(_seal_status(installed)):
+        status = _seal_status(installed)
+        if (status or only == REMOVED) and not _is_member(status):
             return ""
+    if not status:
+        return (
+            "the server on this host runs but does not report its status, so it may be a member of a cluster: it and "
+            "its data stay"
+        )
     return "the server on this host says that it is a member of its cluster: it and its data stay"
 
 
@@ -51,7 +61,7 @@ def _is_member(status: t.Mapping[str, t.Any]) -> bool:
 
 
 def _seal_status(configuration: ConfigFile) -> dict[str, t.Any]:
-    """Return the local server's seal status, or nothing if it does not respond.
+    """Return the local server's seal status, or nothing if it does not respond with one.
 
     Its certificate is not verified, because the request contains no secret.
     """
@@ -63,6 +73,7 @@ def _seal_status(configuration: ConfigFile) -> dict[str, t.Any]:
     url = f"{scheme}://[{host}]:{port}" if ":" in host else f"{scheme}://{host}:{port}"
     try:
         response = send(url, "GET", "/v1/sys/seal-status", {}, timeout=5, tls_context=unverified_context)
-        return dict(json.loads(response.content))
+        status = dict(json.loads(response.content))
     except (*CONNECTION_ERRORS, ValueError, TypeError):
         return {}
+    return status if "initialized" in status else {}

@@ -17,7 +17,7 @@ from ..._base.results import Inspection
 from ..._base.text import shortened
 from .. import facts
 from ..checks import conflicts
-from ..checks.ownership import CLUSTER, LEFT, reason_to_keep
+from ..checks.ownership import CLUSTER, LEFT, REMOVED, reason_to_keep
 from ..configuration import config
 from ..installation.installer import locked
 from ..removal import SERVER_DATA, drop, removable, remove
@@ -36,7 +36,7 @@ def remove_server(instance: Instance) -> Inspection:
     """
     inspection = instance.inspect()
     only = instance.options["remove_only"]
-    if instance.changes.dry and only == LEFT:  # in a dry run, the server has not left its cluster yet
+    if instance.changes.dry and only in (LEFT, REMOVED):  # in a dry run, the server has not left its cluster yet
         only = CLUSTER
     reason = conflicts.ownership_error(instance.paths, instance.claimed_unit())
     if not reason:

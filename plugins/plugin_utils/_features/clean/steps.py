@@ -12,8 +12,11 @@ from __future__ import annotations
 
 import glob
 import os
+import typing as t
 
 from ....module_utils._base.errors import RaftError
+from ....module_utils._base.results import NodeStatus
+from ....module_utils._cluster.models import is_port_closed
 from ..._plan.inventory.cache import JOB_CACHE
 from ..._plan.lock import LOCK_FILE
 from ..._plan.modules import RunModule, raft_info
@@ -104,12 +107,36 @@ def list_controller_files(plan: Plan, run_module: RunModule, earlier: PlanResult
     certified = []
     if paths.certificates.issued_by_us:
         certified = [vars(member) for member in plan.servers(removed_hosts).values()]
+    unknown_urls = _unknown_urls(plan, nodes)
+    saved = []
+    if unknown_urls or _has_snapshots(plan):
+        saved = paths.unsaved("clean", [shares, paths.seal_key, paths.previous_seal_key])
     return {
-        "saved": _keys_of_snapshots(plan),
+        "saved": saved,
+        "saved_note": _describe_saved(plan, saved, unknown_urls),
         "files": [path for path in files if os.path.lexists(path)],
         "directories": [paths.secrets, paths.home],
         "certified": certified,
     }
+
+
+def _unknown_urls(plan: Plan, nodes: t.Iterable[NodeStatus]) -> list[str]:
+    """Return the addresses that give no status, and at which a server that needs the keys may still run."""
+    stopped_hosts = [host for host in plan.play_hosts if "stop" in plan.registered(host).inspection.get("done", ())]
+    stopped_urls = {member.url.rstrip("/") for member in plan.servers(stopped_hosts).values()}
+    urls = [node["url"] for node in nodes if node.get("error") and not is_port_closed(node["error"])]
+    return [url for url in urls if url not in stopped_urls]
+
+
+def _describe_saved(plan: Plan, saved: t.Iterable[Options], unknown_urls: t.Sequence[str]) -> str:
+    files = " and ".join(copy["dest"] for copy in saved)
+    if not unknown_urls:
+        return f"The snapshots that stay open only with {files}. Delete these files with the last of those snapshots"
+    snapshots = ", and with the last of the cluster's snapshots" if _has_snapshots(plan) else ""
+    return (
+        f"It is not known whether a server still runs at {', '.join(unknown_urls)}, so its keys were saved in {files}. "
+        f"Delete these files when it is gone{snapshots}"
+    )
 
 
 def _is_from_before_adoption(plan: Plan, key_file: str) -> bool:
@@ -147,18 +174,8 @@ def list_snapshot_keys(plan: Plan, _run_module: RunModule, earlier: PlanResult) 
     return {"saved": saved, "notes": notes}
 
 
-def _keys_of_snapshots(plan: Plan) -> list[Options]:
-    """Return source and destination of each key file that the remaining snapshots need, and that is not saved yet.
-
-    These are the snapshots on this controller, and those that a scheduled job has stored elsewhere.
-    """
-    paths = plan.paths
-    if not _has_snapshots(plan):
-        return []
-    return paths.unsaved("clean", [paths.keys.shares_file, paths.seal_key, paths.previous_seal_key])
-
-
 def _has_snapshots(plan: Plan) -> bool:
+    """Return whether snapshots remain on this controller, or where a scheduled job has stored them."""
     if plan.schedule_state:
         return True
     if any(plan.registered(host).removed_schedule.get("changed") for host in plan.play_hosts):

@@ -170,7 +170,7 @@ class Migration:
         return max(int(node["committed_index"] or 0) for node in self._clusters.nodes(self._old).values())
 
     def restore(self) -> PlanResult:
-        """Convert the snapshot and restore it into the new cluster, once no old server responds."""
+        """Convert the snapshot and restore it into the new cluster, once all old servers have stopped."""
         progress = self._record
         if progress.stage not in ("stopping", "stopped"):
             return {}
@@ -316,7 +316,7 @@ class Migration:
         return {**rejoin_plan, "emptied": [host for host in followers if ids[host] not in members]}
 
     def release(self) -> PlanResult:
-        """Have the old cluster started if the run goes back, once no server with a copy of its data responds."""
+        """Have the old cluster started if the run goes back, once all servers with a copy of its data have stopped."""
         if self._record.stage not in record.GOING_BACK:
             return {}
         if self._record.stage == "returning":
@@ -430,10 +430,19 @@ class Migration:
             self._advance(record.BACK[self._record.stage])
 
     def _require_stopped(self, plan: Plan, advice: str) -> None:
-        """Raise RaftError if any server of a cluster responds."""
+        """Raise RaftError unless each host reports its server as stopped, and none responds.
+
+        Silence alone proves nothing, because a proxy or a firewall may be its cause.
+        """
         if running := [host for host, node in self._clusters.nodes(plan).items() if not node["silent"]]:
             raise RaftError(
                 f"The cluster {plan.name} must be stopped now, and it responds on {', '.join(running)}. {advice}"
+            )
+        reports = {host: plan.registered(host).data_after_stop or plan.registered(host).data for host in plan.wanted}
+        if running := [host for host, report in reports.items() if report.get("running", True)]:
+            raise RaftError(
+                f"The cluster {plan.name} must be stopped now, and its service has not stopped on "
+                f"{', '.join(running)}, although it does not respond. {advice}"
             )
 
     def _open(self, plan: Plan) -> None:

@@ -12,6 +12,7 @@ import typing as t
 from ....module_utils._base.errors import RaftError
 from ....module_utils._base.results import NodeStatus
 from ....module_utils._cluster.backup.names import SnapshotName
+from ....module_utils._cluster.models import is_port_closed
 from ..._plan import members, shell_file
 from ..._plan.modules import RunModule
 from ..._plan.plan import Plan
@@ -23,26 +24,32 @@ def check_own_addresses(plan: Plan, run_module: RunModule) -> None:
     _check_gone(leaders.statuses(run_module, sorted(plan.api()["url"])))
 
 
-def check_former_addresses(plan: Plan, run_module: RunModule, snapshot_path: str) -> None:
+def check_former_addresses(plan: Plan, run_module: RunModule, snapshot_path: str) -> list[str]:
     """Raise RaftError if an address that the cluster has had has a server, unless that is known to be of another one.
 
-    A sealed server does not tell its cluster's ID.
+    A sealed server does not tell its cluster's ID. Return a line about the addresses whose state is unknown. Lost hosts
+    look the same, so only the operator's confirmation covers these.
     """
     record = _read_record(plan)
     sources = _sources_by_url(plan, record)
     if not sources:
-        return
+        return []
     own_ids = [record.cluster_id] if record and record.cluster_id else []
     if name := SnapshotName.parse(os.path.basename(snapshot_path)):
         own_ids.append(name.cluster_id)
+    nodes = leaders.statuses(run_module, sorted(sources))
     suspects = []
-    for node in leaders.statuses(run_module, sorted(sources)):
+    for node in nodes:
         cluster_id = node.get("cluster_id")
         is_other_cluster = cluster_id and own_ids and not cluster_id.startswith(tuple(own_ids))
         if node["initialized"] and not is_other_cluster:
             suspects.append(node)
     places = dict.fromkeys(source for node in suspects for source in sources.get(node["url"], ()))
     _check_gone(suspects, f". If another cluster has that address now, remove it from {' and '.join(places)}")
+    unknown = [node["url"] for node in nodes if node.get("error") and not is_port_closed(node["error"])]
+    if not unknown:
+        return []
+    return [f"no status from {', '.join(unknown)}: only holdfast_confirm says that the old servers there are gone"]
 
 
 def _read_record(plan: Plan) -> members.Members | None:

@@ -51,7 +51,10 @@ def check_rebuild(plan: Plan) -> str:
     left_out = plan.left_out(plan.wanted)
     missing = [path for path in (plan.paths.keys.shares_file, plan.seal_key) if path and not os.path.isfile(path)]
     if not plan.confirms(plan.name):
-        error = f"A rebuild loses all writes since its snapshot. To confirm, set holdfast_confirm={plan.name}"
+        error = (
+            "A rebuild loses all writes since its snapshot, and no old server may run, even one that cannot be "
+            f"reached. To confirm, set holdfast_confirm={plan.name}"
+        )
     elif plan.foreign(installs=True) or plan.in_database:
         error = f"A rebuild needs Raft storage, and servers that this collection installs; see {MANUAL}"
     elif left_out:
@@ -115,7 +118,7 @@ def _check_old_cluster(plan: Plan, run_module: RunModule) -> None:
 def plan_phases(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
     """Try the saved keys on the snapshot, and plan the phases that are left. `result` is that of fetching it."""
     path = plan.result.get("path") or earlier["restored_file"]
-    old_servers.check_former_addresses(plan, run_module, path)
+    notes = old_servers.check_former_addresses(plan, run_module, path)
     keys = plan.paths.keys
     snapshot = run_module(
         "raft_snapshot",
@@ -149,7 +152,7 @@ def plan_phases(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanR
             "history": history.new_id(time.time()),
             "variables": _variables_by_phase(files, path, snapshot),
         },
-        "summary": [summary],
+        "summary": [summary, *notes],
         "warnings": saved_snapshots.warnings(plan, path) if "restore" in phases else [],
     }
 

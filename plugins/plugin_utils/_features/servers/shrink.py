@@ -73,6 +73,7 @@ def shrink(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResul
         "pruning": [host for host in plan.wanted if host in rules["node_ids"]],
         "removed": plan.removed,
         "leaving": list(removals.leave),
+        "leaving_hosts": [host for host, node_id in removals.called.items() if node_id in removals.leave],
         "wiped": wiped,
         "left_behind": {host: left_behind(host, plan) for host in leavers},
         "removal_warnings": [f"WARNING: {warning}" for warning in warnings],

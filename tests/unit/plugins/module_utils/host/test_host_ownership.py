@@ -3,6 +3,9 @@
 
 from __future__ import annotations
 
+import ssl
+from unittest import mock
+
 import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._host.checks import ownership as owner
@@ -18,12 +21,27 @@ def configuration(url: str, cluster: str) -> str:
 
 def test_another_clusters_server_stays() -> None:
     text = configuration("http://127.0.0.1:1", 'a "b"').replace('"a "b""', r'"a \"b\""')
-    for only in (owner.CLUSTER, owner.LEFT):
+    for only in (owner.CLUSTER, owner.LEFT, owner.REMOVED):
         assert "belongs to the cluster" in owner.reason_to_keep(text, only, "other", running=True)
         assert "belongs to the cluster" in owner.reason_to_keep(text, only, "other", running=False)
-        assert owner.reason_to_keep(text, only, 'a "b"', running=True) == "", "it does not answer"
+        assert owner.reason_to_keep(text, only, 'a "b"', running=False) == ""
     assert owner.reason_to_keep(text, owner.ANY, "other", running=True) == ""
     assert owner.reason_to_keep("", owner.LEFT, "other", running=False) == "", "there is no server"
+
+
+@pytest.mark.parametrize(
+    ("only", "running", "stays"),
+    [(owner.LEFT, True, True), (owner.LEFT, False, False), (owner.REMOVED, True, False), (owner.CLUSTER, True, False)],
+)
+@pytest.mark.parametrize("response", [TimeoutError(), ssl.SSLError(), b"<html>", b'{"errors": ["internal error"]}'])
+def test_a_silent_server_goes_only_with_other_evidence(
+    monkeypatch: pytest.MonkeyPatch, response: Exception | bytes, only: str, running: bool, stays: bool
+) -> None:
+    monkeypatch.setattr(owner, "REMOVAL_TIMEOUT_S", 0)
+    outcome = mock.Mock(content=response) if isinstance(response, bytes) else response
+    monkeypatch.setattr(owner, "send", mock.Mock(side_effect=[outcome]))
+    reason = owner.reason_to_keep(configuration("https://127.0.0.1:1", "one"), only, "one", running)
+    assert "does not report its status" in reason if stays else not reason
 
 
 def test_a_member_stays_until_it_has_left(lab: Lab, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -39,6 +57,8 @@ def test_a_member_stays_until_it_has_left(lab: Lab, monkeypatch: pytest.MonkeyPa
         ({"initialized": True}, owner.LEFT, True, False),  # OpenBao never learns of its removal.
         (member, owner.LEFT, False, False),  # Another server has its port.
         (member, owner.CLUSTER, True, False),
+        (member, owner.REMOVED, True, True),  # The leader's member only had the same node ID.
+        ({**member, "removed_from_cluster": True}, owner.REMOVED, True, False),
     ):
         monkeypatch.setattr(node, "seal_status", status.copy)
         assert ("is a member" in owner.reason_to_keep(text, only, "one", running)) == stays, (status, only, running)

@@ -171,6 +171,7 @@ def test_the_restart_lock_covers_the_start_of_a_reboot() -> None:
     [
         (("n1", "n2", "n3"), {"holdfast_remove": "n3"}, ["n3"], ["n3"]),
         (("n1", "n2", "n3"), {"holdfast_remove": "n3", "holdfast_wipe": "no"}, ["n3"], []),
+        (("n1", "n2"), {"holdfast_remove": "n3"}, [], ["n3"]),
         (("n1", "n2", "n3", "n4"), {}, ["n4"], []),
         (("n1", "n2", "n3", "n4"), {"holdfast_remove": "n3"}, ["n3"], ["n3"]),
         (("n1", "n2", "n3"), {"holdfast_remove": "n2, n3", "holdfast_confirm": "holdfast"}, ["n2", "n3"], ["n2", "n3"]),
@@ -181,6 +182,7 @@ def test_shrink_selects_the_servers_to_remove_and_wipe(
 ) -> None:
     found = shrink.shrink(plan("shrink", **given), Servers(raft_info=members(*there)), {})
     assert (found["leaving"], found["wiped"], found["asked"]) == (leaving, wiped, URLS)
+    assert found["leaving_hosts"] == [host for host in leaving if host in HOSTS]
     assert all("/var/lib/holdfast/default" in found["left_behind"][host] for host in wiped)
 
 
@@ -602,6 +604,30 @@ def test_keys_that_a_server_still_needs_are_kept(tmp_path, server, variables, er
     run = plan("clean", holdfast_home=str(tmp_path), **variables)
     with expecting(error):
         clean.list_controller_files(run, run_module, clean.clean(run, run_module, {"all_hosts": list(HOSTS)}))
+
+
+@pytest.mark.parametrize(
+    ("error", "done", "is_saved"),
+    [
+        ("", [], False),
+        ("Connection refused", [], False),
+        ("timed out", ["stop"], False),
+        ("timed out", [], True),
+        ("no TLS connection", [], True),
+        ("Connection refused, through the proxy", [], True),
+    ],
+)
+def test_keys_that_a_silent_server_may_need_are_saved(tmp_path, error, done, is_saved):
+    keys = tmp_path / "secrets/init.json"
+    record_owners(keys, URLS[0])
+    keys.write_text("keys")
+    hosts = {"n1": {"_holdfast_node_seen": {"done": done}}}
+    servers = Servers(raft_info={"nodes": [{"url": URLS[0], "initialized": False, "error": error}]})
+    for overrides in ({}, OVERRIDES):
+        run = plan("clean", hosts=hosts, holdfast_home=str(tmp_path), **overrides)
+        result = clean.list_controller_files(run, servers, {"key_user_urls": URLS[:1], "keeps": False})
+        assert [copy["src"] for copy in result["saved"]] == [str(keys)] * is_saved
+        assert (URLS[0] in result["saved_note"]) == is_saved
 
 
 def deleted_files(**variables):

@@ -95,6 +95,37 @@ def test_which_server_may_join(examine, case):
 
 
 @pytest.mark.parametrize(
+    ("old_status", "error", "error_with_replace"),
+    [
+        (EMPTY, "", ""),
+        ({**SEALED, "removed": True}, "", ""),
+        ({"error": "Connection refused"}, "", ""),
+        (SERVING, IN_USE, IN_USE),
+        (SEALED, IN_USE, IN_USE),
+        ({"error": "timed out"}, "may be in use", ""),
+        ({"error": "no TLS connection"}, "may be in use", ""),
+        ({"error": "Connection refused, through the proxy"}, "may be in use", ""),
+    ],
+)
+def test_a_member_of_unknown_health_is_asked_itself(examine, monkeypatch, old_status, error, error_with_replace):
+    monkeypatch.setattr(join, "read_nodes", lambda urls, _settings: [Node(url, **old_status) for url in urls])
+    for voter in (False, True):
+        view = listed(voter=voter, healthy=None, at=ELSEWHERE)
+        with expecting(TAKEN if voter else error):
+            examine(EMPTY, view)
+        with expecting(error_with_replace):
+            examine(EMPTY, view, replace=True)
+
+
+def test_a_load_balancer_does_not_respond_for_a_member(examine, monkeypatch):
+    monkeypatch.setattr(join, "read_nodes", lambda *_arguments: [Node(ELSEWHERE, **SERVING)])
+    view = listed(voter=False, healthy=None, at=ELSEWHERE).having(dataclasses.replace(VOTERS[1], api_address=ELSEWHERE))
+    with expecting("may be in use"):
+        examine(EMPTY, view)
+    examine(EMPTY, view, replace=True)
+
+
+@pytest.mark.parametrize(
     ("status", "shares", "error"),
     [
         (SEALED, ["a", "b"], ""),

@@ -61,13 +61,14 @@ class Cluster:
         # The servers in `filled` have the cluster's data.
         self.members, self.filled = list(self.hosts), list(self.hosts)
         self.seal_type = "shamir"
+        self.cut_off = set()  # The controller gets no response from these servers.
 
     @property
     def serves(self):
         return self.running >= set(self.members) and not self.sealed
 
     def status(self, host):
-        up = host in self.running
+        up = host in self.running - self.cut_off
         return {
             **{"url": f"https://{host}:8200", "reachable": up, "silent": not up, "sealed": up and self.sealed},
             **{"is_leader": self.serves and host == self.hosts[0], "committed_index": self.index},
@@ -125,8 +126,9 @@ class World:
     def run(self, names=STEPS, **variables):
         """Run the playbook, and return the result of its last step."""
         self.changed = False
-        for values in self.hosts.values() if "plan" in names else ():
+        for host, values in self.hosts.items() if "plan" in names else ():
             values.pop("_hf_stopped", None)
+            values["_hf_data"] = {**values["_hf_data"], "running": host in self.old.running | self.new.running}
         for name in names:
             migration = migrate_stages.Migration(
                 Clusters(self.planned(**variables), self.module), self.earlier, self.open_copy
@@ -182,7 +184,10 @@ class World:
             return
         if host not in self.unstoppable:
             cluster.running.discard(host)
-        self.hosts[host]["_hf_stopped"] = {"last_index": cluster.index + cluster.hosts.index(host)}
+        self.hosts[host]["_hf_stopped"] = {
+            "last_index": cluster.index + cluster.hosts.index(host),
+            "running": host in cluster.running,
+        }
 
     def act(self):
         assert not (self.old.running and self.new.running and self.new.data == "old"), (
@@ -563,6 +568,34 @@ def test_a_server_of_unknown_state_does_not_count_as_stopped(tmp_path, answer, e
     with pytest.raises(RaftError, match=error):
         world.run(STEPS[2:], **OVERRIDES)
     assert (world.stage, world.new.data) == ("stopping", "new")
+
+
+@pytest.mark.parametrize("overrides", [{}, OVERRIDES])
+def test_a_move_does_not_continue_while_an_old_server_runs_without_responding(tmp_path, overrides):
+    world = World(tmp_path)
+    world.run(STEPS[:3])
+    world.new.running, world.old.running, world.old.cut_off = set(), {"old1"}, {"old1"}
+    with pytest.raises(RaftError, match="its service has not stopped on old1"):
+        world.run(**overrides)
+
+
+@pytest.mark.parametrize("report", [{"last_index": 50, "running": True}, {"last_index": 50}])
+def test_nothing_is_restored_until_each_host_reports_the_stop(tmp_path, report):
+    world = World(tmp_path)
+    world.run(STEPS[:2])
+    world.hosts["old2"]["_hf_stopped"] = report
+    with pytest.raises(RaftError, match="its service has not stopped on old2"):
+        world.run(STEPS[2:], **OVERRIDES)
+    assert (world.stage, world.new.data) == ("stopping", "new")
+
+
+def test_the_old_cluster_stays_stopped_while_a_copy_runs_without_responding(tmp_path):
+    world = World(tmp_path)
+    world.run()
+    world.unstoppable = world.new.cut_off = {"new2"}
+    with pytest.raises(RaftError, match="its service has not stopped on new2"):
+        world.run(holdfast_back=True, **OVERRIDES)
+    assert world.old.running == set()
 
 
 def test_a_cluster_of_unknown_contents_does_not_count_as_empty(tmp_path):

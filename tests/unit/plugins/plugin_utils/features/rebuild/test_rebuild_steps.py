@@ -176,6 +176,17 @@ def test_no_old_server_may_respond_at_a_known_address(rebuild, tmp_path, host, s
             step("rebuild", "plan_phases")(run, run_module, step("rebuild", "plan")(run, run_module, {}))
 
 
+@pytest.mark.parametrize(
+    ("error", "is_named"),
+    [("Connection refused", False), ("timed out", True), ("Connection refused, through the proxy", True)],
+)
+def test_the_plan_names_an_old_server_of_unknown_state(rebuild, error, is_named):
+    node = {"url": "https://retired:8200", "initialized": False, "error": error}
+    servers = Servers(raft_snapshot=SNAPSHOT, statuses={"nodes": [node]})
+    summary = step("rebuild", "plan_phases")(rebuild(), servers, {"restored_file": "a.snap"})["summary"]
+    assert ("no status from https://retired:8200" in summary[-1]) == is_named
+
+
 def test_an_unreadable_shell_file_is_not_taken_for_a_missing_one(rebuild, tmp_path):
     (tmp_path / "env").symlink_to("env")
     with expecting("env cannot be read"):
