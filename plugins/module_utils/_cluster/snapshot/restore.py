@@ -225,7 +225,8 @@ class Restore:
         if not self.force:
             raise Refused(
                 f"{self.path} was saved from a cluster with other unseal keys than that of {url}, or before a rekey; "
-                f"nothing was changed. {self.keys.advice()} With the module, also set force",
+                f"nothing was changed. {self.keys.advice()} With the module, also set force. If key holders have "
+                f"those keys, run the playbook with {overrides.MISSING_KEYS.setting} and holdfast_leave_sealed=true",
                 **details,
             ) from cause
         if not self.leave_sealed:

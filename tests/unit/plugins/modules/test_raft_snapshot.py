@@ -215,6 +215,8 @@ def test_another_clusters_snapshot_needs_force_and_shares(
         ModuleFailed, match=r"Give the snapshot's keys with shares_file .* With the module, also set force"
     ):
         run(lab.params(cluster, path=str(path), state="restored"))
+    with pytest.raises(ModuleFailed, match="holdfast_override=missing_keys and holdfast_leave_sealed=true"):
+        run(lab.params(cluster, path=str(path), state="restored", leave_sealed=True))
     with pytest.raises(ModuleFailed, match="Give the unseal keys of the cluster that the snapshot came from"):
         run(lab.params(cluster, path=str(path), state="restored", force=True))
     assert cluster.state == before
