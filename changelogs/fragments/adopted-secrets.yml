@@ -7,9 +7,9 @@ security_fixes:
     inventory, and them and the root token into the new configuration. Now only known settings are public, and other
     files are named and left out. If you used an earlier version, look for keys and other secrets in
     ``holdfast_node_settings``, ``holdfast_node_listener_settings``, ``holdfast_node_storage_settings`` and
-    ``holdfast_audit``, and in ``holdfast_node_hcl`` in the file of secrets. Remove what is no setting, and run
-    ``build``. If keys were there, run ``rekey`` and revoke that root token, because git, job logs and the hosts may
-    keep copies. Replace any other secret that was in the inventory.
+    ``holdfast_audit``, and in ``holdfast_node_hcl`` and ``holdfast_environment`` in the file of secrets. Remove what is
+    no setting, and run ``build``. If keys were there, run ``rekey`` and revoke that root token, because git, job logs
+    and the hosts may keep copies. Replace any other secret that was in the inventory.
   - >-
     adopt - the old inventory's templates were evaluated and its Ansible Vault values decrypted, so passwords and tokens
     were written to ``NAME.secrets.yml`` in plain text. They are now copied as written, or named for you to copy. If you

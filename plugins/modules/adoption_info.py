@@ -52,7 +52,8 @@ obstacles:
   elements: str
   sample: []
 notes:
-  description: Private. A line for each file that was left out, wholly or in part, because it is no configuration.
+  description: Private. A line for each file that was left out, wholly or in part, because it is no configuration, and
+    one for keys in the environment.
   returned: success
   type: list
   elements: str
@@ -103,7 +104,7 @@ def describe(module: AnsibleModule) -> dict[str, t.Any]:
         "holdfast_node_config_dir": f"/etc/{word}-managed",
         **variables_of(server.setup, module.params["url"]),
     }
-    return {"variables": variables, "obstacles": obstacles, "notes": server.configuration.notes}
+    return {"variables": variables, "obstacles": obstacles, "notes": server.notes()}
 
 
 def main() -> None:

@@ -24,7 +24,7 @@ from ..._host.account import switch_to
 from ..._host.configuration.settings import read_environment
 from ..._host.next_start.launch import PROGRAM
 from . import needs, unit
-from .old_configuration import OldConfiguration
+from .old_configuration import SAVED_KEYS, OldConfiguration
 from .setup import Setup
 
 VERSION_TIMEOUT_S = 30
@@ -90,6 +90,21 @@ class OldServer:
         ignored = self.configuration.ignored_names - set(self.setup.settings)
         settings = {name: value for name, value in setup.settings.items() if name not in ignored}
         return dataclasses.replace(setup, settings=settings)
+
+    def notes(self) -> list[str]:
+        """Return a line for each file that was left out, and one for the variables that seem to have saved keys.
+
+        Those variables are kept, because a command of the unit may use them.
+        """
+        names = [name for name in self.environment if SAVED_KEYS.search(name.lower())]
+        if not names:
+            return self.configuration.notes
+        return [
+            *self.configuration.notes,
+            f"its environment seems to have keys in {', '.join(names)}. They would be installed with "
+            "holdfast_environment, and sudo may record them. Move them off the host, restart and unseal the server, "
+            "and write the inventory again",
+        ]
 
     def obstacles(self) -> list[str]:
         """Return the reasons why our unit could not run this server."""

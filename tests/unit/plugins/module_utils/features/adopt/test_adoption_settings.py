@@ -238,6 +238,18 @@ def test_a_file_with_which_the_old_unit_cannot_start_is_an_obstacle(host, text):
     assert SECRET not in json.dumps(exported)
 
 
+@pytest.mark.parametrize(
+    ("name", "is_named"),
+    [("UNSEAL_KEY_1", True), ("VAULT_RECOVERY_KEYS", True), ("ROOT_TOKEN", True), ("AWS_SECRET_ACCESS_KEY", False)],
+)
+def test_keys_in_the_environment_are_named(host, name, is_named):
+    change(host, environment=f"{name}={SECRET}")
+    exported = host.export()
+    assert [name in note for note in exported["notes"]] == ([True] if is_named else [])
+    assert SECRET not in json.dumps(exported["notes"])
+    assert exported["variables"]["holdfast_environment"] == {name: SECRET}
+
+
 def test_only_a_configuration_must_be_older_than_the_process(host):
     with_directory(host, {"init.json": '{"keys": []}', "emptied.hcl": "# ui = true"})
     files = OldServer.read(host.layout.unit_file, text_of(host.layout.unit_file)).files
