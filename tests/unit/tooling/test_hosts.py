@@ -31,9 +31,9 @@ def test_each_scenario_says_why_it_cannot_run(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.setattr("os.getuid", lambda: 1000)
-    assert program.main(["awx", "sites"]) == 0
+    assert program.main(["quorum", "sites"]) == 0
     *lines, last = capsys.readouterr().out.splitlines()
-    assert lines == [f"{name}: skipped, only root can start machines" for name in ("awx", "sites")]
+    assert lines == [f"{name}: skipped, only root can start machines" for name in ("quorum", "sites")]
     assert last == "0 passed, 0 failed, 2 skipped"
 
 
@@ -45,8 +45,8 @@ def test_scenarios_are_skipped_without_a_debian_image(
 
     monkeypatch.setattr(program, "missing", lambda: "")
     monkeypatch.setattr(program, "image", none)
-    assert program.main(["awx"]) == 0
-    assert capsys.readouterr().out.startswith("awx: skipped, apt names no mirror\n")
+    assert program.main(["quorum"]) == 0
+    assert capsys.readouterr().out.startswith("quorum: skipped, apt names no mirror\n")
 
 
 def test_scenarios_are_skipped_without_an_openbao_or_vault_binary(
