@@ -3,10 +3,12 @@
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import functools
 import json
 import math
+import os
 import pathlib
 import re
 import secrets
@@ -17,22 +19,24 @@ import time
 import typing as t
 
 import requests
-from framework import layouts, used_vault
+from framework import layouts, secret_search, used_vault
 from framework.oracle import Listing, Model, Oracle
 from framework.release_mirror import Mirror
+from framework.secret_search import Secret
 from framework.waiting import until
 from health.cases import of_seed
 from health.cluster import Cluster
 from health.trial import Trials
 
-from . import jobs, speed, voters
+from . import jobs, leaks, speed, voters
 from .bucket import PORT as S3_PORT
 from .bucket import Bucket
 from .detector import KEYS, Detector
-from .lab import NETWORK, OURS, Lab
+from .lab import NETWORK, OURS, Lab, Play
 from .ledger import Span
 from .link import Link
 from .packages import THEIRS, publish
+from .recorder import CONTROLLER, EVENTS, OUTPUT, Place, Recorder
 from .unmanaged import Unmanaged
 from .waits import Waits
 
@@ -86,6 +90,9 @@ class Actions:
         self._cut = math.inf  # When the link between the sites was cut.
         self._cut_off: list[str] = []  # The members that the clients avoid until they are taken back.
         self._roles_changed = 0.0  # The Unix time when the last switchover, failover or return ended.
+        self._secrets: set[Secret] = set()
+        self._recorder: Recorder | None = None
+        self._own_files: leaks.Places = {}
         self.longest = Outage(0, 0)
 
     @functools.cached_property
@@ -115,6 +122,10 @@ class Actions:
     def install(self, names: list[str]) -> None:
         """Make these hosts a cluster in the scenario's layout, without the collection, and start the clients."""
         self._unmanaged.install(names)
+        files = layouts.describe(self._lab.layout).files
+        for kind, text in ((secret_search.CREDENTIAL, layouts.SECRET), (secret_search.SEAL_KEY, layouts.SEAL_KEY)):
+            if any(text in (file.content or "") for file in files):
+                self._secrets.add(secret_search.from_text(kind, "the layout's", text))
         self._judge(math.inf, unsealed=False, without=())
 
     def inventory(self, file: str, added: list[str] | None = None) -> None:
@@ -264,6 +275,7 @@ class Actions:
             "environment": self._bucket.environment | (environment or {}),
         }
         self._lab.variables["holdfast_snapshot_schedule"] = schedule
+        self._secrets.add(secret_search.from_text(secret_search.CREDENTIAL, "S3", self._bucket.secret))
 
     def snapshots(self, count: int, kept: int, failover: bool = False) -> None:
         """Wait for `count` scheduled snapshots, one in each interval.
@@ -466,8 +478,8 @@ class Actions:
         - `interrupted`: kill the playbook with SIGKILL as soon as one server of the layout is adopted
         - `job`: the launch that runs the playbook; the step `job` sets this
         """
-        # No server is in service after these.
-        last = unused or (playbook in ("clean", "decommission", "seal") and not fails)
+        out_of_service = playbook in ("clean", "decommission", "seal") and not fails
+        last = unused or out_of_service or self._recorder is not None  # No client runs after these.
         if last:
             self._detector.follow({})
         newborn = not self._lab.keys.exists()
@@ -478,16 +490,17 @@ class Actions:
         if kills:
             threading.Thread(target=self._kill_leader, args=(began, killed), daemon=True).start()
         kill_when = self._unmanaged.adopted_hosts if interrupted else None
-        play = (
-            self._lab.job(job, variables, bool(fails))
-            if job
-            else self._lab.play(playbook, variables, fails=bool(fails), kill_when=kill_when)
-        )
+        with self._collecting_secrets(playbook):
+            play = (
+                self._lab.job(job, variables, bool(fails))
+                if job
+                else self._lab.play(playbook, variables, fails=bool(fails), kill_when=kill_when)
+            )
+        self._check_output(playbook, play)
         if changed is not None and play.changed != changed:
             raise Unexpected(f"{playbook} changed {play.changed} instead of {changed}:\n{play.output}")
         if not re.search(fails or prints, " ".join(play.output.split())):
             raise Unexpected(f"{playbook} did not say {fails or prints!r}:\n{play.output}")
-        self._check_secrecy(playbook, play.output)
         if kills and not killed:
             raise Unexpected(f"{playbook} ended before the leader was killed:\n{play.output}")
         most = self._detector.ledger.away(began)
@@ -524,16 +537,95 @@ class Actions:
         self, playbook: str, prints: str = "", variables: dict[str, t.Any] | None = None, fails: str = ""
     ) -> None:
         """Run a playbook with --check and --diff. The options are those of `play`."""
-        output = self._lab.play(playbook, variables or {}, fails=bool(fails), check=True).output
-        if not re.search(fails or prints, " ".join(output.split())):
-            raise Unexpected(f"{playbook} --check did not say {fails or prints!r}:\n{output}")
-        self._check_secrecy(playbook, output)
+        with self._collecting_secrets(f"{playbook} --check"):
+            play = self._lab.play(playbook, variables or {}, fails=bool(fails), check=True)
+        self._check_output(playbook, play)
+        if not re.search(fails or prints, " ".join(play.output.split())):
+            raise Unexpected(f"{playbook} --check did not say {fails or prints!r}:\n{play.output}")
 
-    def _check_secrecy(self, playbook: str, output: str) -> None:
-        if self._bucket and self._bucket.secret in output:
-            raise Unexpected(f"{playbook} showed the secret key of the S3 server:\n{output}")
-        if layouts.SECRET in output or layouts.SEAL_KEY in output:
-            raise Unexpected(f"{playbook} showed a secret of the layout:\n{output}")
+    @contextlib.contextmanager
+    def _collecting_secrets(self, run: str) -> t.Iterator[None]:
+        """Collect the keys before and after a run, and record it if the step `record` has asked for that."""
+        self._secrets.update(leaks.stored_keys(self._lab, "the setup"))
+        try:
+            with self._recorder.recording(run) if self._recorder else contextlib.nullcontext():
+                yield
+        finally:
+            self._secrets.update(leaks.stored_keys(self._lab, run))
+            if self._recorder:
+                self._secrets.update(leaks.other_keys(self._lab, run))
+
+    def _check_output(self, playbook: str, play: Play) -> None:
+        """Fail if the output or the events have a secret. While recording, leave that to the step `search`."""
+        if self._recorder:
+            self._recorder.add(Place(CONTROLLER, OUTPUT), play.output.encode())
+            self._recorder.add(Place(CONTROLLER, EVENTS), play.events.encode())
+        elif shown := secret_search.Search(self._secrets).find(f"{play.output}\n{play.events}".encode()):
+            raise Unexpected(f"the output or the events of {playbook} have: {', '.join(sorted(map(str, shown)))}")
+
+    def record(self, own_files: dict[str, list[str]]) -> None:
+        """Stop the clients for good, and record all later plays for the step `search`, with -vvv and sudo's I/O logs.
+
+        `own_files` has the kinds of secrets that the user keeps in each file, such as `controller:~/init.json`.
+        """
+        self._detector.follow({})
+        self._lab.verbosity = 3
+        self._recorder, self._own_files = Recorder(self._lab), own_files
+
+    def search(self, counts: dict[str, int], finds: t.Sequence[str] = ()) -> None:
+        """Search the recording for leaks, and print them. `counts` is the least number of secrets of each kind.
+
+        There must be no leak, or with `finds`, one that matches each of these regular expressions.
+        """
+        if not self._recorder:
+            raise Unexpected("search needs an earlier step `record`")
+        result = self.print_leaks(counts)
+        problems = list(result.gaps)
+        for pattern in finds:
+            if not any(re.search(pattern, str(leak)) for leak in result.leaks):
+                problems.append(f"no leak matches {pattern!r}")
+        if result.leaks and not finds:
+            problems.append(f"{len(result.leaks)} places have secrets that docs/reference/security.md does not list")
+        if problems:
+            raise Unexpected("\n  ".join(["the search for leaks failed:", *problems]))
+
+    def print_leaks(self, counts: dict[str, int]) -> leaks.Result:
+        """End the recording if there is one, and print its leaks. The runner also calls this after a failed step."""
+        recorder, self._recorder = self._recorder, None
+        if not recorder:
+            return leaks.Result([], [])
+        recorder.read_journals()
+        result = leaks.search(recorder.records, self._secrets, self._own_files, counts)
+        megabytes = sum(len(content) for _place, content in recorder.records) / 1e6
+        print(f"           searched {megabytes:.0f} MB for {len(self._secrets)} secrets", flush=True)
+        for leak in result.leaks:
+            print(f"           LEAK {leak}", flush=True)
+        return result
+
+    def upload(self, file: str, to: str) -> None:
+        """Copy a file of the administrator's home to this path on each member, as if it had always been there."""
+        for name in self._lab.members:
+            copy = self._lab.machines[name].root / to.lstrip("/")
+            shutil.copy(self._lab.home / file, copy)
+            directory = copy.parent.stat()
+            os.chown(copy, directory.st_uid, directory.st_gid)
+            os.utime(copy, (0, 0))
+
+    def store(self, path: str) -> None:
+        """Store a random value at `MOUNT/NAME` in a new KV mount. It counts as a secret from now on."""
+        host, value = self._lab.members[0], secrets.token_urlsafe(24)
+        self._write(host, f"sys/mounts/{path.partition('/')[0]}", type="kv")
+        self._write(host, path, password=value)
+        self._secrets.add(secret_search.from_text(secret_search.STORED_VALUE, path, value))
+
+    def delete(self, path: str) -> None:
+        """Delete a path of the API."""
+        self._lab.request("DELETE", self._lab.members[0], path).raise_for_status()
+
+    def start_over(self, cluster: str) -> None:
+        """Leave the cluster running without clients, and name a cluster that the later steps build."""
+        self._detector.follow({})
+        self._lab.start_over(cluster)
 
     def volume(self, files: list[str]) -> None:
         """Copy files of the administrator's home into the directory that jobs mount."""

@@ -38,6 +38,7 @@ def main(scenario: Scenario, packages: Packages, place: pathlib.Path, report: pa
         print(f"{type(exc).__name__}: {exc}")
         if isinstance(exc, MachineFailed) and step is scenario.steps[0]:  # The collection has not run yet.
             return NO_MACHINES
+        actions.print_leaks({})
         for name, machine in lab.machines.items():
             if machine.running:
                 log = machine.shell(

@@ -82,7 +82,7 @@ def extra_variables(template: dict[str, t.Any], answers: dict[str, t.Any]) -> di
 
 
 def run(
-    job: Job, answers: dict[str, t.Any], inventory: str, key: pathlib.Path, packages: Packages
+    job: Job, answers: dict[str, t.Any], inventory: str, key: pathlib.Path, packages: Packages, verbosity: int
 ) -> tuple[int, str, str]:
     """Run a job in a sandbox with an empty root.
 
@@ -105,7 +105,7 @@ def run(
         for path, text in files.items():
             (private / path).parent.mkdir(exist_ok=True)
             (private / path).write_text(text)
-        image = IMAGE
+        image = IMAGE.resolve()
         visible = [
             *SYSTEM,
             image,
@@ -145,6 +145,7 @@ def run(
             "ANSIBLE_COLLECTIONS_PATH": str(packages.collections),
             "ANSIBLE_PIPELINING": "true",
             "ANSIBLE_NOCOLOR": "1",
+            "ANSIBLE_VERBOSITY": str(verbosity),
             "VAULT_TOKEN": token,
             "VAULT_CACERT": "/runner/env/ca.pem" if ca else "",
         }

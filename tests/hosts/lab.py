@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import concurrent.futures
+import dataclasses
 import json
 import os
 import pathlib
@@ -45,6 +46,7 @@ class Play(t.NamedTuple):
     ended: float
     changed: int
     output: str
+    events: str = ""  # Those of a job, as AWX would store them.
 
 
 class Lab:
@@ -74,6 +76,8 @@ class Lab:
         self.offline = False  # Plays get neither the server's archive nor a package index.
         self.bastion: Bastion | None = None
         self.direct = False  # Plays run in the servers' network, although there is a bastion.
+        self.verbosity = 0
+        self.temporary: pathlib.Path | None = None  # The controller's TMPDIR, instead of this machine's.
         self._example: Example | None = None
         self._built = 0
         self._key = place / "id_ed25519"
@@ -108,6 +112,11 @@ class Lab:
         inventory = self._hosts()["all"]
         self.former = {**inventory["children"][self.service], "vars": inventory["vars"]}
         self.cluster, self.members = cluster, []
+
+    def start_over(self, cluster: str) -> None:
+        """Begin a cluster without hosts, variables or a layout. The old machines keep running."""
+        self.cluster, self.service, self.layout, self._scheme = cluster, OURS, "", "https"
+        self.members, self.inventories, self.variables = [], [], {}
 
     def copy_example(self, name: str) -> None:
         """Copy an example from the installed collection into the administrator's home, and use it from now on."""
@@ -242,15 +251,15 @@ class Lab:
         return [name]  # The example's ansible.cfg names its inventory.
 
     def job(self, job: jobs.Job, answers: dict[str, t.Any], fails: bool = False) -> Play:
-        """Run a job template as AWX would, and wait for it. Its events must contain none of the cluster's keys."""
-        began, secrets = time.monotonic(), self._secrets()
+        """Run a job template as AWX would, and wait for it."""
+        began = time.monotonic()
         inventory = str(self.home / self.inventories[0]) if self.inventories else self._inventory()
-        status, output, events = jobs.run(job, answers, inventory, self._key, self.packages)
+        packages = dataclasses.replace(self.packages, collections=self.packages.collections_of(self.release))
+        status, output, events = jobs.run(job, answers, inventory, self._key, packages, self.verbosity)
         if (status != 0) != fails or not events:
             raise PlayFailed(f"{job.template['name']} ended with {status}:\n{output[-12000:]}")
-        if any(secret in events for secret in (*secrets, *self._secrets())):
-            raise PlayFailed(f"an event of {job.template['name']} contains an unseal key or the root token")
-        return Play(began, time.monotonic(), sum(int(count) for _host, count in RECAP.findall(output)), output)
+        changed = sum(int(count) for _host, count in RECAP.findall(output))
+        return Play(began, time.monotonic(), changed, output, events)
 
     def volume(self, name: str) -> pathlib.Path:
         """Return a directory for jobs to mount, which is linked into the administrator's home.
@@ -262,13 +271,6 @@ class Lab:
             path.mkdir()
             (self.home / name).symlink_to(path)
         return path
-
-    def _secrets(self) -> list[str]:
-        stored = json.loads(self.keys.read_text()) if self.keys.exists() else None
-        if not stored:
-            return []
-        names = ("keys", "keys_base64", "unseal_keys_hex", "unseal_keys_b64")
-        return [stored["root_token"], *(key for name in names for key in stored.get(name) or ())]
 
     def molecule(self, scenario: str) -> None:
         """Run one of the checkout's Molecule scenarios with the roles of the installed collection."""
@@ -337,6 +339,8 @@ class Lab:
         if self.offline:
             kept.pop("PIP_FIND_LINKS", None)
             kept.update(PIP_NO_INDEX="1", PIP_CONFIG_FILE=os.devnull)
+        if self.temporary:
+            kept["TMPDIR"] = str(self.temporary)
         return {
             **kept,
             "HOME": str(self.home),
@@ -348,4 +352,5 @@ class Lab:
             "ANSIBLE_PIPELINING": "true",
             "ANSIBLE_NOCOLOR": "1",
             "ANSIBLE_DIFF_ALWAYS": "true",
+            "ANSIBLE_VERBOSITY": str(self.verbosity),
         }

@@ -28,12 +28,13 @@ class Machine:
     ) -> None:
         self.name, self.address, self.key = name, address, key
         self.root = place / "root"
+        self.changes = place / "upper"  # The files of its disk that differ from the layers.
         self._console = place / "console"
         self._process: subprocess.Popen[bytes] | None = None
         self.running = True  # Cleared by `lose`.
         for directory in ("upper", "work", "root"):
             (place / directory).mkdir(parents=True)
-        options = f"lowerdir={':'.join(map(str, layers))},upperdir={place}/upper,workdir={place}/work"
+        options = f"lowerdir={':'.join(map(str, layers))},upperdir={self.changes},workdir={place}/work"
         call("mount", "-t", "overlay", "overlay", "-o", options, str(self.root))
         (self.root / "etc/hostname").write_text(f"{name}\n")
         (self.root / "etc/hosts").write_text(f"127.0.0.1 localhost\n127.0.1.1 {name}\n")

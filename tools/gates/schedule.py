@@ -52,12 +52,13 @@ LINTERS = ("ansible-lint", "sanity/checkout")
 PLATFORMS = (f"core/{parts.CORES[0]}", f"core/{parts.CORES[-1]}", "units", "integration", "molecule", "pythons")
 MANUAL = ("demo/raft", "demo/ha_storage", "plays/documented_commands", "plays/behaviour")
 FAULTS = ("plays/interrupted", "hosts/surroundings", "sim/1-250")
+SECRETS = ("hosts/leaks",)
 
 
 def release_names() -> list[str]:
     """Return the names of the parts that a release needs."""
     cells = [name for row in PLAYBOOKS.values() for name in row if name]
-    return list(dict.fromkeys([*PACKAGING, *LINTERS, *PLATFORMS, *MANUAL, *FAULTS, *cells]))
+    return list(dict.fromkeys([*PACKAGING, *LINTERS, *PLATFORMS, *MANUAL, *FAULTS, *SECRETS, *cells]))
 
 
 def of_turn(turn: int) -> list[Part]:
