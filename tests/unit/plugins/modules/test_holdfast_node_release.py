@@ -49,7 +49,7 @@ def host(tmp_path: pathlib.Path) -> Host:
 def test_from_a_bare_host_to_an_upgrade_and_back_to_a_bare_host(host: Host) -> None:
     given = release(host)
     planned = host.run("planned", _given={**given, "path": ""})
-    assert host.run(_given={**given, "path": ""}) == {"changed": False, "archive_for": ""}
+    assert host.run(_given={**given, "path": ""}) == {"changed": False, "archive_for": "", "invocation": {}}
     assert not pathlib.Path(host.prefix).exists()
     made = host.run(_given=given)
     assert (made["done"], made["server"], made["version"]) == (planned["planned"], "OpenBao 2.6.2", "openbao-2.6.2")

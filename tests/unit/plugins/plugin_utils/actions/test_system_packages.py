@@ -22,7 +22,7 @@ esac
 
 @pytest.fixture
 def action(tmp_path):
-    def execute(command, in_data):
+    def execute(command):
         done = subprocess.run(
             ["/bin/sh", "-c", command], env={"PATH": str(tmp_path)}, capture_output=True, text=True, check=False
         )
