@@ -178,7 +178,7 @@ test: venv ## Run the fast tests and linters (no root); KEEP_GOING=1 continues a
 
 .PHONY: test-slow
 test-slow: venv ## Run the remaining CI tests; tests are skipped if they need root, PostgreSQL or Vault and it is unavailable
-	@$(PARTS) check-collection check-node collection-slow test-hosts test-released test-roles live node-slow check-workflows
+	@$(PARTS) check-collection check-node collection-slow test-hosts test-released live node-slow check-workflows
 
 .PHONY: test-all
 test-all: venv ## Run `make test`, then `make test-slow`

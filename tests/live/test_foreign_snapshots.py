@@ -21,6 +21,8 @@ from ansible_collections.holdfast.raft.plugins.modules import raft_bootstrap, ra
 from ansible_collections.holdfast.raft.tests.live.conftest import Bao
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 
+pytestmark = pytest.mark.gate
+
 ONE = {"secret_shares": 1, "secret_threshold": 1}
 
 
@@ -114,7 +116,6 @@ def test_harmful_restores_are_refused(bao: Bao) -> None:
         assert restore(bao, name, path, force=True)["changed"]
 
 
-@pytest.mark.gate
 def test_a_transit_seal_unseals_only_on_restart(bao: Bao, monkeypatch: pytest.MonkeyPatch) -> None:
     said: list[str] = []
     monkeypatch.setattr(raft_seal.module_base, "warn", lambda _module, text: said.append(text))

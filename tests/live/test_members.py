@@ -34,6 +34,8 @@ from ansible_collections.holdfast.raft.tests.live.conftest import Bao
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.inventory.test_cluster_inventory import listed, plain
 
+pytestmark = pytest.mark.gate
+
 ALL = FIRST, SECOND, THIRD = ("vault/0", "vault/1", "vault/2")
 
 

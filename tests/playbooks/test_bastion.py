@@ -16,7 +16,7 @@ from framework.waiting import until
 
 from tools.local_cluster import controller_environment
 
-pytestmark = [pytest.mark.prepared, NEEDS_SSHD]
+pytestmark = [pytest.mark.prepared, NEEDS_SSHD, pytest.mark.gate]
 
 
 def start(directory, hosts, tasks, **environment):
@@ -51,7 +51,7 @@ def query(cluster, url):
     return {"holdfast.raft.raft_info": {}, "vars": {"holdfast_api": api}, "register": "info", "ignore_errors": True}
 
 
-@pytest.mark.parametrize("forks", ["1", pytest.param("0", marks=pytest.mark.gate)])
+@pytest.mark.parametrize("forks", ["1", "0"])
 def test_each_host_is_reached_with_one_login_and_failures_are_told_apart(cluster, tmp_path, forks):
     with socket.socket() as closed:
         closed.bind(("127.0.0.1", 0))
@@ -79,7 +79,6 @@ def test_each_host_is_reached_with_one_login_and_failures_are_told_apart(cluster
     until(lambda: not processes_in(tmp_path), seconds=5)
 
 
-@pytest.mark.gate
 def test_a_lost_connection_is_opened_again_and_ends_with_a_killed_run(cluster, tmp_path):
     session = f"ForceCommand echo $PPID > {tmp_path}/sshd.pid"
     hosts = {"n1": {"holdfast_node_api_addr": cluster.url("n1"), **ssh_host(tmp_path / "n1", session)}}
@@ -97,7 +96,6 @@ def test_a_lost_connection_is_opened_again_and_ends_with_a_killed_run(cluster, t
     until(lambda: not processes_in(tmp_path), seconds=5)
 
 
-@pytest.mark.gate
 def test_a_playbook_uses_a_proxy_and_never_shows_its_password(cluster, monkeypatch):
     with FakeProxy() as proxy:
         monkeypatch.setitem(cluster.variables, "holdfast_proxy", proxy.url("http"))

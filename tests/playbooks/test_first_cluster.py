@@ -17,6 +17,8 @@ from framework import ROOT
 
 from tools.local_cluster import LocalCluster
 
+pytestmark = pytest.mark.gate
+
 PAGE = (ROOT / "docs/start/first-cluster.md").read_text()
 
 

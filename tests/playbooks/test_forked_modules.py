@@ -9,10 +9,13 @@ import pathlib
 import subprocess
 import sys
 
+import pytest
 from framework import ROOT
 from framework.single_server import HOLDFAST, SingleServer
 
 from tools.checkout import collections_path
+
+pytestmark = pytest.mark.gate
 
 SECRET = "s.never-show-this-token"
 UNREACHABLE = {"url": ["https://127.0.0.1:1"], "token": SECRET}

@@ -101,7 +101,7 @@ def repository(tmp_path, installation, archive):
     ("options", "keywords"),
     [
         ("--limit web", {}),
-        ("--tags web -e holdfast_forc=true", {}),
+        pytest.param("--tags web -e holdfast_forc=true", {}, marks=pytest.mark.gate),
         pytest.param("", {"when": "false"}, marks=pytest.mark.gate),
         pytest.param("-e holdfast_group=absent", {}, marks=pytest.mark.gate),
     ],

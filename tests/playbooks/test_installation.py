@@ -22,6 +22,8 @@ from framework import ROOT
 from tools import checkout
 from tools.local_cluster import LocalCluster
 
+pytestmark = pytest.mark.gate
+
 PROGRAMS = pathlib.Path(sys.executable).parent
 README = (ROOT / "README.md").read_text()
 PAGE = (ROOT / "docs/start/installation.md").read_text()
@@ -107,7 +109,6 @@ def test_a_collection_installed_from_git_builds_a_cluster(repository: pathlib.Pa
     assert installed_files(project) == installed_files(tmp_path)
 
 
-@pytest.mark.gate  # The host scenario in CI installs the artefact too.
 def test_a_collection_installed_from_the_artefact_builds_a_cluster(
     repository: pathlib.Path, tmp_path: pathlib.Path
 ) -> None:
@@ -126,7 +127,6 @@ def test_a_collection_installed_from_the_artefact_builds_a_cluster(
         assert_stores_a_secret(cluster)
 
 
-@pytest.mark.gate
 def test_pip_installs_the_server_from_git(repository: pathlib.Path, tmp_path: pathlib.Path) -> None:
     address = "git+URL#subdirectory=node"
     assert f'pip install "{address}"' in PAGE

@@ -22,6 +22,8 @@ from framework.single_server import SingleServer
 from tools import live_server
 from tools.checkout import collections_path
 
+pytestmark = pytest.mark.gate
+
 NOBODY = 65534
 
 
@@ -40,7 +42,6 @@ def test_every_module_for_hosts_loads_on_the_oldest_python(python: str, tmp_path
     assert done.returncode == 0, done.stderr
 
 
-@pytest.mark.gate
 @needs_bwrap
 @needs_rclone
 @pytest.mark.live

@@ -23,7 +23,7 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.fake_state import Seal
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_state import archive as packed
 from tools.local_cluster import LocalCluster
 
-pytestmark = pytest.mark.prepared
+pytestmark = [pytest.mark.prepared, pytest.mark.gate]
 
 OPENBAO = ROOT / "tests" / "unit" / "plugins" / "fixtures" / "openbao-2.6.2.snap"
 
@@ -67,7 +67,6 @@ def test_restore_refuses_an_openbao_snapshot(cluster: LocalCluster) -> None:
     assert stored(cluster) == "kept"
 
 
-@pytest.mark.gate
 def test_a_forced_restore_backs_up_the_current_state(cluster: LocalCluster) -> None:
     first = cluster.state / "first.snap"
     cluster.play("snapshot", "-e", f"holdfast_snapshot_file={first}")
@@ -83,7 +82,6 @@ def test_a_forced_restore_backs_up_the_current_state(cluster: LocalCluster) -> N
     assert stored(cluster) == "newer"
 
 
-@pytest.mark.gate
 def test_build_with_a_certificate_that_is_not_valid_yet(cluster: LocalCluster) -> None:
     """It must never overwrite a valid certificate, regardless of who issued it."""
     pki, there = cluster.ca_cert.parent, cluster.state / "cluster" / "etc" / "n2" / "tls.pem"
@@ -107,7 +105,6 @@ def test_certificate_rotation_is_refused_without_the_ca(cluster: LocalCluster, t
     assert not (tmp_path / "none").exists()
 
 
-@pytest.mark.gate
 def test_build_replaces_expired_certificates_without_a_restart(cluster: LocalCluster) -> None:
     """All certificates have expired, so the servers' API is unusable until they are replaced."""
     pki, etc, before = (
@@ -134,7 +131,6 @@ def test_build_replaces_expired_certificates_without_a_restart(cluster: LocalClu
     assert [cluster.pid(name) for name in ("n1", "n2", "n3")] == before
 
 
-@pytest.mark.gate
 def test_status_reports_an_unreadable_membership(cluster: LocalCluster, tmp_path: pathlib.Path) -> None:
     cluster.play("status")
     refused = tmp_path / "init.json"

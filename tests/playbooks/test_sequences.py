@@ -3,7 +3,7 @@
 
 They run on holdfast and on the server of BAO_BIN. Two steps of each are killed at a random task, and repeated.
 
-CI runs one seed, the gate `sequences` eight for each product, and `make nightly` new ones. A failure prints the steps.
+The gate `sequences` runs eight seeds for each product, and `make nightly` new ones. A failure prints the steps.
 HOLDFAST_SEQUENCES="7 4711" selects other seeds.
 """
 
@@ -25,7 +25,7 @@ from tools.live_server import release
 CANDIDATES, SEED_COUNT = range(30), 8
 SEALS = {"holdfast": ["static"], "live": ["transit"] if IS_VAULT else ["static", "transit"]}
 # It restores a snapshot from before a change of keys. For other products, test_stored_keys.py does.
-IN_CI = ("holdfast", 12)
+REQUIRED = ("holdfast", 12)
 LIFECYCLE = [
     Step("build", (3, "shamir")),
     Step("grow", (5,)),
@@ -55,14 +55,11 @@ def seeds(product: str) -> list[int]:
     if selected := os.environ.get("HOLDFAST_SEQUENCES"):
         return [int(seed) for seed in selected.split()]
     sequences = {seed: draw(seed, SEALS[product], product == "holdfast") for seed in CANDIDATES}
-    return covering_seeds(sequences, SEED_COUNT, required=[seed for seed in CANDIDATES if (product, seed) == IN_CI])
+    return covering_seeds(sequences, SEED_COUNT, required=[seed for seed in CANDIDATES if (product, seed) == REQUIRED])
 
 
 def case(product: str, seed: int) -> t.Any:
-    marks = [
-        pytest.mark.live if product == "live" else pytest.mark.slow,
-        *([] if (product, seed) == IN_CI else [pytest.mark.gate]),
-    ]
+    marks = [pytest.mark.live if product == "live" else pytest.mark.slow, pytest.mark.gate]
     return pytest.param(product, seed, id=f"{product}-{seed:02}", marks=marks)
 
 

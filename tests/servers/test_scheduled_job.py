@@ -154,6 +154,7 @@ def test_a_failed_upload_deletes_nothing_and_is_repeated(
     assert not job.record.error
 
 
+@pytest.mark.gate
 @any_product
 def test_a_snapshot_that_another_leader_stores_meanwhile_wins(job: ScheduledJob, store: pathlib.Path) -> None:
     other = SnapshotName.new(
@@ -172,6 +173,7 @@ def test_a_full_disk_is_reported_in_the_record(job: ScheduledJob) -> None:
     assert (done.returncode, "make room" in job.record.error) == (1, True)
 
 
+@pytest.mark.gate
 @any_product
 def test_a_snapshot_is_stored_although_the_token_cannot_be_renewed(
     job: ScheduledJob, monkeypatch: pytest.MonkeyPatch
@@ -190,6 +192,7 @@ def test_a_snapshot_is_stored_although_the_token_cannot_be_renewed(
     assert "stored" in program.Job(program.Settings.read(job.home), job.token, None).run()
 
 
+@pytest.mark.gate
 @any_product
 def test_a_time_from_a_wrong_clock_does_not_stay_in_the_metric(job: ScheduledJob) -> None:
     job.server.request(
@@ -200,6 +203,7 @@ def test_a_time_from_a_wrong_clock_does_not_stay_in_the_metric(job: ScheduledJob
     assert '_stored_timestamp_seconds{cluster="holdfast"} 0\n' in (job.home / "state" / "metrics.prom").read_text()
 
 
+@pytest.mark.gate
 @any_product
 def test_a_name_from_a_clock_that_was_ahead_does_not_displace_the_last_snapshot(
     job: ScheduledJob, store: pathlib.Path
@@ -228,6 +232,7 @@ def test_the_token_may_do_nothing_else(job: ScheduledJob) -> None:
     assert "run the playbook holdfast.raft.snapshot_schedule" in job.run(fails=True)
 
 
+@pytest.mark.gate
 def test_another_mount_at_the_path_of_the_record_is_left_alone(server: SingleServer, tmp_path: pathlib.Path) -> None:
     server.request("DELETE", "sys/mounts/holdfast")
     server.request("POST", "sys/mounts/holdfast", {"type": "kv-v2"}).raise_for_status()
@@ -236,6 +241,7 @@ def test_another_mount_at_the_path_of_the_record_is_left_alone(server: SingleSer
     server.request("DELETE", "sys/mounts/holdfast").raise_for_status()
 
 
+@pytest.mark.gate
 @any_product
 def test_snapshots_reach_s3_and_a_wrong_key_is_reported(job: ScheduledJob, endpoint: str) -> None:
     job.schedule = {"to": f":s3:{s3_server.BUCKET}/job", "keep": 1, "environment": s3_server.credentials(endpoint)}
@@ -259,6 +265,7 @@ def test_snapshots_reach_s3_and_a_wrong_key_is_reported(job: ScheduledJob, endpo
     assert s3_server.SECRET_KEY not in output + job.record.error + (job.home / "arguments").read_text()
 
 
+@pytest.mark.gate
 @any_product
 def test_a_users_own_mount_at_the_path_of_the_record_causes_a_warning(job: ScheduledJob) -> None:
     def is_users() -> bool:

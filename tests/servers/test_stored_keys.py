@@ -195,6 +195,7 @@ def test_a_rekey_writes_through_a_link_and_keeps_the_printed_text(tmp_path: path
         assert server.makes_a_root_token([line.split()[-1] for line in lines[1:]])
 
 
+@pytest.mark.gate
 @pytest.mark.slow
 def test_the_playbooks_name_the_keys_and_prove_them(tmp_path: pathlib.Path) -> None:
     with started(HOLDFAST, "static", tmp_path) as server:
@@ -217,6 +218,7 @@ def test_the_playbooks_name_the_keys_and_prove_them(tmp_path: pathlib.Path) -> N
         assert f"does not accept the recovery keys in {server.keys}" in output
 
 
+@pytest.mark.gate
 @pytest.mark.slow
 @pytest.mark.parametrize("program", PRODUCTS)
 def test_a_key_file_encrypted_with_ansible_vault_works(

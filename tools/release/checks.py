@@ -332,7 +332,7 @@ def licences() -> bool:
 CHECKS: dict[str, t.Callable[..., bool]] = {
     "sanity-artefact": sanity_of_artefact,
     "sanity-checkout": sanity_of_checkout,
-    "molecule": lambda: run(sys.executable, "-m", "tools.ci.run_molecule", "test", "-s", "default"),
+    "molecule": lambda: run(sys.executable, "-m", "tools.ci.run_molecule", "test"),
     "importer": importer,
     "site": documents,
     "licences": licences,
