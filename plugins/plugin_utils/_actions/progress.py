@@ -2,7 +2,11 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Progress lines during a long task. Ansible itself shows nothing until a task has ended."""
+"""Progress lines during a long task. Ansible itself shows nothing until a task has ended.
+
+A worker's thread must not use Ansible's display. The worker may have been forked while that was locked, and
+ansible-runner's callback then waits forever, with a lock that all processes share.
+"""
 
 from __future__ import annotations
 
@@ -15,26 +19,44 @@ import time
 import typing as t
 
 from ansible import constants
-from ansible.utils.display import Display
 
+from ...module_utils._base.ephemeral import in_execution_environment
 from ...module_utils._http.bulk.meter import FILE_VARIABLE
 
 INTERVAL_S = 10.0
+
+
+def _copy_standard_error() -> int | None:
+    try:
+        return os.dup(2)
+    except OSError:
+        return None
+
+
+# Ansible imports this file before it forks the workers, whose own standard streams lead nowhere since version 2.19.
+_STANDARD_ERROR = _copy_standard_error()
 
 
 @contextlib.contextmanager
 def showing(read_line: t.Callable[[], str]) -> t.Iterator[None]:
     """Show the result of `read_line` at intervals, unless it is empty.
 
-    It goes to standard error, because some callbacks print JSON on standard output.
+    It goes to standard error, because some callbacks print JSON on standard output. Under ansible-runner, nothing is
+    shown, because a line could end up inside an event.
     """
+    output = _STANDARD_ERROR
+    if output is None or in_execution_environment():
+        yield
+        return
     ended = threading.Event()
     began = time.monotonic()
 
     def show() -> None:
         while not ended.wait(INTERVAL_S):
             if (line := read_line()) and not ended.is_set():
-                Display().display(f"{line} ({time.monotonic() - began:.0f} s)", stderr=True)
+                text = "".join(filter(str.isprintable, line))
+                with contextlib.suppress(OSError):
+                    os.write(output, f"{text} ({time.monotonic() - began:.0f} s)\n".encode())
 
     thread = threading.Thread(target=contextvars.copy_context().run, args=(show,), daemon=True)
     thread.start()

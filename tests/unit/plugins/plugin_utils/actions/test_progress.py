@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import threading
 import types
 from unittest import mock
 
@@ -15,19 +16,39 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._actions import prog
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.drill.sandbox_host import SandboxHost
 
 
-def test_progress_is_shown_on_the_controller(monkeypatch):
-    lines = []
-    display = mock.Mock(side_effect=lambda line, **_options: lines.append(line))
-    monkeypatch.setattr(task_progress, "Display", lambda: types.SimpleNamespace(display=display))
+@pytest.fixture
+def terminal(monkeypatch, tmp_path):
+    """Provide the file that gets the progress lines."""
+    path = tmp_path / "terminal"
     monkeypatch.setattr(task_progress, "INTERVAL_S", 0.01)
+    with path.open("wb") as file:
+        monkeypatch.setattr(task_progress, "_STANDARD_ERROR", file.fileno())
+        yield path
+
+
+def test_progress_is_shown_on_the_controller(monkeypatch, terminal):
     monkeypatch.setattr(meter, "WRITE_INTERVAL_S", 0)
     progress = meter.Meter("Reading secrets", 2000)
     progress.advance(1500)
     with task_progress.showing_meters():
-        until(lambda: progress.advance(0) or lines)
-    assert lines[0].startswith("Reading secrets: 1,500 of 2,000, ")
-    assert " per second (" in lines[0]
-    assert display.call_args.kwargs == {"stderr": True}
+        until(lambda: progress.advance(0) or terminal.read_text())
+    line = terminal.read_text().splitlines()[0]
+    assert line.startswith("Reading secrets: 1,500 of 2,000, ")
+    assert " per second (" in line
+
+
+def test_a_host_cannot_control_the_terminal(terminal):
+    with task_progress.showing(lambda: "a\x1b[2J\nb"):
+        until(terminal.read_text)
+    assert terminal.read_text().startswith("a[2Jb (")
+
+
+@pytest.mark.parametrize("variable", ["AWX_PRIVATE_DATA_DIR", "AWX_ISOLATED_DATA_DIR"])
+def test_a_job_starts_no_thread_for_progress(monkeypatch, terminal, variable):
+    monkeypatch.setenv(variable, "/runner")
+    threads_before = set(threading.enumerate())
+    with task_progress.showing(lambda: "working"):
+        assert set(threading.enumerate()) <= threads_before
 
 
 @pytest.mark.parametrize(
