@@ -14,6 +14,7 @@ from ..plugin_utils._plan.command_line import options
 from ..plugin_utils._plan.inventory import hosts as inventory_hosts
 from ..plugin_utils._plan.inventory.hosts import Member
 from ..plugin_utils._plan.inventory.local import HostsWithLocalDefaults
+from ..plugin_utils._plan.inventory.repository import repository
 from ..plugin_utils._plan.inventory.values import absolute, argv, flag, names
 
 
@@ -67,4 +68,5 @@ class FilterModule:
             "absolute": absolute,
             "ephemeral": ephemeral,
             "options": options,
+            "repository": repository,
         }

@@ -7,7 +7,8 @@ holdfast_node_api_addr: "https://{{ ansible_host }}:8200"
 # Without this line, the hosts get the holdfast server.
 # holdfast_release: openbao 2.6.2
 
-# Paths start at inventory_dir. In an imported playbook, playbook_dir is inside the installed collection.
+# In an imported playbook, playbook_dir is inside the installed collection. So paths start at inventory_dir, or at the
+# repository's root, which AWX jobs find too.
 holdfast_home: "{{ inventory_dir }}/../private"
 
 holdfast_config:
@@ -16,7 +17,7 @@ holdfast_config:
       type: kv-v2
   - path: sys/policies/acl/web
     data:
-      policy: "{{ lookup('ansible.builtin.file', inventory_dir ~ '/../policies/web.hcl') }}"
+      policy: "{{ lookup('ansible.builtin.file', inventory_dir | holdfast.raft.repository ~ '/policies/web.hcl') }}"
   - path: sys/auth/approle
     data:
       type: approle

@@ -21,6 +21,7 @@ from ansible.errors import AnsibleError, AnsibleUndefinedVariable
 from ansible.module_utils.common.yaml import yaml_load
 
 from ....module_utils._base.errors import RaftError
+from . import repository
 from .paths import PLAYBOOKS
 from .values import Variables
 
@@ -104,11 +105,13 @@ def _failing_entry(templar: t.Any, label: str, value: t.Any, variables: Variable
 
 def _missing_file_reason(file: str) -> str:
     reason = f"a lookup cannot read the file {file}"
+    if repository.starts_at_job_inventory(file):
+        return f"{reason}. In an AWX job, inventory_dir is outside the repository. {repository.ADVICE}"
     if os.path.isabs(file) and not pathlib.Path(file).resolve().is_relative_to(PLAYBOOKS):
         return reason
     return (
-        f"{reason}. In a collection's playbook, relative paths and playbook_dir start inside the collection. Start the "
-        "path from inventory_dir, as in lookup('file', inventory_dir ~ '/../files/NAME')"
+        f"{reason}. In a collection's playbook, relative paths and playbook_dir start inside the collection. "
+        f"{repository.ADVICE}"
     )
 
 
