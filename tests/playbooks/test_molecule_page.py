@@ -41,6 +41,5 @@ def test_the_documented_scenario_passes(tmp_path: pathlib.Path) -> None:
     output = done.stdout + done.stderr
     assert done.returncode == 0, done.stdout[-8000:] + done.stderr[-2000:]
     assert "All assertions passed" in output
-    assert "reserved name" not in output
-    assert "is not a variable" not in output
+    assert [line for line in output.splitlines() if "WARNING" in line] == []
     assert list(tmp_path.rglob("init.json")) == []
