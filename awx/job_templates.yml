@@ -20,7 +20,7 @@ controller_templates:
     verbosity: 0
     allow_simultaneous: false
     job_slice_count: 1
-    ask_limit_on_launch: false
+    ask_limit_on_launch: true
     timeout: 1800
     survey_enabled: true
     survey_spec: '{{ lookup(''ansible.builtin.file'', ''surveys/build.json'') | from_json }}'
@@ -38,7 +38,7 @@ controller_templates:
     verbosity: 0
     allow_simultaneous: false
     job_slice_count: 1
-    ask_limit_on_launch: false
+    ask_limit_on_launch: true
     timeout: 1800
     survey_enabled: true
     survey_spec: '{{ lookup(''ansible.builtin.file'', ''surveys/build.json'') | from_json }}'
@@ -56,7 +56,7 @@ controller_templates:
     verbosity: 0
     allow_simultaneous: false
     job_slice_count: 1
-    ask_limit_on_launch: false
+    ask_limit_on_launch: true
     timeout: 600
     survey_enabled: true
     survey_spec: '{{ lookup(''ansible.builtin.file'', ''surveys/configure.json'') | from_json
@@ -75,7 +75,7 @@ controller_templates:
     verbosity: 0
     allow_simultaneous: false
     job_slice_count: 1
-    ask_limit_on_launch: false
+    ask_limit_on_launch: true
     timeout: 1500
     survey_enabled: true
     survey_spec: '{{ lookup(''ansible.builtin.file'', ''surveys/unseal.json'') | from_json }}'
@@ -93,7 +93,7 @@ controller_templates:
     verbosity: 0
     allow_simultaneous: false
     job_slice_count: 1
-    ask_limit_on_launch: false
+    ask_limit_on_launch: true
     timeout: 1800
     survey_enabled: true
     survey_spec: '{{ lookup(''ansible.builtin.file'', ''surveys/grow.json'') | from_json }}'
@@ -111,7 +111,7 @@ controller_templates:
     verbosity: 0
     allow_simultaneous: false
     job_slice_count: 1
-    ask_limit_on_launch: false
+    ask_limit_on_launch: true
     timeout: 1800
     survey_enabled: true
     survey_spec: '{{ lookup(''ansible.builtin.file'', ''surveys/shrink.json'') | from_json }}'
@@ -129,7 +129,7 @@ controller_templates:
     verbosity: 0
     allow_simultaneous: false
     job_slice_count: 1
-    ask_limit_on_launch: false
+    ask_limit_on_launch: true
     timeout: 7200
     survey_enabled: true
     survey_spec: '{{ lookup(''ansible.builtin.file'', ''surveys/rolling_restart.json'') | from_json
@@ -149,7 +149,7 @@ controller_templates:
     verbosity: 0
     allow_simultaneous: false
     job_slice_count: 1
-    ask_limit_on_launch: false
+    ask_limit_on_launch: true
     timeout: 3600
     survey_enabled: true
     survey_spec: '{{ lookup(''ansible.builtin.file'', ''surveys/upgrade.json'') | from_json
@@ -168,7 +168,7 @@ controller_templates:
     verbosity: 0
     allow_simultaneous: false
     job_slice_count: 1
-    ask_limit_on_launch: false
+    ask_limit_on_launch: true
     timeout: 1800
     survey_enabled: true
     survey_spec: '{{ lookup(''ansible.builtin.file'', ''surveys/snapshot.json'') | from_json
@@ -188,10 +188,11 @@ controller_templates:
     verbosity: 0
     allow_simultaneous: false
     job_slice_count: 1
-    ask_limit_on_launch: false
+    ask_limit_on_launch: true
     timeout: 1800
-    survey_enabled: false
-    survey_spec: {}
+    survey_enabled: true
+    survey_spec: '{{ lookup(''ansible.builtin.file'', ''surveys/snapshot_schedule.json'') |
+      from_json }}'
   - name: holdfast - drill
     description: Restore the newest snapshot in a sandbox, read every secret, and rehearse a
       pending upgrade.
@@ -207,10 +208,10 @@ controller_templates:
     verbosity: 0
     allow_simultaneous: false
     job_slice_count: 1
-    ask_limit_on_launch: false
+    ask_limit_on_launch: true
     timeout: 3600
-    survey_enabled: false
-    survey_spec: {}
+    survey_enabled: true
+    survey_spec: '{{ lookup(''ansible.builtin.file'', ''surveys/drill.json'') | from_json }}'
   - name: holdfast - recover secrets
     description: Copy deleted secrets, KV mounts or policies from a snapshot into the running
       cluster.
@@ -226,7 +227,7 @@ controller_templates:
     verbosity: 0
     allow_simultaneous: false
     job_slice_count: 1
-    ask_limit_on_launch: false
+    ask_limit_on_launch: true
     timeout: 7200
     survey_enabled: true
     survey_spec: '{{ lookup(''ansible.builtin.file'', ''surveys/recover_secrets.json'') | from_json
@@ -245,7 +246,7 @@ controller_templates:
     verbosity: 0
     allow_simultaneous: false
     job_slice_count: 1
-    ask_limit_on_launch: false
+    ask_limit_on_launch: true
     timeout: 7200
     survey_enabled: true
     survey_spec: '{{ lookup(''ansible.builtin.file'', ''surveys/recover_secrets.json'') | from_json
@@ -264,7 +265,7 @@ controller_templates:
     verbosity: 0
     allow_simultaneous: false
     job_slice_count: 1
-    ask_limit_on_launch: false
+    ask_limit_on_launch: true
     timeout: 3600
     survey_enabled: true
     survey_spec: '{{ lookup(''ansible.builtin.file'', ''surveys/restore.json'') | from_json
@@ -416,7 +417,7 @@ controller_templates:
     verbosity: 0
     allow_simultaneous: false
     job_slice_count: 1
-    ask_limit_on_launch: false
+    ask_limit_on_launch: true
     timeout: 600
     survey_enabled: false
     survey_spec: {}
@@ -435,10 +436,10 @@ controller_templates:
     verbosity: 0
     allow_simultaneous: false
     job_slice_count: 1
-    ask_limit_on_launch: false
-    timeout: 600
-    survey_enabled: false
-    survey_spec: {}
+    ask_limit_on_launch: true
+    timeout: 1800
+    survey_enabled: true
+    survey_spec: '{{ lookup(''ansible.builtin.file'', ''surveys/rekey.json'') | from_json }}'
   - name: holdfast - renew certificates
     description: Renew the certificates that expire soon, and change nothing else.
     playbook: renew_certificates.yml
@@ -453,10 +454,11 @@ controller_templates:
     verbosity: 0
     allow_simultaneous: false
     job_slice_count: 1
-    ask_limit_on_launch: false
+    ask_limit_on_launch: true
     timeout: 1800
-    survey_enabled: false
-    survey_spec: {}
+    survey_enabled: true
+    survey_spec: '{{ lookup(''ansible.builtin.file'', ''surveys/renew_certificates.json'') |
+      from_json }}'
   - name: holdfast - rotate certificates
     description: Replace all TLS keys and certificates, or take one step of replacing their
       CA. Also applies pending changes to the servers.
@@ -472,7 +474,7 @@ controller_templates:
     verbosity: 0
     allow_simultaneous: false
     job_slice_count: 1
-    ask_limit_on_launch: false
+    ask_limit_on_launch: true
     timeout: 1800
     survey_enabled: true
     survey_spec: '{{ lookup(''ansible.builtin.file'', ''surveys/rotate_certificates.json'')
@@ -491,10 +493,11 @@ controller_templates:
     verbosity: 0
     allow_simultaneous: false
     job_slice_count: 1
-    ask_limit_on_launch: false
+    ask_limit_on_launch: true
     timeout: 600
-    survey_enabled: false
-    survey_spec: {}
+    survey_enabled: true
+    survey_spec: '{{ lookup(''ansible.builtin.file'', ''surveys/policies.json'') | from_json
+      }}'
   - name: holdfast - export config
     description: Write the cluster's mounts, policies, roles and groups to a file, as holdfast_config.
     playbook: export_config.yml
@@ -509,7 +512,7 @@ controller_templates:
     verbosity: 0
     allow_simultaneous: false
     job_slice_count: 1
-    ask_limit_on_launch: false
+    ask_limit_on_launch: true
     timeout: 600
     survey_enabled: true
     survey_spec: '{{ lookup(''ansible.builtin.file'', ''surveys/export_config.json'') | from_json
@@ -547,7 +550,7 @@ controller_templates:
     verbosity: 0
     allow_simultaneous: false
     job_slice_count: 1
-    ask_limit_on_launch: false
+    ask_limit_on_launch: true
     timeout: 600
     survey_enabled: false
     survey_spec: {}

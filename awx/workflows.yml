@@ -5,6 +5,9 @@ controller_workflows:
   - name: holdfast - upgrade with approval
     description: Save a snapshot, rehearse the upgrade in a drill, wait for approval, upgrade
       all servers, and show the status.
+    survey_enabled: true
+    survey_spec: '{{ lookup(''ansible.builtin.file'', ''surveys/upgrade_workflow.json'') | from_json
+      }}'
     workflow_nodes:
       - identifier: snapshot
         unified_job_template:
@@ -42,8 +45,8 @@ controller_workflows:
   - name: holdfast - recover quorum with approval
     description: Show the survivors of a quorum loss, wait for approval, and recover the cluster.
     survey_enabled: true
-    survey_spec: '{{ lookup(''ansible.builtin.file'', ''surveys/recover_quorum.json'') | from_json
-      }}'
+    survey_spec: '{{ lookup(''ansible.builtin.file'', ''surveys/recover_quorum_workflow.json'')
+      | from_json }}'
     workflow_nodes:
       - identifier: survivors
         unified_job_template:
@@ -67,7 +70,7 @@ controller_workflows:
   - name: holdfast - migrate with approval
     description: Show what moves and what stays behind, wait for approval, and migrate.
     survey_enabled: true
-    survey_spec: '{{ lookup(''ansible.builtin.file'', ''surveys/migrate.json'') | from_json
+    survey_spec: '{{ lookup(''ansible.builtin.file'', ''surveys/migrate_workflow.json'') | from_json
       }}'
     workflow_nodes:
       - identifier: report

@@ -6,6 +6,7 @@ from __future__ import annotations
 import contextlib
 import dataclasses
 import functools
+import itertools
 import json
 import math
 import os
@@ -86,6 +87,7 @@ class Actions:
         self._bucket: Bucket | None = None
         self._mirrors: list[Mirror] = []
         self._every = 0
+        self._job_numbers = itertools.count(1)
         self._link: Link | None = None
         self._cut = math.inf  # When the link between the sites was cut.
         self._cut_off: list[str] = []  # The members that the clients avoid until they are taken back.
@@ -633,18 +635,22 @@ class Actions:
             shutil.copy(self._lab.home / file, self._lab.volume(".holdfast"))
 
     def job(
-        self, name: str, answers: dict[str, t.Any] | None = None, volume: str = ".holdfast", **options: t.Any
+        self,
+        name: str,
+        answers: dict[str, t.Any] | None = None,
+        volume: str = ".holdfast",
+        limit: str = "",
+        **options: t.Any,
     ) -> None:
-        """Launch an AWX job template with the survey's defaults and `answers`. The other options are those of `play`.
+        """Launch an AWX job template with `answers` and a `limit`. The other options are those of `play`.
 
         `volume` is the directory in the administrator's home that the job mounts, or empty for none. A job without the
         usual one gets the token and the CA as a credential. Afterwards a server restarts, and a new job with the usual
         volume must unseal it.
         """
-        lab, templates = self._lab, jobs.templates()
-        lab.variables.setdefault("holdfast_home", f"{jobs.MOUNT}/{{{{ holdfast_cluster_name }}}}")
-        usual = jobs.Job(templates["unseal"], lab.volume(".holdfast"), ("", ""))
-        job = usual._replace(template=templates[name], volume=lab.volume(volume) if volume else None)
+        lab = self._lab
+        usual = self._launch("unseal")
+        job = self._launch(name)._replace(volume=lab.volume(volume) if volume else None, limit=limit)
         if job.volume != usual.volume and lab.keys.exists():
             job = job._replace(credential=(json.loads(lab.keys.read_text())["root_token"], lab.ca.read_text()))
         self.play(job.playbook, answers, job=job, **options)
@@ -654,6 +660,21 @@ class Actions:
                 unit = layouts.describe(lab.layout).unit
             lab.machines[lab.members[-1]].shell(f"systemctl restart {unit}")
             self.play("unseal", changed=1, job=usual)
+
+    def workflow(self, name: str, answers: dict[str, t.Any], runs: dict[str, dict[str, t.Any]]) -> None:
+        """Run an AWX workflow to its end, and approve it. `runs` has the options of `play` for each job."""
+        template, job_names = jobs.workflow(name)
+        if job_names != list(runs):
+            raise Unexpected(f"the workflow has the jobs {job_names}")
+        variables = jobs.extra_variables(template, answers)
+        for job_name, options in runs.items():
+            job = self._launch(job_name)._replace(from_workflow=variables)
+            self.play(job.playbook, answers, job=job, **options)
+
+    def _launch(self, name: str) -> jobs.Job:
+        """Return the next job of a template, with the usual volume."""
+        self._lab.variables.setdefault("holdfast_home", f"{jobs.MOUNT}/{{{{ holdfast_cluster_name }}}}")
+        return jobs.Job(jobs.templates()[name], self._lab.volume(".holdfast"), ("", ""), next(self._job_numbers))
 
     def _kill_leader(self, began: float, killed: list[str]) -> None:
         while not (away := self._detector.ledger.away(began)):

@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import json
 import pathlib
+import random
 import re
 import shutil
 import subprocess
@@ -25,12 +26,16 @@ SYSTEM = ("/usr", "/bin", "/lib", "/lib64", "/etc")
 class Job(t.NamedTuple):
     """A launch of a template.
 
-    `volume` is the directory that is mounted, if any. `credential` has the token and the CA.
+    `volume` is the directory that is mounted, if any. `credential` has the token and the CA. `number` decides the order
+    of the hosts. `from_workflow` has the variables that a workflow passes on, and the run adds its artefacts to them.
     """
 
     template: dict[str, t.Any]
     volume: pathlib.Path | None
     credential: tuple[str, str]
+    number: int = 1
+    limit: str = ""
+    from_workflow: dict[str, t.Any] | None = None
 
     @property
     def playbook(self) -> str:
@@ -59,6 +64,50 @@ def templates() -> dict[str, dict[str, t.Any]]:
     """Return the job templates by the last part of their names."""
     found = yaml.safe_load((PROJECT / "job_templates.yml").read_text())["controller_templates"]
     return {template["name"].removeprefix("holdfast - "): template for template in found}
+
+
+def workflow(name: str) -> tuple[dict[str, t.Any], list[str]]:
+    """Return a workflow by the last part of its name, and the names of its jobs in their order."""
+    found = yaml.safe_load((PROJECT / "workflows.yml").read_text())["controller_workflows"]
+    (template,) = [one for one in found if one["name"] == f"holdfast - {name}"]
+    nodes = {node["identifier"]: node for node in template["workflow_nodes"]}
+    job_names = []
+    node = template["workflow_nodes"][0]
+    while node:
+        if node["unified_job_template"]["type"] == "job_template":
+            job_names.append(node["unified_job_template"]["name"].removeprefix("holdfast - "))
+        node = nodes[node["related"]["success_nodes"][0]["identifier"]] if "related" in node else None
+    return template, job_names
+
+
+def inventory_script(inventory: str, number: int) -> str:
+    """Return the script that prints an inventory as AWX has imported it, with the hosts in a new order."""
+    listed = subprocess.run(
+        [IMAGE / "bin" / "ansible-inventory", "-i", inventory, "--list", "--export"],
+        env={"HOME": tempfile.gettempdir(), "LC_ALL": "C.UTF-8", "ANSIBLE_INVENTORY_UNPARSED_FAILED": "true"},
+        stdin=subprocess.DEVNULL,
+        stdout=subprocess.PIPE,
+        text=True,
+        check=True,
+    )
+    groups = json.loads(listed.stdout)
+    for group in groups.values():
+        random.Random(number).shuffle(group.get("hosts", []))
+    return f"#!/bin/sh\ncat <<'END'\n{json.dumps(groups)}\nEND\n"
+
+
+def command_line(job: Job) -> str:
+    """Return the options of ansible-playbook. Raise ValueError for a limit that AWX would ignore."""
+    options = ["-u", "root"]
+    if job.template["diff_mode"]:
+        options.append("--diff")
+    if job.template["job_type"] == "check":
+        options.append("--check")
+    if job.limit:
+        if not job.template["ask_limit_on_launch"]:
+            raise ValueError(f"{job.template['name']} takes no limit")
+        options += ["--limit", job.limit]
+    return " ".join(options)
 
 
 def extra_variables(template: dict[str, t.Any], answers: dict[str, t.Any]) -> dict[str, t.Any]:
@@ -91,20 +140,20 @@ def run(
     with tempfile.TemporaryDirectory(dir=key.parent) as name:
         private, (token, ca) = pathlib.Path(name), job.credential
         shutil.copytree(PROJECT, private / "project")
-        variables = {**extra_variables(job.template, answers), "awx_job_id": 1}
+        variables = extra_variables(job.template, answers) if job.from_workflow is None else dict(job.from_workflow)
+        variables.update(awx_job_id=job.number, awx_job_template_name=job.template["name"])
         files = {
-            "inventory/hosts.yml": pathlib.Path(inventory).read_text(),
+            "inventory/hosts": inventory_script(inventory, job.number),
             "env/extravars": "".join(
                 f"{name}: {'!unsafe ' * isinstance(one, str)}{json.dumps(one)}\n" for name, one in variables.items()
             ),
-            "env/cmdline": (
-                f"-u root{' --diff' * job.template['diff_mode']}{' --check' * (job.template['job_type'] == 'check')}"
-            ),
+            "env/cmdline": command_line(job),
             "env/ca.pem": ca,
         }
         for path, text in files.items():
             (private / path).parent.mkdir(exist_ok=True)
             (private / path).write_text(text)
+        (private / "inventory/hosts").chmod(0o700)
         image = IMAGE.resolve()
         visible = [
             *SYSTEM,
@@ -156,5 +205,7 @@ def run(
         texts = [path.read_text() for path in private.glob("artifacts/job/job_events/*")]
         # AWX shows the events. The runner's own output may have only the last line of a warning.
         events = sorted(map(json.loads, texts), key=lambda event: event.get("counter", 0))
+        if job.from_workflow is not None and events:
+            job.from_workflow.update(events[-1].get("event_data", {}).get("artifact_data", {}))
         output = "\n".join(event.get("stdout", "") for event in events) or ended.stdout
         return ended.returncode, output + ended.stderr, "".join(texts)

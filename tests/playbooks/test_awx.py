@@ -27,6 +27,18 @@ from tools.release import checks
 IMAGE = ROOT / "awx" / "execution-environment.yml"
 SURVEYS = ROOT / "awx" / "surveys"
 TYPES = {"text", "textarea", "password", "multiplechoice", "multiselect", "integer", "float"}
+LONG_TASK = """
+import time
+from ansible.plugins.action import ActionBase
+from ansible_collections.holdfast.raft.plugins.plugin_utils._actions import progress
+
+class ActionModule(ActionBase):
+    def run(self, tmp=None, task_vars=None):
+        progress.INTERVAL_S = 0.1
+        with progress.showing(lambda: "working"):
+            time.sleep(1)
+        return {}
+"""
 
 
 class Job(t.NamedTuple):
@@ -268,6 +280,31 @@ def test_become_at_play_level_never_reaches_the_api_tasks(built: Awx, tmp_path: 
     assert not called.exists()
 
 
+@pytest.mark.gate
+def test_a_long_task_ends_with_the_callback_of_an_awx_node(tmp_path: pathlib.Path) -> None:
+    """With podman, a job gets the callback of the node's ansible-runner, not the image's."""
+    core = yaml.safe_load(IMAGE.read_text())["dependencies"]["ansible_core"]["package_pip"]
+    python = checks.python_for(checks.minor(core))
+    programs = checks.venv("awx-node", core, "ansible-runner==2.4.0", "requests", "cryptography", python=python)
+    (tmp_path / "project/action_plugins").mkdir(parents=True)
+    (tmp_path / "project/action_plugins/long_task.py").write_text(LONG_TASK)
+    play = {"hosts": "localhost", "gather_facts": False, "tasks": [{"long_task": {}}]}
+    (tmp_path / "project/site.yml").write_text(json.dumps([play]))
+    (tmp_path / "env").mkdir()
+    (tmp_path / "env/settings").write_text(json.dumps({"job_timeout": 60}))
+    environment = {
+        "PATH": f"{programs}{os.pathsep}{os.environ['PATH']}",
+        "HOME": str(tmp_path),
+        "LC_ALL": "C.UTF-8",
+        "ANSIBLE_COLLECTIONS_PATH": str(collections_path()),
+    }
+    command = [programs / "ansible-runner", "run", tmp_path, "-p", "site.yml", "-i", "job"]
+    done = subprocess.run(
+        command, env=environment, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False
+    )
+    assert (tmp_path / "artifacts/job/status").read_text() == "successful", done.stdout
+
+
 def test_the_image_has_a_supported_ansible_core(tmp_path: pathlib.Path) -> None:
     """The image itself is not built, because that needs a registry."""
     has = yaml.safe_load(IMAGE.read_text())["dependencies"]
@@ -335,6 +372,10 @@ def test_every_template_runs_as_a_job_on_real_hosts() -> None:
         for path in (ROOT / "tests/hosts/scenarios").glob("*.yml")
         for step in yaml.safe_load(path.read_text())["steps"]
     ]
-    assert {f"holdfast - {step['job']}" for step in steps if "job" in step and "fails" not in step} == {
-        one["name"] for one in templates
+    jobs = {step["job"] for step in steps if "job" in step and "fails" not in step}
+    jobs.update(job for step in steps if "workflow" in step for job in step["runs"])
+    assert {f"holdfast - {job}" for job in jobs} == {one["name"] for one in templates}
+    workflows = yaml.safe_load((ROOT / "awx" / "workflows.yml").read_text())["controller_workflows"]
+    assert {f"holdfast - {step['workflow']}" for step in steps if "workflow" in step} == {
+        one["name"] for one in workflows
     }

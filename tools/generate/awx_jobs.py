@@ -9,12 +9,16 @@ With --check, write nothing and exit with 1 if a file is out of date.
 
 from __future__ import annotations
 
+import importlib
 import json
 import pathlib
+import re
 import sys
 import typing as t
 
 import yaml
+
+from tools.checkout import collections_path
 
 AWX = pathlib.Path(__file__).resolve().parents[2] / "awx"
 # REUSE-IgnoreStart
@@ -39,10 +43,12 @@ class Question(t.NamedTuple):
         It has no default, because even an empty one would override the inventory.
         """
         kind = "integer" if self.bounds else "multiplechoice" if self.choices else "password" if self.secret else "text"
+        # Errors name the variable, so the survey shows it too.
+        description = self.about if self.name == self.variable else f"{self.variable}. {self.about}".strip()
         least, most = self.bounds or (int(self.required and not self.choices), 1024)
         return {
             "question_name": self.name,
-            "question_description": self.about,
+            "question_description": description,
             "required": self.required,
             "type": kind,
             "variable": self.variable,
@@ -57,6 +63,9 @@ class Job(t.NamedTuple):
     """A job template. `playbook` is set if its name differs from the job's. `check` runs it in check mode.
 
     `file` names the job's playbook in awx/, if the name of the collection's playbook is taken there.
+
+    The survey asks for each of LAUNCH_VARIABLES that the playbook declares, and for those in `inherited`, which it gets
+    from a playbook that it includes. `questions` come first. They give a variable its own wording, or add another one.
     """
 
     about: str
@@ -65,12 +74,16 @@ class Job(t.NamedTuple):
     playbook: str = ""
     check: bool = False
     file: str = ""
+    inherited: tuple[str, ...] = ()
 
 
 WAIT = Question(
     "holdfast_wait_timeout", "Wait timeout", "Seconds; empty: as in the inventory, or 120.", bounds=(10, 1200)
 )
 OVERRIDE = Question("holdfast_override", "Checks to override", "The names from an error, separated by commas.")
+MAX_NUMBER = 86400
+# These refuse a limit in a rule of their own, instead of with `limit_error`.
+NEED_ALL_HOSTS = ("decommission", "migrate", "rebuild")
 FORCE = Question(
     "holdfast_force", "Override all checks", "Prefer the question above, which is safer.", choices=("false", "true")
 )
@@ -89,7 +102,13 @@ NEW = (
         bounds=(1, 255),
     ),
     Question("holdfast_confirm", "Name of the cluster", "Only needed to switch to another zone, or to remove a mount."),
+    Question(
+        "holdfast_pki_new_ca", "Replace a lost CA", "All clients must get the new one.", choices=("false", "true")
+    ),
     WAIT,
+)
+NEW_KEYS = tuple(
+    question._replace(about="Empty: as in the inventory, or as the cluster has it now.") for question in NEW[:2]
 )
 SAVED = Question("holdfast_snapshot_file", "File", f"{FILE}; empty: a new file in holdfast_snapshot_dir.")
 KEPT = Question(
@@ -155,6 +174,7 @@ ITEMS = (
     Question("holdfast_snapshot_file", "File", f"{FILE}; empty: the stored snapshots."),
     Question("holdfast_restore_shares_file", "Earlier keys", "The key file for snapshots from before a rekey."),
 )
+SANDBOX = ("holdfast_drill_host", "holdfast_restore_timeout")
 JOBS = {
     "build": Job("Build the cluster of the inventory, or bring it to the state that the inventory describes.", NEW),
     "plan": Job("Show what a build would change, without changing it.", NEW, playbook="build", check=True),
@@ -218,13 +238,17 @@ JOBS = {
         "Restore the newest snapshot in a sandbox, read every secret, and rehearse a pending upgrade.", timeout=3600
     ),
     "recover secrets": Job(
-        "Copy deleted secrets, KV mounts or policies from a snapshot into the running cluster.", ITEMS, timeout=7200
+        "Copy deleted secrets, KV mounts or policies from a snapshot into the running cluster.",
+        ITEMS,
+        timeout=7200,
+        inherited=SANDBOX,
     ),
     "compare secrets": Job(
         "Show what recover secrets would copy, without changing anything.",
         ITEMS,
         timeout=7200,
         playbook="recover_secrets",
+        inherited=SANDBOX,
         check=True,
     ),
     "restore": Job(
@@ -274,6 +298,7 @@ JOBS = {
             WAIT,
         ),
         timeout=7200,
+        inherited=("holdfast_convert", "holdfast_leave_behind", "holdfast_restore_timeout"),
     ),
     "recover quorum": Job("Recover from quorum loss with the data of one surviving server.", RECOVERY, timeout=3600),
     "recovery plan": Job(
@@ -302,7 +327,7 @@ JOBS = {
     "seal": Job(
         "Seal all servers at once, after a break-in. Nobody can read their data until they are unsealed.", timeout=600
     ),
-    "rekey": Job("Replace the unseal keys and the data key, for example after a key holder has left.", timeout=600),
+    "rekey": Job("Replace the unseal keys and the data key, for example after a key holder has left.", NEW_KEYS),
     "renew certificates": Job("Renew the certificates that expire soon, and change nothing else."),
     "rotate certificates": Job(
         "Replace all TLS keys and certificates, or take one step of replacing their CA. Also applies pending changes "
@@ -318,6 +343,7 @@ JOBS = {
             FORCE,
             WAIT,
         ),
+        inherited=("holdfast_restart", "holdfast_leave_sealed"),
     ),
     "policies": Job("Write an ACL policy for each kind of job, so that jobs need no root token.", timeout=600),
     "export config": Job(
@@ -340,6 +366,72 @@ VERBS = {
     "policies": "write the policies of",
     "export_config": "export the configuration of",
 }
+
+
+def from_collection(module: str) -> t.Any:
+    """Import a module of the collection's plugin_utils."""
+    if str(collections_path()) not in sys.path:
+        sys.path.insert(0, str(collections_path()))
+    return importlib.import_module(f"ansible_collections.holdfast.raft.plugins.plugin_utils.{module}")
+
+
+def playbook_of(job_name: str) -> t.Any:
+    """Return the declaration of the playbook that a job runs."""
+    name = (JOBS[job_name].playbook or job_name).replace(" ", "_")
+    return from_collection("_playbooks.declarations").PLAYBOOKS[name]
+
+
+def questions_of(job_name: str) -> list[Question]:
+    """Return the questions of a job's survey."""
+    job = JOBS[job_name]
+    playbook = playbook_of(job_name)
+    variables = from_collection("_plan.inventory.variables")
+    declared = {*playbook.own_variables, *job.inherited}
+    if playbook.home.name != "ANY":  # The others are for emergencies, and start without a survey.
+        declared.update(variables.COMMON_VARIABLES)
+    questions = {question.variable: question for question in job.questions}
+    for name in variables.LAUNCH_VARIABLES:
+        if name in declared and name not in questions:
+            questions[name] = question_for(name, variables.SETTINGS[name])
+    return list(questions.values())
+
+
+def question_for(name: str, setting: t.Any) -> Question:
+    """Return an optional question for a variable, with its description from the reference."""
+    for question in (OVERRIDE, WAIT):
+        if question.variable == name:
+            return question
+    about = re.sub(r"\[(.+?)\]\(.+?\)", r"\1", setting.about).replace("`", "")
+    if setting.kind == "int":
+        return Question(name, name, about, bounds=(setting.least, MAX_NUMBER))
+    if setting.kind == "list":
+        return Question(name, name, f"{about} Separate them with commas.")
+    return Question(name, name, about, choices=("false", "true") if setting.kind == "bool" else setting.choices)
+
+
+def workflow_questions(workflow: t.Mapping[str, t.Any]) -> list[Question]:
+    """Return the questions of a workflow's jobs, because AWX does not show their own surveys.
+
+    The confirmation is required, so that nobody approves a run that would then be refused. The jobs would share a
+    snapshot's file, so that is not asked.
+    """
+    questions: dict[str, Question] = {}
+    for step in workflow["workflow_nodes"]:
+        if step["unified_job_template"]["type"] == "job_template":
+            for question in questions_of(step["unified_job_template"]["name"].removeprefix("holdfast - ")):
+                questions.setdefault(question.variable, question)
+    for question in (SAVED, KEPT):
+        questions.pop(question.variable, None)
+    if confirmation := questions.get("holdfast_confirm"):
+        questions["holdfast_confirm"] = confirmation._replace(about="Enter it to confirm the run.", required=True)
+    return list(questions.values())
+
+
+def survey_file(name: str, questions: t.Sequence[Question]) -> dict[str, str]:
+    """Return the name and the content of a survey's file."""
+    spec = [question.spec() for question in questions]
+    survey = {"name": f"holdfast {name.replace('_', ' ')}", "description": "", "spec": spec}
+    return {f"surveys/{name}.json": json.dumps(survey, indent=2) + "\n"}
 
 
 def node(name: str, follows: str = "", job: str = "", approval: str = "") -> dict[str, t.Any]:
@@ -365,6 +457,8 @@ WORKFLOWS = [
             "Save a snapshot, rehearse the upgrade in a drill, wait for approval, upgrade all servers, and show the "
             "status."
         ),
+        "survey_enabled": True,
+        "survey_spec": survey_lookup("upgrade_workflow"),
         "workflow_nodes": [
             node("snapshot", "drill", job="snapshot"),
             node("drill", "approval", job="drill"),
@@ -376,8 +470,8 @@ WORKFLOWS = [
     {
         "name": "holdfast - recover quorum with approval",
         "description": "Show the survivors of a quorum loss, wait for approval, and recover the cluster.",
-        "survey_enabled": True,  # A workflow does not show the surveys of its jobs.
-        "survey_spec": survey_lookup("recover_quorum"),
+        "survey_enabled": True,
+        "survey_spec": survey_lookup("recover_quorum_workflow"),
         "workflow_nodes": [
             node("survivors", "decision", job="recovery plan"),
             node("decision", "recovery", approval="Recover the cluster from this survivor?"),
@@ -388,7 +482,7 @@ WORKFLOWS = [
         "name": "holdfast - migrate with approval",
         "description": "Show what moves and what stays behind, wait for approval, and migrate.",
         "survey_enabled": True,
-        "survey_spec": survey_lookup("migrate"),
+        "survey_spec": survey_lookup("migrate_workflow"),
         "workflow_nodes": [
             node("report", "consent", job="migration plan"),
             node("consent", "migration", approval="Stop the old cluster and move its data?"),
@@ -430,19 +524,16 @@ def files() -> dict[str, str]:
     """Return the content of each file by its name in awx/."""
     made, templates = {}, []
     for name, job in JOBS.items():
-        playbook = (job.playbook or name).replace(" ", "_")
+        declaration = playbook_of(name)
+        playbook = declaration.name
+        questions = questions_of(name)
         verb = VERBS.get(playbook, playbook)
         title = f"{verb.replace('_', ' ').capitalize()} the cluster"
         made[f"{job.file or playbook}.yml"] = (
             f"{HEAD}- name: {title}\n  ansible.builtin.import_playbook: holdfast.raft.{playbook}\n"
         )
-        if job.questions:
-            survey = {
-                "name": f"holdfast {playbook.replace('_', ' ')}",
-                "description": "",
-                "spec": [q.spec() for q in job.questions],
-            }
-            made[f"surveys/{playbook}.json"] = json.dumps(survey, indent=2) + "\n"
+        if questions:
+            made.update(survey_file(playbook, questions))
         templates.append(
             {
                 "name": f"holdfast - {name}",
@@ -457,12 +548,15 @@ def files() -> dict[str, str]:
                 "verbosity": 0,
                 "allow_simultaneous": False,
                 "job_slice_count": 1,
-                "ask_limit_on_launch": False,
+                "ask_limit_on_launch": not declaration.limit_error and playbook not in NEED_ALL_HOSTS,
                 "timeout": job.timeout,
-                "survey_enabled": bool(job.questions),
-                "survey_spec": survey_lookup(playbook) if job.questions else {},
+                "survey_enabled": bool(questions),
+                "survey_spec": survey_lookup(playbook) if questions else {},
             }
         )
+    for workflow in WORKFLOWS:
+        (survey_name,) = re.findall(r"surveys/(\w+)", str(workflow["survey_spec"]))
+        made.update(survey_file(survey_name, workflow_questions(workflow)))
     about = (
         "# In the form of infra.aap_configuration (controller_templates); the keys are options of "
         "awx.awx.job_template.\n"

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Shell commands that run another playbook with the options of the current run."""
+"""The way to run another playbook like the current one: a shell command, or the launch of an AWX job."""
 
 from __future__ import annotations
 
@@ -21,10 +21,11 @@ from ansible.parsing.splitter import parse_kv
 
 from .inventory.invocation import read_invocation
 from .inventory.values import RunVariables, absolute
-from .inventory.variables import LOCATION_VARIABLES
+from .inventory.variables import LAUNCH_VARIABLES, LOCATION_VARIABLES
 
 # The Makefile sets this variable when its targets work on the local cluster. Another Makefile has other targets.
 LOCAL_MAKE = "HOLDFAST_LOCAL_MAKE"
+OUTSIDE_AWX = "outside AWX, with a copy of holdfast_home: "
 BY_MAKE = {"status": "status", "grow": "grow", "snapshot": "snapshot", "build": "cluster", "unseal": "cluster"}
 
 
@@ -51,14 +52,50 @@ def command(words: str, playbooks: str, sources: t.Sequence[str]) -> str:
 
 
 def for_this_inventory(words: str, variables: RunVariables) -> str:
-    """Return the `command` for a playbook with the inventory of this run."""
+    """Return the `command` for a playbook with the inventory of this run. In an AWX job, return its `launch`."""
+    if is_awx_job(variables):
+        return launch(words, variables)
     sources = list(map(str, variables.value("ansible_inventory_sources") or ()))
     return command(words, variables.text("playbook_dir"), sources)
 
 
+def is_awx_job(variables: RunVariables) -> bool:
+    """Return whether AWX has started this run. The files of its inventory and its variables end with it."""
+    return variables.has("awx_job_id") or variables.has("tower_job_id")
+
+
+def launch(words: str, variables: RunVariables) -> str:
+    """Return the job template, the limit and the answers that do the same as a playbook's name and options.
+
+    If no survey accepts one of the variables, return a command for another controller.
+    """
+    name, *arguments = shlex.split(words)
+    inputs = []
+    for option, value in zip(arguments[::2], arguments[1::2]):
+        if option == "--limit":
+            inputs.append(f"the limit {value}")
+            continue
+        answers = json.loads(value) if value.startswith("{") else parse_kv(value)
+        if not set(answers) <= set(LAUNCH_VARIABLES):
+            return f"{OUTSIDE_AWX}ansible-playbook -i INVENTORY holdfast.raft.{words}"
+        inputs += [f"{variable}={answer}" for variable, answer in answers.items()]
+    launch_text = f"launch {template_name(name.replace('_', ' '), variables)}"
+    return f"{launch_text} with {' and '.join(inputs)}" if inputs else launch_text
+
+
+def template_name(job: str, variables: RunVariables) -> str:
+    """Return the quoted name of a job template, with the prefix of the one that is running."""
+    prefix = variables.text("awx_job_template_name").rpartition(" - ")[0]
+    return f"'{prefix or 'holdfast'} - {job}'"
+
+
 def program(name: str) -> str:
     """Return the name of one of Ansible's programs if PATH leads to this installation, or else its path."""
-    own_program = os.path.join(os.path.dirname(sys.executable), name)
+    # Outside a virtual environment, pip installs the programs in another directory than Python's.
+    paths = [os.path.join(os.path.dirname(os.path.abspath(file)), name) for file in (sys.executable, sys.argv[0])]
+    own_program = next(filter(os.path.isfile, paths), "")
+    if not own_program:
+        return name
     program_on_path = shutil.which(name)
     if os.environ.get("MAKELEVEL"):  # The Makefile extends PATH, and the user's shell does not.
         return shlex.quote(min(own_program, os.path.join(".", os.path.relpath(own_program)), key=len))

@@ -82,8 +82,6 @@ steps:
   - job: seal
     unused: true
   - job: unseal
-  - release: next
-  - job: upgrade
 
   - job: snapshot
     answers: {holdfast_snapshot_file: /var/lib/holdfast-controller/b.snap}

@@ -63,6 +63,9 @@ def write_inventory(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> 
     if left_out:
         lines.append(f"copy these variables yourself, if you still need them: {', '.join(sorted(left_out))}")
     command = command_line.command("adopt --check --diff", plan.variables.text("playbook_dir"), [path])
+    if command_line.is_awx_job(plan.variables):
+        template = command_line.template_name("adoption plan", plan.variables)
+        command = f"replace the repository's inventory with {path}, and launch {template}"
     return {"changed": changed, "summary": [*lines, "next:", command]}
 
 

@@ -17,6 +17,7 @@ from ....module_utils._base.products import version_numbers
 from ....module_utils._base.results import Adoption, ClusterInfo, Difference
 from ....module_utils._base.text import grouped
 from ....module_utils._cluster import audit
+from ....module_utils._features.status import finding
 from ....module_utils._features.status.rules import diagnose
 from ..._plan import command_line
 from ..._plan.modules import RunModule, raft_info
@@ -212,7 +213,7 @@ def report_adoption(plan: Plan, _run_module: RunModule, earlier: PlanResult) -> 
     if plan.check_mode:
         has_differences = any(plan.registered(host).inspection["adoption"]["differences"] for host in plan.wanted)
         verdict = "only the accepted settings change" if has_differences else "no setting changes"
-        words = f"adopt -e holdfast_confirm={plan.name}"
+        words = finding.playbook("adopt", confirm=plan.name).text
         command = command_line.for_this_inventory(words, plan.variables)
         return {"summary": [f"would adopt {hosts}: {verdict}", "next:", command]}
     return {

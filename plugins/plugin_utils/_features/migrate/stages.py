@@ -28,6 +28,7 @@ from ....module_utils._cluster.seal.unseal import SHAMIR
 from ....module_utils._cluster.snapshot import conversion
 from ....module_utils._features.migrate import logins
 from ....module_utils._features.migrate import record as inventories
+from ....module_utils._features.status import finding
 from ..._plan import command_line
 from ..._plan.modules import raft_info
 from ..._plan.plan import Plan
@@ -384,7 +385,7 @@ class Migration:
     def _next_steps(self) -> list[str]:
         old = self._old
         new = self._new
-        back = f"migrate -e holdfast_migrate_from={old.group} -e holdfast_confirm={old.name} -e holdfast_back=true"
+        back = finding.playbook("migrate", migrate_from=old.group, confirm=old.name, back="true").text
         report: conversion.Report = {**self._record.report, "moves": None}  # The proof has printed the final counts.
         return [
             f"the cluster {new.name} has taken over, with the keys of {old.name}, which is stopped and disabled",

@@ -122,11 +122,13 @@ def _commands(plan: Plan, earlier: PlanResult) -> Shell:
         trust = {"leader_ca_cert_file": api["ca_cert"]} if module == "raft_join" and "ca_cert" in api else {}
         return {**with_api_defaults(module, arguments, api), **trust}
 
-    sources = list(map(str, plan.variables.value("ansible_inventory_sources") or ()))
-    playbook = functools.partial(command_line.command, playbooks=plan.variables.text("playbook_dir"), sources=sources)
+    playbook = functools.partial(command_line.for_this_inventory, variables=plan.variables)
+    if command_line.is_awx_job(plan.variables):
+        inventory = " -i INVENTORY" if has_routes() else ""
+        return Shell(playbook, module_options, f"{command_line.OUTSIDE_AWX}ansible{inventory}")
     ansible = command_line.program("ansible")
     if has_routes():  # A module finds holdfast_proxy and the hosts' SSH settings in the inventory.
-        ansible += command_line.options(sources)
+        ansible += command_line.options(plan.variables.value("ansible_inventory_sources"))
     return Shell(playbook, module_options, ansible)
 
 
@@ -207,7 +209,7 @@ def run_facts(plan: Plan, earlier: PlanResult, has_shell: bool) -> summary.Run:
         # With holdfast_restart=false, these wait for the rolling_restart playbook.
         waiting=[host for host in outdated if plan.registered(host).inspection.get("restart")],
         service=plan.service,
-        environment=plan.paths.environment if has_shell else "",
+        environment=plan.paths.environment if has_shell and not command_line.is_awx_job(plan.variables) else "",
         before=earlier.get("versions", ()),
         # OpenBao and Vault cannot roll back once the new version has been leader.
         finished=finishes_upgrade or bool(plan.release or plan.service),

@@ -440,6 +440,39 @@ COMMON_VARIABLES = (
     "holdfast_wait_timeout",
     "holdfast_adopt_home",
 )
+# The variables that a refusal or a procedure needs for one run. The AWX survey of each playbook that reads one asks
+# for it. None may be a command, a URL or the path of a credential, because anyone who launches a job can set it.
+LAUNCH_VARIABLES = (
+    "holdfast_accept_differences",
+    "holdfast_accept_policies",
+    "holdfast_back",
+    "holdfast_backup",
+    "holdfast_convert",
+    "holdfast_drill_from",
+    "holdfast_drill_host",
+    "holdfast_finish_upgrade",
+    "holdfast_items_max_snapshots",
+    "holdfast_leave_behind",
+    "holdfast_leave_sealed",
+    "holdfast_migrate_from",
+    "holdfast_reboot",
+    "holdfast_recover_despite_quorum",
+    "holdfast_remove",
+    "holdfast_restart",
+    "holdfast_restore_from",
+    "holdfast_rotate",
+    "holdfast_rotate_seal_key",
+    "holdfast_snapshot_file",
+    "holdfast_take_over",
+    "holdfast_undo_adoption",
+    "holdfast_wipe",
+    "holdfast_confirm",
+    "holdfast_override",
+    "holdfast_adopt_home",
+    "holdfast_reboot_timeout",
+    "holdfast_restore_timeout",
+    "holdfast_wait_timeout",
+)
 ROLE_FLAGS = ("holdfast_node_become", "holdfast_node_create_user", "holdfast_node_non_voter")
 CHECKED_LATER = ("holdfast_config",)  # The plan validates these, with a message that shows the right form.
 PLAIN = (str, int, float, list, dict)

@@ -4,6 +4,7 @@
 import pytest
 
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import command_line
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.values import RunVariables
 
 INSTALLED = "/usr/share/ansible_collections/holdfast/raft/playbooks"
 
@@ -28,3 +29,39 @@ def test_only_the_local_cluster_is_given_make_targets(monkeypatch, environment, 
     for name, value in environment.items():
         monkeypatch.setenv(name, value)
     assert command_line.command(words, INSTALLED, ["hosts.yml"]).endswith(ending)
+
+
+@pytest.mark.parametrize(
+    ("words", "running_template", "remedy"),
+    [
+        ("build", "holdfast - status", "launch 'holdfast - build'"),
+        ("build", "vault - east - status", "launch 'vault - east - build'"),
+        ("build", "my own site.yml", "launch 'holdfast - build'"),
+        ("rolling_restart --limit n1,n2", "", "launch 'holdfast - rolling restart' with the limit n1,n2"),
+        (
+            """shrink -e holdfast_remove=n3 -e '{"holdfast_confirm": "my cluster"}'""",
+            "",
+            "launch 'holdfast - shrink' with holdfast_remove=n3 and holdfast_confirm=my cluster",
+        ),
+        (
+            "unseal -e holdfast_shares_file=a",
+            "",
+            f"{command_line.OUTSIDE_AWX}ansible-playbook -i INVENTORY holdfast.raft.unseal -e holdfast_shares_file=a",
+        ),
+    ],
+)
+def test_a_job_names_the_template_and_the_answers(words, running_template, remedy):
+    variables = RunVariables({"awx_job_id": 7, "awx_job_template_name": running_template})
+    assert command_line.for_this_inventory(words, variables) == remedy
+
+
+@pytest.mark.parametrize(("installed", "expected"), [(["usr"], "usr"), (["local"], "local"), ([], "")])
+def test_only_a_program_that_exists_is_named_by_its_path(monkeypatch, tmp_path, installed, expected):
+    monkeypatch.delenv("MAKELEVEL", raising=False)
+    monkeypatch.setenv("PATH", str(tmp_path))
+    monkeypatch.setattr(command_line.sys, "executable", str(tmp_path / "usr/python3"))
+    monkeypatch.setattr(command_line.sys, "argv", [str(tmp_path / "local/ansible-playbook")])
+    for directory in installed:
+        (tmp_path / directory).mkdir()
+        (tmp_path / directory / "ansible").touch()
+    assert command_line.program("ansible") == (str(tmp_path / expected / "ansible") if expected else "ansible")
