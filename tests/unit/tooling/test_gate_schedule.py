@@ -61,7 +61,7 @@ def runs_of_scenario(name: str, live_product: str) -> set[tuple[str, str]]:
     if lifecycle.layout:
         product = layouts.describe(lifecycle.layout).product
     runs, former_product = set(), ""
-    for step in lifecycle.steps:
+    for step in with_jobs_of_workflows(lifecycle.steps):
         if step.action in ("release", "mirror"):
             product = products[step.value]
         elif step.action == "succeed":
@@ -71,6 +71,17 @@ def runs_of_scenario(name: str, live_product: str) -> set[tuple[str, str]]:
             if playbook == "migrate":
                 runs.add((playbook, former_product))
     return runs
+
+
+def with_jobs_of_workflows(steps: list[scenario.Step]) -> list[scenario.Step]:
+    """Return the steps, with a step for each job in place of a workflow."""
+    expanded = []
+    for step in steps:
+        if step.action == "workflow":
+            expanded += [scenario.Step("job", name, options) for name, options in step.options["runs"].items()]
+        else:
+            expanded.append(step)
+    return expanded
 
 
 def playbook_of(step: scenario.Step) -> str:
