@@ -68,8 +68,8 @@ def templates() -> dict[str, dict[str, t.Any]]:
 
 def workflow(name: str) -> tuple[dict[str, t.Any], list[str]]:
     """Return a workflow by the last part of its name, and the names of its jobs in their order."""
-    found = yaml.safe_load((PROJECT / "workflows.yml").read_text())["controller_workflows"]
-    (template,) = [one for one in found if one["name"] == f"holdfast - {name}"]
+    workflows = yaml.safe_load((PROJECT / "workflows.yml").read_text())["controller_workflows"]
+    (template,) = [entry for entry in workflows if entry["name"] == f"holdfast - {name}"]
     nodes = {node["identifier"]: node for node in template["workflow_nodes"]}
     job_names = []
     node = template["workflow_nodes"][0]

@@ -37,13 +37,13 @@ def test_a_check_can_be_overridden_at_launch(job):
 
 
 def test_no_new_question_can_redirect_a_job():
-    found = {
+    risky = {
         (name, variable)
         for name, survey in SURVEYS.items()
         for variable in survey
         if REDIRECTING.search(variable) and variable not in NOT_PATHS
     }
-    assert found == {("restore", "holdfast_restore_shares_file"), ("recover_secrets", "holdfast_restore_shares_file")}
+    assert risky == {("restore", "holdfast_restore_shares_file"), ("recover_secrets", "holdfast_restore_shares_file")}
     assert not any(template.get("ask_variables_on_launch") for template in TEMPLATES)
 
 
