@@ -4,7 +4,8 @@ minor_changes:
   - AWX - surveys ask for each setting that a refusal or a procedure needs for one run, such as ``holdfast_override``.
     Templates accept a limit where their playbook does, and the upgrade workflow has a survey. Copy ``awx/`` again, and
     run ``configure.yml``.
-  - AWX - a job's remedy names the template to launch, with its limit and answers.
+  - AWX - a job's remedy names the template to launch, with its limit and answers. So does a refusal that
+    ``holdfast_override`` can override.
   - The new filter ``holdfast.raft.repository`` finds the files of your repository on the command line and in AWX jobs.
 breaking_changes:
   - AWX - the workflows for a recovery and a migration require ``holdfast_confirm`` at launch. Without it, their last

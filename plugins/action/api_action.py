@@ -24,7 +24,12 @@ from ..plugin_utils._ansible import internals
 from ..plugin_utils._ansible.vault_files import can_serve_cipher, serve_cipher, with_decrypted_files
 from ..plugin_utils._features.migrate import converter
 from ..plugin_utils._plan.inventory.values import RunVariables
-from ..plugin_utils._playbooks.api import add_needed_policies, exposed_keys_warning, moves_to_controller
+from ..plugin_utils._playbooks.api import (
+    add_needed_policies,
+    add_override_launch,
+    exposed_keys_warning,
+    moves_to_controller,
+)
 
 
 class ActionModule(NormalAction):  # type: ignore[misc]
@@ -58,6 +63,7 @@ class ActionModule(NormalAction):  # type: ignore[misc]
             except RaftError as exc:
                 result["msg"] = f"{result['msg']}; {exc}"
         add_needed_policies(result, self._task.action, values.get("holdfast_plan"))
+        add_override_launch(result, values.get("holdfast_plan"), RunVariables(values))
         if "forecast" in result:
             forecast.record(result.pop("forecast"))
         return result

@@ -17,7 +17,7 @@ from ..plugin_utils._actions.controller import Action, Templated, Values, run_mo
 from ..plugin_utils._actions.proxy.action import uses_proxy
 from ..plugin_utils._ansible import as_written
 from ..plugin_utils._ansible.forked import preload
-from ..plugin_utils._plan import installed
+from ..plugin_utils._plan import command_line, installed
 from ..plugin_utils._plan.inventory.generated import GeneratedFiles
 from ..plugin_utils._plan.inventory.local import HostsWithLocalDefaults, WithLocalDefaults, without_role_defaults
 from ..plugin_utils._plan.inventory.values import RunVariables
@@ -76,7 +76,8 @@ class ActionModule(Action):
             step_result = self._run_step(plan, options["step"], earlier, controller_values)
             return {"changed": False, **with_released_keys(step_result)}
         except (AnsibleError, RaftError) as exc:
-            raise RaftError(with_needed_policies(str(exc), plan.playbook)) from None
+            error = command_line.with_override_launch(str(exc), plan.playbook.overrides, plan.variables)
+            raise RaftError(with_needed_policies(error, plan.playbook)) from None
         except OSError as exc:
             raise RaftError(f"{exc.filename} cannot be used: {exc.strerror}. Remove the cause, and run again") from None
         finally:

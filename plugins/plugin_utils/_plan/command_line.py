@@ -19,6 +19,7 @@ from ansible.errors import AnsibleError
 from ansible.parsing.dataloader import DataLoader
 from ansible.parsing.splitter import parse_kv
 
+from ...module_utils._base.overrides import Check
 from .inventory.invocation import read_invocation
 from .inventory.values import RunVariables, absolute
 from .inventory.variables import LAUNCH_VARIABLES, LOCATION_VARIABLES
@@ -26,6 +27,7 @@ from .inventory.variables import LAUNCH_VARIABLES, LOCATION_VARIABLES
 # The Makefile sets this variable when its targets work on the local cluster. Another Makefile has other targets.
 LOCAL_MAKE = "HOLDFAST_LOCAL_MAKE"
 OUTSIDE_AWX = "outside AWX, with a copy of holdfast_home: "
+OVERRIDE_IN_AWX = "To override this in AWX"
 BY_MAKE = {"status": "status", "grow": "grow", "snapshot": "snapshot", "build": "cluster", "unseal": "cluster"}
 
 
@@ -81,6 +83,16 @@ def launch(words: str, variables: RunVariables) -> str:
         inputs += [f"{variable}={answer}" for variable, answer in answers.items()]
     launch_text = f"launch {template_name(name.replace('_', ' '), variables)}"
     return f"{launch_text} with {' and '.join(inputs)}" if inputs else launch_text
+
+
+def with_override_launch(error: str, checks: t.Sequence[Check], variables: RunVariables) -> str:
+    """Add the template and the answer to a job's error that advises to override one of the playbook's `checks`."""
+    names = [check.name for check in checks if check.setting in error]
+    template = variables.text("awx_job_template_name")
+    if not names or not template or OVERRIDE_IN_AWX in error:
+        return error
+    answer = f"holdfast_override={','.join(names)}"
+    return f"{error.rstrip('.')}. {OVERRIDE_IN_AWX}, launch '{template}' again, and add the answer {answer}"
 
 
 def template_name(job: str, variables: RunVariables) -> str:

@@ -10,6 +10,8 @@ from ansible.errors import AnsibleActionFail
 
 from .._actions.controller import Values
 from .._features.upgrade.playbooks import UPGRADE
+from .._plan.command_line import with_override_launch
+from .._plan.inventory.values import RunVariables
 from .._plan.policies import with_config_policy, with_needed_policies
 from .declarations import PLAYBOOKS
 
@@ -35,6 +37,14 @@ def exposed_keys_warning(arguments: Values, uses_become: bool, is_local: bool) -
         "this task has keys in its arguments, which sudo may record and Ansible may write to a temporary file on the "
         "task's host. Run it on the controller, with become: false (docs/reference/security.md)"
     )
+
+
+def add_override_launch(result: Values, plan: object, variables: RunVariables) -> None:
+    """Add the launch that overrides a check to a result that reports its refusal in an AWX job."""
+    if not result.get("failed") or not isinstance(result.get("msg"), str) or not isinstance(plan, dict):
+        return
+    if playbook := PLAYBOOKS.get(str(plan.get("playbook"))):
+        result["msg"] = with_override_launch(result["msg"], playbook.overrides, variables)
 
 
 def add_needed_policies(result: Values, module: str, plan: object) -> None:

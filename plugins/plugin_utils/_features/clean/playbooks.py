@@ -42,6 +42,7 @@ DECOMMISSION = Playbook[Plan](
     "decommission",
     variables=("holdfast_allow_ephemeral", "holdfast_snapshot_file", "holdfast_backup", "holdfast_confirm"),
     includes=(SNAPSHOT, CLEAN),
+    overrides=SNAPSHOT.overrides,
     rules=(
         validation.check_managed_servers,
         rules.check_decommission_confirmation,
