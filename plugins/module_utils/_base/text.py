@@ -2,10 +2,12 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""Formatting of tables and lists for messages."""
+"""Formatting of tables, lists and commands for messages."""
 
 from __future__ import annotations
 
+import json
+import shlex
 import typing as t
 
 
@@ -13,6 +15,17 @@ def aligned(rows: t.Sequence[t.Sequence[str]]) -> list[str]:
     """Return the lines of a table with aligned columns."""
     widths = [max(map(len, column)) for column in zip(*rows)]
     return ["  ".join(cell.ljust(width) for cell, width in zip(row, widths)).rstrip() for row in rows]
+
+
+def playbook_arguments(name: str, **variables: str) -> str:
+    """Return a playbook's name and its quoted `-e` options. The variables are named without `holdfast_`."""
+    options = []
+    for key, value in variables.items():
+        if shlex.quote(value) == value:
+            options.append(f"holdfast_{key}={value}")
+        else:  # Ansible would split the value at its spaces.
+            options.append(shlex.quote(json.dumps({f"holdfast_{key}": value})))
+    return " -e ".join([name, *options])
 
 
 def shortened(items: t.Sequence[str], limit: int, separator: str = ", ", last: str = " ") -> str:

@@ -11,6 +11,8 @@ import json
 import shlex
 import typing as t
 
+from ..._base.text import playbook_arguments
+
 Severity = t.Literal["problem", "warning"]
 
 
@@ -31,13 +33,7 @@ class Command:
 
 def playbook(name: str, note: str = "", **variables: str) -> Command:
     """Return the command that runs a playbook. The names of the variables are given without `holdfast_`."""
-    options = []
-    for key, value in variables.items():
-        if shlex.quote(value) == value:
-            options.append(f"holdfast_{key}={value}")
-        else:  # Ansible would split the value at its spaces.
-            options.append(shlex.quote(json.dumps({f"holdfast_{key}": value})))
-    return Command("playbook", " -e ".join([name, *options]), note)
+    return Command("playbook", playbook_arguments(name, **variables), note)
 
 
 def module(name: str, **arguments: t.Any) -> Command:

@@ -15,9 +15,8 @@ from ....module_utils._base import overrides
 from ....module_utils._base.errors import RaftError
 from ....module_utils._base.products import version_numbers
 from ....module_utils._base.results import Adoption, ClusterInfo, Difference
-from ....module_utils._base.text import grouped
+from ....module_utils._base.text import grouped, playbook_arguments
 from ....module_utils._cluster import audit
-from ....module_utils._features.status import finding
 from ....module_utils._features.status.rules import diagnose
 from ..._plan import command_line
 from ..._plan.modules import RunModule, raft_info
@@ -213,7 +212,7 @@ def report_adoption(plan: Plan, _run_module: RunModule, earlier: PlanResult) -> 
     if plan.check_mode:
         has_differences = any(plan.registered(host).inspection["adoption"]["differences"] for host in plan.wanted)
         verdict = "only the accepted settings change" if has_differences else "no setting changes"
-        words = finding.playbook("adopt", confirm=plan.name).text
+        words = playbook_arguments("adopt", confirm=plan.name)
         command = command_line.for_this_inventory(words, plan.variables)
         return {"summary": [f"would adopt {hosts}: {verdict}", "next:", command]}
     return {

@@ -22,13 +22,12 @@ from ....module_utils._base.duration import unix_time
 from ....module_utils._base.errors import RaftError
 from ....module_utils._base.products import HOLDFAST
 from ....module_utils._base.results import NodeStatus
-from ....module_utils._base.text import counted
+from ....module_utils._base.text import counted, playbook_arguments
 from ....module_utils._base.waiter import Waiter
 from ....module_utils._cluster.seal.unseal import SHAMIR
 from ....module_utils._cluster.snapshot import conversion
 from ....module_utils._features.migrate import logins
 from ....module_utils._features.migrate import record as inventories
-from ....module_utils._features.status import finding
 from ..._plan import command_line
 from ..._plan.modules import raft_info
 from ..._plan.plan import Plan
@@ -385,7 +384,7 @@ class Migration:
     def _next_steps(self) -> list[str]:
         old = self._old
         new = self._new
-        back = finding.playbook("migrate", migrate_from=old.group, confirm=old.name, back="true").text
+        back = playbook_arguments("migrate", migrate_from=old.group, confirm=old.name, back="true")
         report: conversion.Report = {**self._record.report, "moves": None}  # The proof has printed the final counts.
         return [
             f"the cluster {new.name} has taken over, with the keys of {old.name}, which is stopped and disabled",
