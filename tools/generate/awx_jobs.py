@@ -82,8 +82,6 @@ WAIT = Question(
 )
 OVERRIDE = Question("holdfast_override", "Checks to override", "The names from an error, separated by commas.")
 MAX_NUMBER = 86400
-# These refuse a limit in a rule of their own, instead of with `limit_error`.
-NEED_ALL_HOSTS = ("decommission", "migrate", "rebuild")
 FORCE = Question(
     "holdfast_force", "Override all checks", "Prefer the question above, which is safer.", choices=("false", "true")
 )
@@ -548,7 +546,7 @@ def files() -> dict[str, str]:
                 "verbosity": 0,
                 "allow_simultaneous": False,
                 "job_slice_count": 1,
-                "ask_limit_on_launch": not declaration.limit_error and playbook not in NEED_ALL_HOSTS,
+                "ask_limit_on_launch": not declaration.needs_all_hosts,
                 "timeout": job.timeout,
                 "survey_enabled": bool(questions),
                 "survey_spec": survey_lookup(playbook) if questions else {},

@@ -69,6 +69,7 @@ class Playbook(t.Generic[PlanT]):
     rules: tuple[t.Callable[[PlanT], str], ...] = ()
     # If it needs every host of the group, the error for a --limit that leaves out `{hosts}` of the `{cluster}`.
     limit_error: str = ""
+    has_limit_rule: bool = False  # It also needs every host, but refuses --limit with a rule of its own.
     # The ACL policies that its token needs, without the prefix holdfast-.
     policies: tuple[str, ...] = ()
     # Its own steps of cluster_plan. `read`, and those whose names begin with `plan`, return a new plan.
@@ -96,6 +97,13 @@ class Playbook(t.Generic[PlanT]):
     def own_variables(self) -> tuple[str, ...]:
         """Return the names of the variables that the playbook itself reads, besides COMMON_VARIABLES."""
         return (*self.variables, *OVERRIDE_VARIABLES) if self.overrides else self.variables
+
+    @property
+    def needs_all_hosts(self) -> bool:
+        """Return whether the playbook, or one that it includes, refuses every --limit that leaves out a server."""
+        if self.limit_error or self.has_limit_rule:
+            return True
+        return any(included.needs_all_hosts for included in self.includes)
 
     @functools.cached_property
     def all_variables(self) -> frozenset[str]:

@@ -25,6 +25,7 @@ MIGRATE = Playbook[Plan](
     ),
     includes=(RESTORE,),
     rules=(validation.check_schedule,),
+    has_limit_rule=True,
     steps={"read": steps.both_clusters, "report_restore": restore.report_restore, "plan_token": steps.plan_token},
     written_paths=written_paths.of_migration,
     proves_keys=True,

@@ -21,6 +21,7 @@ REBUILD = Playbook[Plan](
     includes=(BUILD, RESTORE, STATUS),
     overrides=(overrides.SNAPSHOT_SEAL,),
     rules=(steps.check_rebuild, steps.check_source, *BUILD_RULES, validation.check_token_password),
+    has_limit_rule=True,
     policies=("members", "status"),
     steps={
         "plan": steps.choose_snapshot,
