@@ -4,8 +4,10 @@
 
 """Progress lines during a long task. Ansible itself shows nothing until a task has ended.
 
-A worker's thread must not use Ansible's display. The worker may have been forked while that was locked, and
-ansible-runner's callback then waits forever, with a lock that all processes share.
+Ansible forks a worker while its display is locked, so no other thread of the worker can ever get that lock.
+ansible-runner's callback waits for it, with a lock that all processes share. So no thread is started under
+ansible-runner. Elsewhere, a worker's display only sends its messages to the main process, without that lock. That is
+why `read_line` may use a connection plugin, which logs to the display.
 """
 
 from __future__ import annotations
