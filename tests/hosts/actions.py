@@ -88,6 +88,8 @@ class Actions:
         self._mirrors: list[Mirror] = []
         self._every = 0
         self._job_numbers = itertools.count(1)
+        self._repository_files: dict[str, str] = {}
+        self._job_token = ""
         self._link: Link | None = None
         self._cut = math.inf  # When the link between the sites was cut.
         self._cut_off: list[str] = []  # The members that the clients avoid until they are taken back.
@@ -634,6 +636,24 @@ class Actions:
         for file in files:
             shutil.copy(self._lab.home / file, self._lab.volume(".holdfast"))
 
+    def repository(self, files: dict[str, str]) -> None:
+        """Add files (name -> text) to the repository of later jobs."""
+        self._repository_files.update(files)
+
+    def encrypted(self, variables: dict[str, str]) -> None:
+        """Set inventory variables to encrypted secrets. Later jobs get the Vault credential."""
+        for name, text in variables.items():
+            self._lab.variables[name] = jobs.encrypt(text)
+            self._secrets.add(secret_search.from_text(secret_search.CREDENTIAL, name, text))
+
+    def credential(self, policies: list[str]) -> None:
+        """Put a new token with these policies into the credential of later jobs. Without any, empty the credential."""
+        self._job_token = ""
+        if policies:
+            response = self._write(self._lab.members[0], "auth/token/create-orphan", policies=policies)
+            self._job_token = response["auth"]["client_token"]
+            self._secrets.add(secret_search.from_text(secret_search.CREDENTIAL, "the jobs' token", self._job_token))
+
     def job(
         self,
         name: str,
@@ -674,7 +694,14 @@ class Actions:
     def _launch(self, name: str) -> jobs.Job:
         """Return the next job of a template, with the usual volume."""
         self._lab.variables.setdefault("holdfast_home", f"{jobs.MOUNT}/{{{{ holdfast_cluster_name }}}}")
-        return jobs.Job(jobs.templates()[name], self._lab.volume(".holdfast"), ("", ""), next(self._job_numbers))
+        return jobs.Job(
+            jobs.templates()[name],
+            self._lab.volume(".holdfast"),
+            (self._job_token, self._lab.ca.read_text() if self._job_token else ""),
+            next(self._job_numbers),
+            files=self._repository_files,
+            has_vault_credential=any(isinstance(value, jobs.Encrypted) for value in self._lab.variables.values()),
+        )
 
     def _kill_leader(self, began: float, killed: list[str]) -> None:
         while not (away := self._detector.ledger.away(began)):

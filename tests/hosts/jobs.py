@@ -21,6 +21,14 @@ PROJECT = ROOT / "awx"
 MOUNT = "/var/lib/holdfast-controller"
 IMAGE = ROOT / ".state" / "gates" / "awx-image"
 SYSTEM = ("/usr", "/bin", "/lib", "/lib64", "/etc")
+VAULT_PASSWORD = "the password of the Vault credential"
+
+
+class Encrypted(str):
+    """A value from `ansible-vault encrypt_string`. `yaml.safe_dump` writes it with its tag."""
+
+
+yaml.SafeDumper.add_representer(Encrypted, lambda dumper, text: dumper.represent_scalar("!vault", str(text), "|"))
 
 
 class Job(t.NamedTuple):
@@ -28,6 +36,7 @@ class Job(t.NamedTuple):
 
     `volume` is the directory that is mounted, if any. `credential` has the token and the CA. `number` decides the order
     of the hosts. `from_workflow` has the variables that a workflow passes on, and the run adds its artefacts to them.
+    `files` has the user's own files in the repository. `has_vault_credential` gives the job VAULT_PASSWORD.
     """
 
     template: dict[str, t.Any]
@@ -36,6 +45,8 @@ class Job(t.NamedTuple):
     number: int = 1
     limit: str = ""
     from_workflow: dict[str, t.Any] | None = None
+    files: t.Mapping[str, str] = {}
+    has_vault_credential: bool = False
 
     @property
     def playbook(self) -> str:
@@ -80,6 +91,21 @@ def workflow(name: str) -> tuple[dict[str, t.Any], list[str]]:
     return template, job_names
 
 
+def encrypt(text: str) -> Encrypted:
+    """Encrypt a single value with VAULT_PASSWORD."""
+    with tempfile.NamedTemporaryFile("w") as password_file:
+        print(VAULT_PASSWORD, file=password_file, flush=True)
+        encrypted = subprocess.run(
+            [IMAGE / "bin" / "ansible-vault", "encrypt_string", "--vault-password-file", password_file.name],
+            env={"HOME": tempfile.gettempdir(), "LC_ALL": "C.UTF-8"},
+            input=text,
+            capture_output=True,
+            text=True,
+            check=True,
+        )
+    return Encrypted(yaml.load(encrypted.stdout, yaml.BaseLoader))
+
+
 def inventory_script(inventory: str, number: int) -> str:
     """Return the script that prints an inventory as AWX has imported it, with the hosts in a new order."""
     listed = subprocess.run(
@@ -103,6 +129,8 @@ def command_line(job: Job) -> str:
         options.append("--diff")
     if job.template["job_type"] == "check":
         options.append("--check")
+    if job.has_vault_credential:
+        options.append("--ask-vault-pass")
     if job.limit:
         if not job.template["ask_limit_on_launch"]:
             raise ValueError(f"{job.template['name']} takes no limit")
@@ -148,7 +176,9 @@ def run(
                 f"{name}: {'!unsafe ' * isinstance(one, str)}{json.dumps(one)}\n" for name, one in variables.items()
             ),
             "env/cmdline": command_line(job),
+            "env/passwords": json.dumps({r"Vault password:\s*?$": VAULT_PASSWORD}),
             "env/ca.pem": ca,
+            **{f"project/{path}": text for path, text in job.files.items()},
         }
         for path, text in files.items():
             (private / path).parent.mkdir(exist_ok=True)

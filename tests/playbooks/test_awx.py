@@ -19,6 +19,8 @@ import typing as t
 import pytest
 import yaml
 from framework import ROOT
+from hosts import jobs as host_jobs
+from hosts.packages import Packages
 
 from tools.checkout import collections_path
 from tools.local_cluster import LocalCluster
@@ -303,6 +305,32 @@ def test_a_long_task_ends_with_the_callback_of_an_awx_node(tmp_path: pathlib.Pat
         command, env=environment, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False
     )
     assert (tmp_path / "artifacts/job/status").read_text() == "successful", done.stdout
+
+
+@pytest.mark.gate
+def test_the_scenarios_jobs_find_files_and_encrypted_values_as_in_awx(tmp_path: pathlib.Path) -> None:
+    """The file is beside the inventory, so that both forms would work on the command line."""
+    checks.job_image()
+    files = {"web.hcl": "the policy"}
+    variables = {
+        "ansible_connection": "local",
+        "password": host_jobs.encrypt("the secret"),
+        "old_form": "{{ lookup('file', inventory_dir ~ '/web.hcl') }}",
+        "documented_form": "{{ lookup('file', inventory_dir | holdfast.raft.repository ~ '/web.hcl') }}",
+    }
+    tasks = [{"debug": {"msg": "{{ documented_form }} and {{ password }}"}}, {"debug": {"msg": "{{ old_form }}"}}]
+    files["site.yml"] = json.dumps([{"hosts": "all", "gather_facts": False, "tasks": tasks}])
+    files["inventory.yml"] = yaml.safe_dump({"holdfast": {"hosts": {"n1": {}}, "vars": variables}})
+    for name, text in files.items():
+        (tmp_path / name).write_text(text)
+    shutil.copytree(ROOT / "plugins", tmp_path / "collections/ansible_collections/holdfast/raft/plugins")
+    template = {**host_jobs.templates()["status"], "playbook": "site.yml"}
+    job = host_jobs.Job(template, None, ("", ""), files=files, has_vault_credential=True)
+    packages = Packages({}, tmp_path / "collections", {}, tmp_path)
+    status, output, _events = host_jobs.run(job, {}, str(tmp_path / "inventory.yml"), tmp_path / "key", packages, 0)
+    assert status != 0
+    assert "the policy and the secret" in output
+    assert "/runner/inventory/web.hcl" in output
 
 
 def test_the_image_has_a_supported_ansible_core(tmp_path: pathlib.Path) -> None:

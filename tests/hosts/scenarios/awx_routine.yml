@@ -30,18 +30,34 @@ steps:
   - job: rekey
   - job: snapshot
     answers: {holdfast_snapshot_file: /var/lib/holdfast-controller/a.snap}
+  - credential: [root]
   - job: restore
     answers: {holdfast_snapshot_file: /var/lib/holdfast-controller/a.snap, holdfast_confirm: production}
+    fails: launch 'holdfast - restore' again, and add the answer holdfast_override=newer_token
+    unused: true
+  - job: restore
+    answers:
+      holdfast_snapshot_file: /var/lib/holdfast-controller/a.snap
+      holdfast_confirm: production
+      holdfast_override: newer_token
+    prints: the restored data do not know the token that was given
+  - credential: []
   - variables: {holdfast_allow_ephemeral: false}
 
   - job: status
     changed: 0
   - job: policies
+  - repository: {web.hcl: 'path "from-the-repository" { capabilities = ["read"] }'}
+  - encrypted: {password_of_ann: only-the-jobs-decrypt-this}
   - variables:
       holdfast_config:
+        - path: sys/policies/acl/web
+          data: {policy: "{{ lookup('ansible.builtin.file', inventory_dir | holdfast.raft.repository ~ '/web.hcl') }}"}
         - {path: sys/auth/userpass, data: {type: userpass}}
         - {path: auth/userpass/users/ada,
            write_only: {password: "{{ lookup('ansible.builtin.password', place ~ '/ada') }}"}}
+        - {path: auth/userpass/users/ann, data: {token_policies: [web]},
+           write_only: {password: "{{ password_of_ann }}"}}
       place: /root/passwords
   - job: configure
     fails: has generated /root/passwords/ada
@@ -51,6 +67,10 @@ steps:
   - job: export config
     answers: {holdfast_export_file: /var/lib/holdfast-controller/config.yml}
   - shell: test -s .holdfast/production/ada && grep users/ada .holdfast/config.yml
+  - shell: grep from-the-repository .holdfast/config.yml
+  - shell: printf only-the-jobs-decrypt-this | holdfast login -no-store -method=userpass username=ann password=-
+    host: vault1
+    prints: policies .*web
 
   - variables: {holdfast_node_log_format: standard, holdfast_pki_valid_days: 800, holdfast_pki_renew_before_days: 400}
   - shell: (systemctl show -p MainPID holdfast; cat /etc/holdfast/default/*.hcl) >/root/before

@@ -9,6 +9,7 @@ import re
 import pytest
 import yaml
 from framework import ROOT
+from hosts import jobs
 
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.variables import LAUNCH_VARIABLES
 from tools.generate import awx_jobs
@@ -36,6 +37,11 @@ def test_a_check_can_be_overridden_at_launch(job):
     assert not SURVEYS[awx_jobs.playbook_of(job).name]["holdfast_override"]["required"]
 
 
+def test_a_job_that_saves_to_a_given_file_can_overwrite_it():
+    for name in ("snapshot", "upgrade", "decommission"):
+        assert {"holdfast_snapshot_file", "holdfast_override"} <= set(SURVEYS[name])
+
+
 def test_no_new_question_can_redirect_a_job():
     risky = {
         (name, variable)
@@ -56,6 +62,17 @@ def test_a_workflow_needs_the_confirmation_but_its_first_job_does_not(playbook):
 def test_only_playbooks_that_need_every_host_take_no_limit():
     refusing = {template["playbook"] for template in TEMPLATES if not template["ask_limit_on_launch"]}
     assert refusing == {"adopt.yml", "decommission.yml", "migrate.yml", "rebuild.yml", "recover_quorum.yml"}
+
+
+def test_a_scenario_gives_a_job_only_what_its_template_accepts():
+    """AWX would ignore the rest. A scenario must not pass with it, nor seem to."""
+    restore = jobs.templates()["restore"]
+    answers = {"holdfast_confirm": "production", "holdfast_override": "newer_token"}
+    assert jobs.extra_variables(restore, answers) == answers
+    with pytest.raises(ValueError, match="restore asks for"):
+        jobs.extra_variables(restore, {**answers, "holdfast_token_file": "/token"})
+    with pytest.raises(ValueError, match="takes no limit"):
+        jobs.command_line(jobs.Job(jobs.templates()["rebuild"], None, ("", ""), limit="vault1"))
 
 
 def test_the_jobs_for_emergencies_start_without_a_survey():
