@@ -168,7 +168,9 @@ def collect(lock: str, targets: list[str], source: pathlib.Path, wheels: pathlib
             "pysyncobj": ["--use-pep517", "--no-deps", "--require-hashes", "-r", str(sdist)],
         }
         missing = [options for name, options in sources.items() if not list(wheels.glob(f"{name}-*.whl"))]
-        builds = [pool.submit(pip, "wheel", *options, "-w", str(wheels)) for options in missing]
+        # Both wheels are pure Python and run on the hosts, so the controller's Python may be older than they need.
+        build_options = ["--ignore-requires-python", "-w", str(wheels)]
+        builds = [pool.submit(pip, "wheel", *options, *build_options) for options in missing]
         for number, target in enumerate(targets, 1):
             LOG.info("Downloading the wheels for %s (%d of %d)", target, number, len(targets))
             pip("download", "--no-deps", "--require-hashes", "-r", str(binary), "-d", str(wheels), *platform(target))

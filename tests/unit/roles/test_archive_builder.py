@@ -110,6 +110,16 @@ def test_the_wheel_has_all_of_the_source(builder: types.ModuleType, tmp_path: pa
     )
 
 
+def test_the_controller_may_have_an_older_python_than_the_server_needs(
+    builder: types.ModuleType, tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    calls: list[tuple[str, ...]] = []
+    monkeypatch.setattr(builder, "bundled_wheels", lambda *_: [])
+    monkeypatch.setattr(builder, "pip", lambda *arguments: calls.append(arguments))
+    builder.collect(builder.locked([]), ["cp311-x86_64-glibc2.36"], SOURCE, tmp_path)
+    assert ["--ignore-requires-python" in call for call in calls if call[0] == "wheel"] == [True, True]
+
+
 def test_a_missing_server_source_is_reported(builder: types.ModuleType, tmp_path: pathlib.Path) -> None:
     with pytest.raises(builder.Failed, match=r"source is missing in .*: install the collection again"):
         builder.build([], tmp_path, tmp_path / "node", True)
