@@ -31,6 +31,44 @@ jobs:
           cache: pip
           cache-dependency-path: requirements/dev.txt
       - run: make test KEEP_GOING=1
+  controller:
+    name: controller with ${{ matrix.system }} and Python ${{ matrix.python }}
+    runs-on: ${{ matrix.system }}
+    timeout-minutes: 15
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - {system: ubuntu-24.04, python: "3.10"}
+          - {system: macos-15, python: "3.13"}
+    env:
+      PYTHONPATH: ${{ github.workspace }}/build
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-python@v6
+        with:
+          python-version: ${{ matrix.python }}
+      - name: Install the newest ansible-core for this Python
+        run: |
+          python -m pip install ansible-core -r tests/unit/requirements.txt
+          make build/ansible_collections/holdfast/raft
+      - name: Build the server's archive for a Linux host
+        run: python roles/holdfast_node/files/build_archive.py --target cp311-x86_64-glibc2.36 --cache dist
+      - name: Let two runs take turns
+        run: >-
+          python -m pytest tests/unit/plugins/lookup/test_cluster_lock.py
+          tests/unit/plugins/plugin_utils/plan/test_lock.py
+      - name: Download a release without asking the system for proxies
+        run: gpg --version && python -m pytest tests/unit/roles/test_release_download.py -k proxies
+      - name: Check that the converter says what it needs before it is installed
+        shell: python
+        run: |
+          import pytest
+          from ansible_collections.holdfast.raft.plugins.plugin_utils._features.migrate import converter
+          with pytest.raises(converter.RaftError, match="needs a controller with Linux and Python"):
+              converter.install(None)
   slow:
     name: ${{ matrix.target }}
     runs-on: ubuntu-24.04

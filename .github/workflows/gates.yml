@@ -26,7 +26,7 @@ jobs:
       - run: make gates STRICT=1
       - name: Keep the logs
         if: failure()
-        uses: actions/upload-artifact@v5
+        uses: actions/upload-artifact@v6
         with:
           name: gates
           include-hidden-files: true

@@ -36,7 +36,7 @@ jobs:
           TURN: ${{ inputs.turn }}
       - name: Keep the logs and the fuzzer's failing inputs
         if: failure()
-        uses: actions/upload-artifact@v5
+        uses: actions/upload-artifact@v6
         with:
           name: ${{ matrix.gate }}
           include-hidden-files: true

@@ -17,7 +17,7 @@ description:
     prints a message and waits.
   - Use it in a keyword that the main C(ansible-playbook) process templates, such as C(run_once). A worker process would
     release the lock immediately.
-  - Does nothing in check mode.
+  - Warns if the lock is unavailable, and does nothing in check mode.
 options:
   _terms:
     description:

@@ -585,6 +585,7 @@ log_command:
 """
 
 import os
+import platform
 import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
@@ -601,6 +602,7 @@ from ..module_utils._features.upgrade.managed import check_types
 from ..module_utils._host.configuration import rejection
 from ..module_utils._host.configuration.config import NAMED
 from ..module_utils._host.installation.install_holdfast import NoPython
+from ..module_utils._host.installation.system import check_system
 from ..module_utils._host.network import rules
 from ..module_utils._host.node import tls_files, uninstall
 from ..module_utils._host.node.instance import Instance
@@ -740,6 +742,8 @@ def main() -> None:
     progress.reset()
     try:
         tidy(module.params)
+        if module.params["state"] != "absent":
+            check_system(platform.system())
         module.exit_json(**run(module))
     except ArchiveNeeded as exc:
         module.exit_json(changed=False, archive_for=exc.target)

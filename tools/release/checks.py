@@ -30,7 +30,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 PLACE = ROOT / ".state" / "gates"
 OWN = f"{sys.version_info.major}.{sys.version_info.minor}"
 CORES = {
-    "2.17": ("3.11", "3.12"),
+    "2.17": ("3.10", "3.11", "3.12"),
     "2.18": ("3.11", "3.12", "3.13"),
     "2.20": ("3.12", "3.13", "3.14"),
     "2.21": ("3.12", "3.13", "3.14"),

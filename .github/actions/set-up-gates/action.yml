@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
 name: Set up the gates
-description: Adds npm, a Python for the newest ansible-core, and two releases of OpenBao to the slow tests' programs.
+description: Adds npm, Python 3.10 and 3.13, and two releases of OpenBao to the slow tests' programs.
 runs:
   using: composite
   steps:
@@ -11,6 +11,8 @@ runs:
         apt-get install -y -qq --no-install-recommends npm
         micromamba create --yes --quiet --override-channels -c conda-forge -p /opt/python python=3.13
         ln -s /opt/python/bin/python3.13 /usr/local/bin/
+        micromamba create --yes --quiet --override-channels -c conda-forge -p /opt/python3.10 python=3.10
+        ln -s /opt/python3.10/bin/python3.10 /usr/local/bin/
     - name: Install OpenBao
       shell: bash
       run: |

@@ -7,6 +7,6 @@ runs:
   steps:
     - run: .ci/install-packages && git config --global --add safe.directory "$PWD"
       shell: bash
-    - uses: mamba-org/setup-micromamba@v2
+    - uses: mamba-org/setup-micromamba@v3
       with:
         init-shell: none

@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import contextlib
 import errno
+import fcntl
 import os
 import pathlib
 import shutil
@@ -166,6 +167,18 @@ def sync(path: str) -> None:
     """Sync a file or a directory to disk. Raises OSError."""
     descriptor = os.open(path, os.O_RDONLY)
     try:
-        os.fsync(descriptor)
+        sync_descriptor(descriptor)
     finally:
         os.close(descriptor)
+
+
+def sync_descriptor(descriptor: int) -> None:
+    """Sync an open file to disk. Raises OSError."""
+    os.fsync(descriptor)
+    # On macOS, fsync leaves the data in the drive's cache.
+    if full_sync := getattr(fcntl, "F_FULLFSYNC", None):
+        try:
+            fcntl.fcntl(descriptor, full_sync)
+        except OSError as exc:
+            if exc.errno not in (*CANNOT_SYNC, errno.ENOTTY):
+                raise

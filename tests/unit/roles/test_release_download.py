@@ -11,13 +11,19 @@ import pathlib
 import shutil
 import threading
 import types
+import urllib.request
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from framework.release_mirror import Mirror, Signer
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import Refused
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.release import download, publishers, retry
+from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.release import (
+    download,
+    installations,
+    publishers,
+    retry,
+)
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.drill import inputs
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.values import RunVariables
 from ansible_collections.holdfast.raft.tests.unit.plugins.releases import packed, program
@@ -256,3 +262,18 @@ def test_the_key_of_a_mirror_is_pinned_and_cached(site, tmp_path, signer):
     site.fetch(mirror=mirror).unlink()
     key.write_text("<html>Sign in</html>")
     assert site.fetch(mirror=mirror).read_bytes() == CONTENT
+
+
+def test_the_system_is_not_asked_for_proxies(site, monkeypatch):
+    """On macOS, that would kill Ansible's worker."""
+    for name in [name for name in os.environ if name.lower().endswith("_proxy")]:
+        monkeypatch.delenv(name)
+    for name in ("getproxies", "proxy_bypass"):
+        monkeypatch.setattr(urllib.request, name, lambda *_: pytest.fail("the system was asked"))
+    assert site.fetch(checksum=f"sha256:{site.mirror.url}/v2.6.2/checksums.txt").read_bytes() == CONTENT
+
+
+def test_no_release_is_chosen_for_a_mac():
+    assert installations.processor_in("processor|aarch64\nsystem|Linux\n") == "aarch64"
+    with pytest.raises(Refused, match="a server needs Linux"):
+        installations.processor_in("processor|arm64\nsystem|Darwin\n")

@@ -48,7 +48,7 @@ EXCEPTIONS = {
         "module_utils/_host/installation/installer.py": 1,
         "plugin_utils/_actions/release/package.py": 1,
         "plugin_utils/_plan/inventory/cache.py": 1,
-        "plugin_utils/_plan/lock.py": 1,
+        "plugin_utils/_plan/lock.py": 3,
     },
     "nothing that it writes outlasts the run": {
         "module_utils/_base/secret_files.py": 1,

@@ -95,7 +95,7 @@ class FileKeyStore:
         with os_error_as(KeyStoreError, f"{self.path}.lock cannot be written"):
             os.pwrite(self._lock, content, 0)
             os.ftruncate(self._lock, len(content))
-            os.fsync(self._lock)
+            durable.sync_descriptor(self._lock)
 
     def read(self) -> bytes | None:
         """Return the stored `sys/init` response, with the unseal keys and the root token, or None.
@@ -155,7 +155,7 @@ class FileKeyStore:
         os.fchmod(self._fd, 0o600)
         padding = b" " * RESERVED_BYTES
         os.pwrite(self._fd, padding, 0)
-        os.fsync(self._fd)
+        durable.sync_descriptor(self._fd)
         _sync_directory(self.pending)
         if _bytes(self.pending) != padding:
             raise KeyStoreError(
@@ -171,9 +171,9 @@ class FileKeyStore:
         try:
             if os.pwrite(self._fd, response, 0) != len(response):
                 raise OSError(0, "only part of the response with the unseal keys reached the file")
-            os.fsync(self._fd)
+            durable.sync_descriptor(self._fd)
             os.ftruncate(self._fd, len(response))
-            os.fsync(self._fd)
+            durable.sync_descriptor(self._fd)
             is_in_place = self._holds_pending()
         except OSError as exc:
             reason = f"{self.pending} could not be written ({exc.strerror})"
@@ -394,7 +394,7 @@ def _rescued(response: bytes, directory: str, reason: str, destination: str) -> 
             with os.fdopen(fd, "wb") as stream:
                 stream.write(response)
                 stream.flush()
-                os.fsync(fd)
+                durable.sync_descriptor(fd)
             _sync_directory(path)
         except OSError:
             continue

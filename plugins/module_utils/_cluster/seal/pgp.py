@@ -94,7 +94,7 @@ def write(directory: str, keys: t.Sequence[str], shares: t.Sequence[str]) -> lis
         with os.fdopen(descriptor, "w", encoding="ascii") as stream:
             stream.write(message(share))
             stream.flush()
-            os.fsync(stream.fileno())
+            durable.sync_descriptor(stream.fileno())
         durable.sync_name(path)
     return paths
 

@@ -238,14 +238,15 @@ def _job_account() -> pwd.struct_passwd | None:
 
 def _preparation(account: pwd.struct_passwd | None) -> t.Callable[[], None]:
     """Return a function that makes a new process run under `account`, and be killed when this process ends."""
-    prctl = ctypes.CDLL(None).prctl
+    prctl = getattr(ctypes.CDLL(None), "prctl", None)  # Only Linux has it.
     parent = os.getpid()
     switch = switch_to(account.pw_uid, account.pw_gid) if account else None
 
     def setup() -> None:
         if switch:
             switch()  # This comes first, because it clears the signal.
-        prctl(PR_SET_PDEATHSIG, signal.SIGKILL)
+        if prctl:
+            prctl(PR_SET_PDEATHSIG, signal.SIGKILL)
         if os.getppid() != parent:
             os._exit(1)
 

@@ -15,6 +15,7 @@ from ansible.module_utils import urls
 
 from ....module_utils._base.errors import RaftError, os_error_as
 from ....module_utils._base.reading import file_digest
+from . import proxies
 from .retry import retrying
 
 FORMS = (
@@ -61,7 +62,7 @@ def _listed(url: str, name: str) -> str:
     """
 
     def attempt() -> bytes:
-        with urls.open_url(url, timeout=30) as response:
+        with proxies.open_url(url, timeout=30) as response:
             return bytes(response.read())
 
     try:

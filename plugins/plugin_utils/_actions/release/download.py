@@ -27,7 +27,7 @@ from ....module_utils._base.lists import UNKNOWN_HOME
 from ....module_utils._base.reading import file_digest
 from ....module_utils._host.facts import text_of
 from ..._plan.inventory.values import RunVariables
-from . import checksum, signature
+from . import checksum, proxies, signature
 from .publishers import PUBLISHERS, Publisher, Version
 from .retry import retrying
 
@@ -290,7 +290,7 @@ def _transfer_once(url: str, stream: t.BinaryIO, limit: int) -> str:
     if parts.username:
         login = {"url_username": unquote(parts.username), "url_password": unquote(parts.password or "")}
     options = {"force_basic_auth": bool(login), "unredirected_headers": ["authorization"], "decompress": False, **login}
-    with urls.open_url(address, timeout=TIMEOUT_S, **options) as response:
+    with proxies.open_url(address, timeout=TIMEOUT_S, **options) as response:
         size = int(response.headers.get("Content-Length") or 0)
         while stream.tell() <= limit and (piece := response.read(1 << 16)):
             stream.write(piece)

@@ -16,11 +16,13 @@ from ....module_utils._base.errors import RaftError
 from ....module_utils._base.products import HOLDFAST, KINDS, Product
 from ....module_utils._host.configuration.config import NAMED, named
 from ....module_utils._host.installation.release import Release, version_in_name
+from ....module_utils._host.installation.system import check_system
 from . import download
 from .package import Package, extras_among
 
 SCRIPT = r"""processor=$(uname -m) || exit
 printf '\nprocessor|%s\n' "$processor"
+printf 'system|%s\n' "$(uname -s)"
 for prefix; do
   case $prefix in "~/"*) prefix=$HOME/${prefix#??} ;; esac
   for home in "$prefix"/*; do
@@ -54,7 +56,9 @@ def command(prefix: str) -> str:
 
 
 def processor_in(listing: str) -> str:
-    """Return the kernel's name for the processor, from the command's output."""
+    """Return the kernel's name for the processor, from the command's output. Raise RaftError for a Mac."""
+    if system := re.search(r"(?m)^system\|(\S+)", listing):
+        check_system(system[1])
     match = re.search(r"(?m)^processor\|(\S+)", listing)
     if not match:
         raise RaftError("this host does not tell its processor with `uname -m`. Nothing was changed")

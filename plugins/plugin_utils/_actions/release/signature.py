@@ -48,7 +48,9 @@ def verify(content: bytes, signature: bytes, key: bytes, fingerprint: str) -> bo
                 command, stdin=subprocess.DEVNULL, capture_output=True, text=True, errors="replace", check=False
             )
         except FileNotFoundError:
-            raise RaftError("the controller has no gpgv. Install the package gpgv (on RHEL: gnupg2)") from None
+            raise RaftError(
+                "the controller has no gpgv. Install the package gpgv (on RHEL: gnupg2), or gnupg on macOS"
+            ) from None
     # The exit status does not tell an expired or revoked key, so only the status lines count.
     reason = "its signature cannot be read"
     for report in re.split(r"(?m)^\[GNUPG:\] NEWSIG.*", process.stdout):

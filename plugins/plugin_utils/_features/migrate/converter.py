@@ -10,6 +10,7 @@ See decision 36.
 from __future__ import annotations
 
 import json
+import platform
 import subprocess
 import sys
 
@@ -23,12 +24,20 @@ from ..._plan.inventory.cache import DEFAULT_CACHE, prepare_cache
 from ..._plan.inventory.values import RunVariables
 
 
+def check_controller() -> None:
+    """Raise RaftError unless the controller can run the converter, which needs the same platform as a server."""
+    if sys.platform == "linux" and sys.version_info >= MIN_PYTHON:
+        return
+    raise RaftError(
+        f"converting a snapshot needs a controller with Linux and Python {'.'.join(map(str, MIN_PYTHON))} or later, "
+        f"and this one has {platform.system()} and Python {platform.python_version()}. Run the playbook on such a "
+        "controller, for example in a container"
+    )
+
+
 def install(variables: RunVariables) -> str:
     """Install the program in the archive cache unless it is intact, and return its path. Raise RaftError on failure."""
-    if sys.version_info < MIN_PYTHON:
-        raise RaftError(
-            f"converting a snapshot needs Python {'.'.join(map(str, MIN_PYTHON))} or later on the controller"
-        )
+    check_controller()
     archive = "auto"
     if variables.text("holdfast_node_archive", "auto") != "auto":
         path = variables.path("holdfast_node_archive")

@@ -18,7 +18,7 @@ from ....module_utils._features.migrate import findings
 from ..._plan.modules import raft_info
 from ..._plan.result import Options, PlanResult
 from ..restore import steps
-from . import activity, rules
+from . import activity, converter, rules
 from .audit import AuditMove
 from .clusters import Clusters, token_of
 from .trial import OpenCopy, Trial
@@ -45,6 +45,8 @@ class Examination:
             raise RaftError(error)
         self._source = old_info["nodes"][0]["product"]
         self._target = new_info["nodes"][0]["product"]
+        if converts(self._source, self._target):
+            converter.check_controller()
         self._refusals: list[str] = []
         self._notes: list[str] = []
         self._known_secrets: Options | None = None

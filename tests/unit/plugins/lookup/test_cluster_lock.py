@@ -17,7 +17,7 @@ pytestmark = pytest.mark.slow
 
 from framework import ROOT
 
-SAYS = "Another playbook is changing the cluster"
+SAYS = " is changing the cluster"
 
 
 class Plays:
@@ -135,7 +135,7 @@ def test_a_run_that_the_holder_starts_does_not_wait_for_it(plays: Plays) -> None
     nested = (plays.place / "play.yml").rename(plays.place / "nested.yml")
     (play,) = json.loads(nested.read_text())
     program = pathlib.Path(sys.executable).parent / "ansible-playbook"
-    play["tasks"].append({"command": {"argv": ["timeout", "120", str(program), "-i", "a,", str(nested)]}})
+    play["tasks"].append({"command": {"argv": [str(program), "-i", "a,", str(nested)]}, "timeout": 120})
     (plays.place / "play.yml").write_text(json.dumps([play]))
     outer = plays.start()
     output = outer.stdout.read()

@@ -24,7 +24,7 @@ from ansible.module_utils.basic import AnsibleModule
 from ansible_collections.holdfast.raft.plugins.module_utils._host import changes
 from ansible_collections.holdfast.raft.plugins.module_utils._host.checks import conflicts
 from ansible_collections.holdfast.raft.plugins.module_utils._host.configuration import config as files
-from ansible_collections.holdfast.raft.plugins.module_utils._host.installation import integrity
+from ansible_collections.holdfast.raft.plugins.module_utils._host.installation import install_holdfast, integrity
 from ansible_collections.holdfast.raft.plugins.module_utils._host.node import host_setup
 from ansible_collections.holdfast.raft.plugins.module_utils._host.node import instance as host_instance
 from ansible_collections.holdfast.raft.plugins.module_utils._host.pki.served import certificate_digest, served
@@ -106,6 +106,8 @@ class Host:
             **given,
         }
         with pytest.MonkeyPatch.context() as patch:
+            # No real server starts, so this host may have the controller's oldest Python.
+            patch.setattr(install_holdfast, "MIN_PYTHON", min(install_holdfast.MIN_PYTHON, sys.version_info[:2]))
             patch.setattr(AnsibleModule, "run_command", probing_python_once(AnsibleModule.run_command))
             if not re.search(r":\d", str(given)):  # No port is chosen, and the kernel is slow to list its sockets.
                 patch.setattr(conflicts, "listeners", list)
@@ -487,3 +489,10 @@ def test_a_pending_change_is_shown_without_secrets(host: Host) -> None:
     assert "+ui = true" in result["pending_diff"]
     assert "environment: the change is not shown" in str(result["pending_diff"])
     assert "planted" not in str(result)
+
+
+def test_a_mac_is_refused_as_a_host(host: Host, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(holdfast_node.platform, "system", lambda: "Darwin")
+    with pytest.raises(ModuleFailed, match="a server needs Linux"):
+        host.run()
+    assert not (host.root / "config").exists()

@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import errno
+import fcntl
 import os
 import stat
 
@@ -139,3 +140,23 @@ def test_a_removal_is_synced_and_follows_no_link(path, synced):
         durable.remove(str(path.parent / name))
     assert list(path.parent.iterdir()) == [path]
     assert synced == [str(path.parent)] * 2
+
+
+@pytest.mark.parametrize(("error", "is_stored"), [(0, True), (errno.ENOTSUP, True), (errno.EIO, False)])
+def test_macos_also_flushes_the_drive(path, monkeypatch, error, is_stored):
+    commands = []
+
+    def control(_descriptor, command):
+        commands.append(command)
+        if error:
+            raise OSError(error, os.strerror(error))
+
+    monkeypatch.setattr(fcntl, "F_FULLFSYNC", 51, raising=False)
+    monkeypatch.setattr(fcntl, "fcntl", control)
+    if is_stored:
+        durable.write(str(path), b"new")
+    else:
+        with pytest.raises(OSError, match="Input/output error"):
+            durable.write(str(path), b"new")
+    assert set(commands) == {51}
+    assert path.read_bytes() == (b"new" if is_stored else b"old")
