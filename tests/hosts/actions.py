@@ -105,12 +105,12 @@ class Actions:
             raise Unexpected("this step needs a scenario with a layout")
         return Unmanaged(self._lab, self._lab.layout)
 
-    def hosts(self, hosts: dict[str, str]) -> None:
+    def hosts(self, hosts: dict[str, str], traits: t.Sequence[str] = ()) -> None:
         """Create bare machines (name -> Debian suite) and add them to the inventory group.
 
-        A lost host gets a new machine.
+        A lost host gets a new machine. traits.py describes the `traits`.
         """
-        for machine in [self._lab.build(name, suite) for name, suite in hosts.items()]:
+        for machine in [self._lab.build(name, suite, traits) for name, suite in hosts.items()]:
             machine.wait()
         self._lab.members += [name for name in hosts if name not in self._lab.members]
 
@@ -239,9 +239,14 @@ class Actions:
             raise Unexpected(f"{path} was not written: {response.text}")
         return response.json() if response.content else {}
 
-    def controller(self, name: str) -> None:
-        """Switch to the named controller. A new controller has no files, not even the keys or the CA."""
+    def controller(self, name: str, hardened: bool = False) -> None:
+        """Switch to the named controller. A new controller has no files, not even the keys or the CA.
+
+        With `hardened`, all later plays have umask 077, and a TMPDIR that forbids execution.
+        """
         self._lab.controller = name
+        if hardened:
+            self._lab.harden_controller()
 
     def example(self, name: str) -> None:
         """Copy a repository from examples/. Later plays use its configuration, inventory and playbook files."""

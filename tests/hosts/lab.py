@@ -26,6 +26,7 @@ from .example import Example
 from .images import ADMIN
 from .machine import BRIDGE, Machine, call
 from .packages import ROOT, THEIRS, THIS, Packages
+from .traits import Traits
 
 FILES = pathlib.Path(__file__).resolve().parent / "playbooks"
 PROGRAMS = pathlib.Path(sys.executable).parent
@@ -79,6 +80,8 @@ class Lab:
         self.verbosity = 0
         self.temporary: pathlib.Path | None = None  # The controller's TMPDIR, instead of this machine's.
         self._example: Example | None = None
+        self.umask = -1  # The umask of plays, instead of this process's.
+        self._traits = Traits(f"{NETWORK}1")
         self._built = 0
         self._key = place / "id_ed25519"
         call("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", str(self._key))
@@ -92,7 +95,7 @@ class Lab:
         machine = Machine("bastion", f"{NETWORK}2", [self.packages.images[suite]], self.place / "bastion", self._key)
         self.bastion = Bastion(machine, self.place)
 
-    def build(self, name: str, suite: str) -> Machine:
+    def build(self, name: str, suite: str, traits: t.Sequence[str] = ()) -> Machine:
         """Create a bare machine. If it replaces a lost machine of the same name, it gets that machine's address."""
         address = self.machines[name].address if name in self.machines else f"{NETWORK}{11 + len(self.machines)}"
         self._built += 1
@@ -101,11 +104,20 @@ class Lab:
             layers.insert(0, self.packages.live)
         machine = Machine(name, address, layers, self.place / f"machine-{self._built}", self._key)
         self.machines[name] = machine
+        for trait in traits:
+            self._traits.give(machine, trait)
         if self.bastion:
             self.bastion.publish_names(self.machines.values())
             self.bastion.check_isolation(machine)
         machine.start()
         return machine
+
+    def harden_controller(self) -> None:
+        """Give later plays umask 077, and a TMPDIR that forbids execution."""
+        self.umask = 0o077
+        self.temporary = pathlib.Path("/run/noexec")
+        self.temporary.mkdir()
+        call("mount", "-t", "tmpfs", "-o", "noexec", "tmpfs", str(self.temporary))
 
     def succeed(self, cluster: str) -> None:
         """Put the members and their variables into the group `old`, and begin another cluster without hosts."""
@@ -227,6 +239,7 @@ class Lab:
                 stdout=log,
                 stderr=subprocess.STDOUT,
                 start_new_session=kill_when is not None,
+                umask=self.umask,
             )
             while kill_when and process.poll() is None:
                 if kill_when():

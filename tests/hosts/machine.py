@@ -31,6 +31,7 @@ class Machine:
         self.changes = place / "upper"  # The files of its disk that differ from the layers.
         self._console = place / "console"
         self._process: subprocess.Popen[bytes] | None = None
+        self.nspawn_options: list[str] = []  # Set them before `start`.
         self.running = True  # Cleared by `lose`.
         for directory in ("upper", "work", "root"):
             (place / directory).mkdir(parents=True)
@@ -71,7 +72,7 @@ class Machine:
             self.name,
             f"--network-namespace-path=/run/netns/{self.name}",
         ]
-        command, environment = joined(self.root.parent, command)
+        command, environment = joined(self.root.parent, [*command, *self.nspawn_options])
         code = REBOOTED
         while code == REBOOTED:
             with open(self._console, "ab") as console:

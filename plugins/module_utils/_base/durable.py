@@ -65,6 +65,15 @@ def make_directories(path: str, mode: int = 0o700) -> None:
         sync_name(directory)
 
 
+def make_public_directories(path: str) -> None:
+    """Create a missing directory and its missing parents with mode 0755, whatever the umask. Raises OSError."""
+    umask = os.umask(0o022)
+    try:
+        make_directories(path, 0o755)
+    finally:
+        os.umask(umask)
+
+
 def link(target: str, path: str) -> None:
     """Create or replace the symbolic link `path` atomically. Raises OSError."""
     partial = f"{path}.new"

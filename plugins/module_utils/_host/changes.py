@@ -23,6 +23,7 @@ from .facts import text_of
 
 LIST = "files.json"
 BACKUP_ID = "id"
+LOCAL_ACCOUNTS = "/etc/passwd"
 
 
 class Owner(t.NamedTuple):
@@ -116,9 +117,17 @@ class Changes:
 
         `group` is created too if it has the same name as the user.
         """
-        if user in (entry.pw_name for entry in pwd.getpwall()):
-            return
-        self.do(f"account {user}", lambda: self._add_account(user, group, home))
+        if not _has_account(user):
+            self.do(f"account {user}", lambda: self._add_account(user, group, home))
+
+    def own_group(self, user: str) -> None:
+        """Create a local group with the name of an existing account, if that is missing. The account is not changed.
+
+        An account from a directory service often has only a group that it shares with many others.
+        """
+        if _has_account(user) and not _has_group(user):
+            command = ["groupadd", "--system"] if shutil.which("groupadd") else ["addgroup", "-S"]
+            self.do(f"group {user}", lambda: self._run([*command, user]))
 
     def _add_account(self, user: str, group: str, home: str) -> None:
         if shutil.which("useradd"):
@@ -136,9 +145,10 @@ class Changes:
     def no_account(self, user: str, home: str) -> None:
         """Remove an account that `account` created.
 
-        An account with a different home directory may be someone else's, and is kept.
+        An account with a different home directory may be someone else's, and is kept. So is one from a directory
+        service.
         """
-        if any((entry.pw_name, entry.pw_dir) == (user, home) for entry in pwd.getpwall()):
+        if _local_home(user) == home:
             program = "userdel"
             if not shutil.which(program) and shutil.which("deluser"):
                 program = "deluser"
@@ -150,8 +160,30 @@ class Changes:
             raise RaftError(f"{' '.join(command)} failed: {' '.join((error or output).split())}")
 
 
+def _has_account(name: str) -> bool:
+    """Look an account up by its name, because a directory service may list none."""
+    try:
+        pwd.getpwnam(name)
+    except KeyError:
+        return False
+    return True
+
+
 def _has_group(name: str) -> bool:
-    return name in (entry.gr_name for entry in grp.getgrall())
+    try:
+        grp.getgrnam(name)
+    except KeyError:
+        return False
+    return True
+
+
+def _local_home(user: str) -> str | None:
+    """Return the home directory of an account that this host defines itself, or else None."""
+    for line in text_of(LOCAL_ACCOUNTS).splitlines():
+        fields = line.split(":")
+        if fields[0] == user and len(fields) == 7:
+            return fields[5]
+    return None
 
 
 def _fits(path: str, owner: Owner) -> bool:

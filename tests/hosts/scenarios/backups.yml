@@ -1,12 +1,24 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
 about: snapshots arrive in S3 across a failover, a drill proves them, and the cluster comes back from S3 after all its
-  hosts are lost
+  hosts are lost; the hosts and the controller are hardened
 outage: .inf
 steps:
+  - controller: first
+    hardened: true
   - hosts: {vault1: bookworm, vault2: trixie, vault3: bookworm}
-  - shell: mkdir -p /var/lib/prometheus/node-exporter
+    traits: [fips, directory, noexec, umask]
+  - shell: |
+      python3 -c 'import hashlib; hashlib.md5()' 2>&1 | grep -c '^ValueError'
+      id -u holdfast-snapshot
+      getent passwd | grep -c holdfast
+      for place in /tmp /var/tmp; do cp /bin/true $place && ! $place/true 2>/dev/null && echo noexec; done
+      umask
     host: all
+    prints: ^1\n70002\n0\nnoexec\nnoexec\n0077\n$
+  - shell: umask 022 && mkdir -p /var/lib/prometheus/node-exporter
+    host: all
+  - variables: {holdfast_environment: {TZ: UTC}}  # The unit holds a hash of the environment.
   - schedule: 30
     keep: 2
   - play: build
@@ -17,7 +29,7 @@ steps:
     kept: 2
     failover: true
   - play: unseal
-  - shell: cat /var/lib/prometheus/node-exporter/*.prom
+  - shell: su nobody -s /bin/sh -c 'cat /var/lib/prometheus/node-exporter/*.prom'
     host: all
     prints: 'stored_timestamp_seconds{cluster="production"} [1-9]'
   - shell: |
@@ -59,12 +71,14 @@ steps:
   - lose: vault3
   - shell: cd .holdfast/production && ls | grep -vx secrets | xargs rm -r
   - hosts: {vault1: trixie, vault2: bookworm, vault3: bookworm}
+    traits: [fips, directory, noexec, umask]
   - play: rebuild
     variables: {holdfast_confirm: production}
   - snapshots: 1
     kept: 2
   - play: status
   - hosts: {vault4: trixie}
+    traits: [fips, noexec, umask]
   - play: grow
   - play: shrink
     variables: {holdfast_remove: vault4}

@@ -3,9 +3,10 @@
 
 from __future__ import annotations
 
-import hashlib
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping
+
+from cryptography.hazmat.primitives import hashes
 
 from holdfast.convert.encoding import decompressed, parse_time, time_text
 from holdfast.framework.records import SECOND
@@ -124,7 +125,10 @@ def buckets(folder: str, messages: Mapping[str, bytes]) -> dict[str, bytes]:
 
 
 def _bucket_key(folder: str, item_id: str) -> str:
-    return f"{folder}{hashlib.md5(item_id.encode(), usedforsecurity=False).digest()[0]}"
+    """Return the key of an item's bucket. The format prescribes MD5, which hashlib may lack in FIPS mode."""
+    digest = hashes.Hash(hashes.MD5())  # noqa: S303
+    digest.update(item_id.encode())
+    return f"{folder}{digest.finalize()[0]}"
 
 
 def _alias(alias: Alias, owner_id: str) -> bytes:

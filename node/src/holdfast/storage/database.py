@@ -141,8 +141,9 @@ def version_of(value: bytes) -> Version:
     """Return the version of a value, which is its hash.
 
     OpenBao's table has no version column. A hash works because the barrier never produces the same ciphertext twice.
+    Versions stay in this process: they are neither stored nor sent to another server.
     """
-    return Version(hashlib.blake2b(value, digest_size=16).digest())
+    return Version(hashlib.sha256(value).digest()[:16])
 
 
 class Cache:

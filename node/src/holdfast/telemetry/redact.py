@@ -6,7 +6,7 @@ It does not make logging secrets acceptable. Never pass a secret to a logger.
 
 from __future__ import annotations
 
-import hashlib
+import hmac
 import os
 import re
 
@@ -53,4 +53,4 @@ def _word(match: re.Match[str]) -> str:
 
 
 def _hash(text: str) -> bytes:
-    return hashlib.blake2b(text.encode(errors="replace"), key=_KEY, digest_size=16).digest()
+    return hmac.digest(_KEY, text.encode(errors="replace"), "sha256")[:16]

@@ -102,7 +102,7 @@ class Server:
             self._installation.service.again()
             return
         if not os.path.isdir(self._data_dir):
-            durable.make_directories(self._data_dir, 0o777)
+            durable.make_public_directories(self._data_dir)
             progress.record(f"created {self._data_dir}")
             os.chmod(self._data_dir, 0o700)
             user = self._unit.get("User")

@@ -8,9 +8,11 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
+import grp
 import json
 import os
 import pathlib
+import pwd
 import shutil
 import sys
 import time
@@ -54,7 +56,7 @@ StartLimitIntervalSec=0
 [Service]
 Type=oneshot
 User={account}
-SyslogIdentifier={account}-{name}
+{groups}SyslogIdentifier={account}-{name}
 Environment=HOME={state}
 ExecStart={python} -I {settings}/{program} {settings}
 TimeoutStartSec={time_limit}
@@ -110,6 +112,7 @@ class Timer:
         installed = self._installed()
         _check_directories(schedule)
         changes.account(ACCOUNT, ACCOUNT, STATE_ROOT)
+        changes.own_group(ACCOUNT)
         for directory, owner in (
             (SETTINGS_ROOT, PUBLIC_DIRECTORY),
             (STATE_ROOT, PUBLIC_DIRECTORY),
@@ -249,6 +252,7 @@ class Timer:
         service = SERVICE.format(
             name=self._name,
             account=ACCOUNT,
+            groups=f"SupplementaryGroups={ACCOUNT}\n" if _has_other_primary_group() else "",
             python=_quoted(self._python()),
             settings=self._settings,
             state=self.state,
@@ -333,6 +337,18 @@ def _end_record(api: Api) -> None:
         api.request("PUT", record.PATH, {"lineage": lineage})
     else:
         api.request("DELETE", record.PATH)
+
+
+def _has_other_primary_group() -> bool:
+    """Return whether the job's account needs the group of its private files as a supplementary group."""
+    try:
+        primary_gid = pwd.getpwnam(ACCOUNT).pw_gid
+    except KeyError:  # In check mode, the account may not exist yet.
+        return False
+    try:
+        return grp.getgrnam(ACCOUNT).gr_gid != primary_gid
+    except KeyError:
+        return True
 
 
 def _check_directories(schedule: Schedule) -> None:

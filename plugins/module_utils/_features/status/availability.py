@@ -314,6 +314,8 @@ def stopped(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
     may_run = evidence.observed.may_have_leader or (server.member and server.member.healthy)
     if may_run and not server.report.commands:  # Its host was not inspected.
         remedy = "Start it. If it runs, a firewall or a proxy rejects this controller: open its port there"
+        if advice := connect.name_advice(server.node.url, server.node.error):
+            remedy = f"Start it. If it runs: {advice}"
     cause = f"{server.label} is stopped ({server.node.error})"
     if line:
         cause += f". The last error in its log: {line[:MAX_QUOTE]}"

@@ -15,6 +15,7 @@ from ..._base.products import HOLDFAST, TELEMETRY
 from .config import MANAGED, InstancePaths, Options
 from .rendering import Plugins, audit_directories, plain_hcl
 
+PBKDF2_ITERATIONS = 200_000
 NO_SWAP = "MemorySwapMax=0\n"
 UNIT_NAME = re.compile(r"\w[\w.-]*(?<!\.service)", re.ASCII)
 DEPENDENCIES = ("After", "Before", "Requires", "RequiresMountsFor", "Wants")
@@ -65,11 +66,16 @@ def environment_digest(environment: t.Mapping[str, str], salt: str) -> str:
     """Return a hash that detects changes to the server's environment variables, or "" if there are none.
 
     It becomes part of a hash that every user on the host can read, so scrypt is used to slow down password guessing.
+    Another hash would restart the server, so only a Python without scrypt, as in FIPS mode, uses PBKDF2.
     """
     if not environment:
         return ""
     encoded = json.dumps(environment, sort_keys=True).encode()
-    return hashlib.scrypt(encoded, salt=salt.encode(), n=2**14, r=8, p=1, dklen=16).hex()
+    try:
+        return hashlib.scrypt(encoded, salt=salt.encode(), n=2**14, r=8, p=1, dklen=16).hex()
+    except (AttributeError, ValueError):
+        long_salt = hashlib.sha256(salt.encode()).digest()  # FIPS mode demands at least 16 bytes.
+        return hashlib.pbkdf2_hmac("sha256", encoded, long_salt, PBKDF2_ITERATIONS, dklen=16).hex()
 
 
 def unit_settings(options: Options) -> dict[str, list[str]]:

@@ -62,7 +62,7 @@ class Record:
 
     def write(self, path: str) -> None:
         if self != Record.read(path):
-            durable.make_directories(RECORDS, 0o755)
+            durable.make_public_directories(RECORDS)
             durable.write(path, json.dumps(vars(self)).encode(), 0o644)
 
     def update(self, port_pairs: list[list[int]], members: dict[str, list[str]], keep_old: bool) -> None:

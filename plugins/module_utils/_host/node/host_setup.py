@@ -31,7 +31,10 @@ def prepare(instance: Instance) -> None:
     """Create the account, directories, the needrestart exclusion and the link to the CLI."""
     options = instance.options
     if options["create_user"]:
-        instance.changes.account(options["user"], options["group"] or options["user"], options["data_dir"])
+        user = options["user"]
+        instance.changes.account(user, options["group"] or user, options["data_dir"])
+        if instance.systemd and instance.group() == user:
+            instance.changes.own_group(user)
     _create_directories(instance)
     if instance.systemd:
         _configure_needrestart(instance)

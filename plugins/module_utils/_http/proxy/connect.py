@@ -15,6 +15,7 @@ import re
 import socket
 import typing as t
 
+from ..._base.address import endpoint, is_ip
 from ..._base.errors import ProxyError
 from .ssh import Tunnel
 from .stream import unreachable
@@ -25,6 +26,7 @@ ROUTE_ERROR = re.compile(
     r"the SSH connection to \S+ (cannot be opened|has ended)"
     r"|the proxy \S+ (cannot be reached|ended the connection|does not respond)"
 )
+TUNNEL_REFUSAL = re.compile(r"Connection refused, through the SSH connection to ([^\s;,)]+)")
 ADVICE = "If this controller reaches the hosts only with SSH, set `holdfast_proxy: ssh` (docs/start/bastion.md)"
 
 
@@ -36,6 +38,21 @@ def has_routes() -> bool:
 def is_route_error(error: str) -> bool:
     """Return whether a connection has failed at the SSH login or at the proxy, which says nothing about the server."""
     return bool(ROUTE_ERROR.search(error))
+
+
+def name_advice(url: str, error: str) -> str:
+    """Return advice if an SSH tunnel may have led to another address of the server's host, or else "".
+
+    The host resolves the name in the URL, and Debian maps a host's own name to 127.0.1.1.
+    """
+    name = endpoint(url)[0]
+    refusal = TUNNEL_REFUSAL.search(error)
+    if not refusal or is_ip(name):
+        return ""
+    return (
+        f"{refusal[1]} resolves the name {name} itself, and its /etc/hosts may give an address on which the server "
+        "does not listen, such as 127.0.1.1. Correct that entry, or let the server listen on all addresses"
+    )
 
 
 def connect(host: str, port: int, timeout: float, proxy: Proxy | None = None) -> socket.socket:

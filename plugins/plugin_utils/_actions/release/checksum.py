@@ -31,6 +31,10 @@ def parse(checksum: str) -> tuple[str, str]:
     algorithm = algorithm.lower()
     if algorithm not in hashlib.algorithms_available or algorithm.startswith("shake"):
         raise _error(f"the checksum names no known algorithm; {FORMS}")
+    try:
+        hashlib.new(algorithm)
+    except ValueError:
+        raise _error(f"this controller's Python forbids {algorithm}, as in FIPS mode; use a sha256 checksum") from None
     if value.startswith(SCHEMES):
         return algorithm, value
     return algorithm, _digits(algorithm, value)

@@ -434,6 +434,38 @@ def test_only_an_account_that_the_module_created_is_removed(monkeypatch: pytest.
     assert asked == ["daemon"]
 
 
+@pytest.mark.parametrize("is_listed", [False, True])
+@pytest.mark.parametrize(
+    ("accounts", "groups", "commands"),
+    [
+        (["remote"], ["remote"], []),
+        (["remote"], [], ["groupadd --system remote"]),
+        (
+            [],
+            ["remote"],
+            ["useradd --system --no-create-home --home-dir /d --shell /usr/sbin/nologin --gid remote remote"],
+        ),
+    ],
+)
+def test_a_directorys_accounts_are_used_and_never_changed(
+    monkeypatch: pytest.MonkeyPatch, is_listed: bool, accounts: list[str], groups: list[str], commands: list[str]
+) -> None:
+    account_entries = {name: pwd.struct_passwd((name, "*", 7, 7, "", "/d", "")) for name in accounts}
+    group_entries = {name: grp.struct_group((name, "*", 7, [])) for name in groups}
+    monkeypatch.setattr(pwd, "getpwnam", account_entries.__getitem__)
+    monkeypatch.setattr(grp, "getgrnam", group_entries.__getitem__)
+    monkeypatch.setattr(pwd, "getpwall", account_entries.values if is_listed else list)
+    monkeypatch.setattr(grp, "getgrall", group_entries.values if is_listed else list)
+    executed: list[str] = []
+    monkeypatch.setattr(changes.shutil, "which", lambda name: name)
+    monkeypatch.setattr(changes.Changes, "_run", lambda _self, command: executed.append(" ".join(command)))
+    host_changes = changes.Changes(t.cast(t.Any, None), dry=False)
+    host_changes.account("remote", "remote", "/d")
+    host_changes.own_group("remote")
+    host_changes.no_account("remote", "/d")
+    assert executed == commands
+
+
 def test_existing_directories_keep_their_mode(host: Host) -> None:
     """Logs may go to a shared directory such as /var/log."""
     (host.root / "log").mkdir(mode=0o755)

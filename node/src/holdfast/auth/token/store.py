@@ -4,7 +4,7 @@
 from __future__ import annotations
 
 import asyncio
-import hashlib
+import hmac
 import json
 import secrets
 from collections import OrderedDict
@@ -132,7 +132,7 @@ class TokenStore:
         """
         if not token:
             return None
-        digest = hashlib.blake2b(token.encode(), key=self._hash_key, digest_size=32).digest()
+        digest = hmac.digest(self._hash_key, token.encode(), "sha256")
         salt, known = self._records.salt, self._known.get(digest)
         salted = known or self.salted(token)
         entry = await self.find(salted)

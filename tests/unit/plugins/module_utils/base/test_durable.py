@@ -118,6 +118,18 @@ def test_the_name_of_each_new_directory_is_synced(tmp_path, synced):
     assert stat.S_IMODE((tmp_path / "a/b").stat().st_mode) == 0o700
 
 
+def test_public_directories_ignore_the_umask(tmp_path):
+    tmp_path.chmod(0o700)
+    umask = os.umask(0o077)
+    try:
+        durable.make_public_directories(str(tmp_path / "a/b"))
+    finally:
+        umask_afterwards = os.umask(umask)
+    modes = [stat.S_IMODE((tmp_path / name).stat().st_mode) for name in (".", "a", "a/b")]
+    assert modes == [0o700, 0o755, 0o755]
+    assert umask_afterwards == 0o077
+
+
 def test_a_tree_is_synced_without_following_its_links(tmp_path, synced):
     tree = tmp_path / "tree"
     (tree / "below").mkdir(parents=True)

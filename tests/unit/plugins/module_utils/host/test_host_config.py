@@ -169,6 +169,18 @@ def test_the_environment_and_its_digest() -> None:
     assert digest({"A": "1"}, "n1") != digest({"A": "1"}, "n2")
 
 
+def test_only_a_python_without_scrypt_has_another_digest(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The digest is in the unit, so a new one would restart servers."""
+    digest = unit_file.environment_digest
+    assert digest({"A": "1"}, "n1") == "b1a1889accff62af94e4959db987f43e"
+    monkeypatch.setattr(unit_file, "PBKDF2_ITERATIONS", 1000)
+    monkeypatch.setattr(unit_file.hashlib, "scrypt", mock.Mock(side_effect=ValueError("unsupported")))
+    first = digest({"A": "1"}, "n1")
+    assert len({first, digest({"A": "2"}, "n1"), digest({"A": "1"}, "n2")}) == 3
+    monkeypatch.delattr(unit_file.hashlib, "scrypt")
+    assert digest({"A": "1"}, "n1") == first
+
+
 def unit(
     home: str = "/opt/holdfast/1-abi", environment: bool = False, extras: t.Sequence[str] = (), **given: t.Any
 ) -> str:

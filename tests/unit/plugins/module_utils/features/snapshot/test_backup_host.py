@@ -210,6 +210,7 @@ def host(tmp_path, monkeypatch, server):
     monkeypatch.setattr(timer, "TEMPORARY", ())
     monkeypatch.setattr(timer, "SYSTEM_PYTHON", sys.executable)
     monkeypatch.setattr(Changes, "account", lambda *_arguments: None)
+    monkeypatch.setattr(Changes, "own_group", lambda *_arguments: None)
     monkeypatch.setattr(Changes, "no_account", lambda _changes, name, _home: found.accounts.append(name))
     monkeypatch.setattr(Changes, "directory", lambda _changes, path, _owner: os.makedirs(path, exist_ok=True))
     monkeypatch.setattr(Changes, "file", write)
@@ -289,6 +290,15 @@ def test_the_job_uses_a_path_that_outlasts_the_version_of_python(host, tmp_path,
         f'ExecStart="{link if chosen else os.path.realpath(sys.executable)}" '
         in (tmp_path / "holdfast-snapshot-prod.service").read_text()
     )
+
+
+@pytest.mark.parametrize(("groups", "is_added"), [({timer.ACCOUNT: 7}, False), ({timer.ACCOUNT: 8}, True), ({}, True)])
+def test_an_account_with_a_shared_primary_group_gets_the_jobs_group(host, tmp_path, monkeypatch, groups, is_added):
+    monkeypatch.setattr(timer.pwd, "getpwnam", lambda _name: types.SimpleNamespace(pw_gid=7))
+    monkeypatch.setattr(timer.grp, "getgrnam", lambda name: types.SimpleNamespace(gr_gid=groups[name]))
+    host.install()
+    unit = (tmp_path / "holdfast-snapshot-prod.service").read_text()
+    assert ("\nSupplementaryGroups=holdfast-snapshot\n" in unit) == is_added
 
 
 def test_a_failed_job_fails_the_playbook(host, tmp_path):

@@ -825,3 +825,19 @@ def test_a_name_stays_text_in_a_command(name: str) -> None:
 )
 def test_a_finding_has_what_the_operator_needs(facts: dict, words: str) -> None:
     assert all(words in f"{finding.cause} {finding.remedy}" for finding in diagnose(evidence(**facts)) or [None])
+
+
+@pytest.mark.parametrize("report", [edited(), {"member": {}}], ids=["listening", "not inspected"])
+@pytest.mark.parametrize(
+    ("url", "error", "place"),
+    [
+        ("https://vault3:8200", "Connection refused, through the SSH connection to n3", "/etc/hosts"),
+        ("https://10.0.0.3:8200", "Connection refused, through the SSH connection to n3", "firewall"),
+        ("https://vault3:8200", "Connection refused, through the proxy p:1", "firewall"),
+        ("https://vault3:8200", "Connection refused", "firewall"),
+    ],
+)
+def test_a_tunnel_to_a_name_may_end_on_loopback(monkeypatch, report: dict, url: str, error: str, place: str) -> None:
+    monkeypatch.setitem(URL, "n3", url)
+    (finding,) = diagnose(evidence(n3=STOPPED | report | {"node": {**DOWN, "error": error}}))
+    assert [word for word in ("/etc/hosts", "firewall") if word in finding.remedy] == [place]

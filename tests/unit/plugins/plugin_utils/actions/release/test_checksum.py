@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import hashlib
 import pathlib
+from unittest import mock
 
 import pytest
 
@@ -41,3 +42,9 @@ def test_the_checksum_is_verified(tmp_path: pathlib.Path, checksum: str, listed:
             verify(*arguments)
     else:
         verify(*arguments)
+
+
+def test_an_algorithm_that_fips_mode_forbids_is_named(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(hashlib, "new", mock.Mock(side_effect=ValueError("unsupported")))
+    with pytest.raises(RaftError, match="forbids md5, as in FIPS mode; use a sha256 checksum"):
+        verify("bao.zip", f"md5:{RIGHT[:32]}")
