@@ -16,14 +16,16 @@
       register: holdfast_plan
       run_once: true
 
+    - name: Look for problems on the host
+      holdfast.raft.raft_host_info:
+        location: "{{ _hf_location }}"
+      register: _hf_host
+      become: "{{ _hf_become }}"
+      when: holdfast_plan.adoption != 'undo'
+
     - name: Write the new inventory
       when: holdfast_plan.service | length > 0
       block:
-        # The next task would not show why a host cannot be reached.
-        - name: Connect to the host
-          ansible.builtin.ping:
-          become: "{{ _hf_become }}"
-
         - name: Read the server's settings
           holdfast.raft.adoption_info:
             service: "{{ _hf_service }}"
@@ -43,13 +45,6 @@
           ansible.builtin.debug:
             msg: "{{ _hf_written.summary }}"
           run_once: true
-
-    - name: Look for problems on the host
-      holdfast.raft.raft_host_info:
-        location: "{{ _hf_location }}"
-      register: _hf_host
-      become: "{{ _hf_become }}"
-      when: holdfast_plan.adoption == 'adopt'
 
 - name: Switch the units, one server at a time
   ansible.builtin.import_playbook: build.yml

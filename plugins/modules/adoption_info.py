@@ -51,9 +51,19 @@ obstacles:
   type: list
   elements: str
   sample: []
+differences:
+  description: Private. The settings that would change although the inventory has these variables.
+  returned: if the variables are valid options of M(holdfast.raft.holdfast_node)
+  type: list
+  elements: dict
+  sample: []
+options:
+  description: Private. The options of M(holdfast.raft.holdfast_node) that the variables stand for.
+  returned: if they are valid
+  type: dict
+  sample: {node_id: node-a, storage_path: /opt/vault/data}
 notes:
-  description: Private. A line for each file that was left out, wholly or in part, because it is no configuration, and
-    one for keys in the environment.
+  description: Private. A line for each file or setting that was left out or moved, and one for keys in the environment.
   returned: success
   type: list
   elements: str
@@ -65,8 +75,9 @@ import typing as t
 from ansible.module_utils.basic import AnsibleModule
 
 from ..module_utils._base.errors import RaftError
-from ..module_utils._features.adopt import unit
-from ..module_utils._features.adopt.old_server import DROP_INS, OldServer
+from ..module_utils._features.adopt import rehearsal, unit
+from ..module_utils._features.adopt.drop_ins import DropIns
+from ..module_utils._features.adopt.old_server import OldServer
 from ..module_utils._features.adopt.variables import variables_of
 from ..module_utils._host.configuration import config, unit_file
 from ..module_utils._host.facts import text_of
@@ -83,13 +94,14 @@ def describe(module: AnsibleModule) -> dict[str, t.Any]:
     name = properties.get("Id", module.params["service"]).rpartition(".service")[0]  # It may be an alias.
     if not unit_file.UNIT_NAME.fullmatch(name):
         raise RaftError("its unit is an instance of a template, or has an unusual name. Give it a plain unit")
-    service = Systemd(module, config.InstancePaths(config="", data="", run="", log="", unit=name))
+    paths = config.InstancePaths(config="", data="", run="", log="", unit=name)
+    service = Systemd(module, paths)
     if service.unit and not replaced_unit.is_foreign(service.unit):
         raise RaftError("this collection has written its unit. Use the inventory with which it was built or adopted")
-    server = OldServer.read(service.unit, text_of(service.unit))
+    server = OldServer.read(
+        service.unit, text_of(service.unit), DropIns(paths, service.drop_ins).originals(service.unit)
+    )
     obstacles = [*server.obstacles(), *server.process_obstacles(service.pid)]
-    if service.altered:
-        obstacles.append(DROP_INS)
     if unknown := unit.unknown(server.directives):
         obstacles.append(
             f"its unit has {', '.join(unknown)}. Copy each into holdfast_node_unit_settings, or name it in "
@@ -104,7 +116,19 @@ def describe(module: AnsibleModule) -> dict[str, t.Any]:
         "holdfast_node_config_dir": f"/etc/{word}-managed",
         **variables_of(server.setup, module.params["url"]),
     }
-    return {"variables": variables, "obstacles": obstacles, "notes": server.notes()}
+    result = {"variables": variables, "obstacles": obstacles, "notes": server.notes()}
+    try:
+        options = rehearsal.options_of(variables)
+    except RaftError as exc:
+        return {**result, "obstacles": [*obstacles, str(exc)]}
+    report = rehearsal.inspect(module, options, server.setup.product, server.version)
+    explained = [f"unit.{directive}" for directive in unknown]
+    return {
+        **result,
+        "obstacles": list(dict.fromkeys([*obstacles, *report["obstacles"]])),
+        "differences": [difference for difference in report["differences"] if difference["name"] not in explained],
+        "options": options,
+    }
 
 
 def main() -> None:

@@ -4,7 +4,8 @@
 - `vault_package`: a packaged unit with an environment file, a listener on `[::]`, and an audit device from the API
 - `openbao_package`: the same for OpenBao, with a static seal and a declared audit device
 - `plain`: Vault behind `sh -c`, without TLS, with mlock, the group `bin` and a directory of configuration files
-- `renamed`: OpenBao as `bao.service` in /etc, with JSON, no node ID, two listeners and a dependent unit
+- `renamed`: OpenBao as `bao.service` in /etc, with JSON, no node ID, two listeners, a dependent unit, drop-ins and
+  the check of file permissions
 """
 
 from __future__ import annotations
@@ -322,6 +323,13 @@ def _renamed(host: Host) -> Layout:
         Environment=BAO_ADDR=http://127.0.0.1:8200
         ExecStart=/usr/local/bin/bao operator raft snapshot save /var/lib/bao/backups/latest.snap
         """
+    override = """\
+        [Service]
+        Environment=VAULT_ENABLE_FILE_PERMISSIONS_CHECK=true
+        ExecStart=
+        ExecStart=/usr/local/bin/bao server -config=/etc/bao/config.json -log-level=info
+        """
+    hardening = "[Service]\nSystemCallFilter=@system-service\nSystemCallFilter=~@keyring\n"
     unit_file = "/etc/systemd/system/bao.service"
     return Layout(
         product=OPENBAO,
@@ -337,6 +345,8 @@ def _renamed(host: Host) -> Layout:
         ],
         files=[
             Entry(unit_file, unit),
+            Entry(f"{unit_file}.d/override.conf", textwrap.dedent(override)),
+            Entry("/usr/lib/systemd/system/bao.service.d/10-hardening.conf", hardening),
             Entry("/etc/systemd/system/bao-backup.service", textwrap.dedent(backup)),
             Entry(
                 "/etc/systemd/system/bao-backup.timer", "[Timer]\nOnActiveSec=1d\n\n[Install]\nWantedBy=timers.target\n"

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-about: an OpenBao with its own unit name, a configuration in JSON and two listeners is adopted and given back
+about: an OpenBao with its own unit name, a configuration in JSON, two listeners, drop-ins and the check of file
+  permissions is adopted and given back
 layout: renamed
 outage: 20
 steps:
@@ -21,6 +22,14 @@ steps:
       systemctl show -P RequiredBy bao
     host: all
     prints: bao-backup\.service
+  # The settings of both drop-ins apply, but not the old command.
+  - shell: |
+      set -e
+      grep -qz VAULT_ENABLE_FILE_PERMISSIONS_CHECK=true /proc/$(systemctl show -P MainPID bao)/environ
+      systemctl show -P SystemCallFilter bao | grep -w read | grep -qvw keyctl
+      systemctl show -P ExecStart bao
+    host: all
+    prints: -config=/etc/openbao-managed/
   - play: build
     changed: 0
 

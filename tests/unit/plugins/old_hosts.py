@@ -13,7 +13,7 @@ import re
 from framework import layouts
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.module_utils._features.adopt import needs, old_server
+from ansible_collections.holdfast.raft.plugins.module_utils._features.adopt import needs, old_server, rehearsal
 from ansible_collections.holdfast.raft.plugins.module_utils._host import facts
 from ansible_collections.holdfast.raft.plugins.module_utils._host.checks import access, conflicts, hardening, startup
 from ansible_collections.holdfast.raft.plugins.module_utils._host.configuration import config
@@ -25,9 +25,7 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import run_mo
 
 VERSION = "2.1.0"
 PRODUCTS = {layouts.VAULT: "Vault", layouts.OPENBAO: "OpenBao"}
-# The variables whose option has another name, and those that are JSON.
-JSON_OPTIONS = {"holdfast_seal": "seal", "holdfast_audit": "audit", "holdfast_environment": "service_environment"}
-OPTIONS = {"holdfast_node_id": "node_id", "holdfast_retry_join": "retry_join"}
+JSON_OPTIONS = ("seal", "audit", "service_environment")
 
 
 class OldHost:
@@ -59,6 +57,7 @@ class OldHost:
         monkeypatch.setattr(host_setup, "NEEDRESTART", (f"{self.root}/etc/needrestart",))
         monkeypatch.setattr(host_setup, "COMMANDS", f"{self.root}/no-commands")
         monkeypatch.setattr(logrotate, "DIRECTORY", f"{self.root}/etc/logrotate.d")
+        monkeypatch.setattr(old_server, "SYSTEMD_PROGRAMS", (f"{self.root}/systemd",))
         monkeypatch.setattr(access, "HIDDEN", ())
         monkeypatch.setattr(needs, "VISIBLE_DEVICES", (*needs.VISIBLE_DEVICES, str(self.root)))
         monkeypatch.setattr(hardening, "warnings", lambda *_arguments: [])
@@ -91,7 +90,17 @@ class OldHost:
             self.running = "" if "--now" in words else self.running
         state = "enabled" if self.enabled else "disabled"
         pid = os.getpid() if self.running else 0
-        return f"MainPID={pid}\nFragmentPath={self.loaded}\nDropInPaths=\nUnitFileState={state}\nNeedDaemonReload=no\n"
+        files = f"FragmentPath={self.loaded}\nDropInPaths={' '.join(self.drop_ins())}"
+        return f"MainPID={pid}\n{files}\nUnitFileState={state}\nNeedDaemonReload=no\n"
+
+    def drop_ins(self) -> list[str]:
+        """Return the drop-ins that systemd would apply. The first directory that has a name wins."""
+        files = {}
+        for name in (f"{self.layout.unit}.service.d", "service.d"):
+            for directory in ("etc/systemd/system.control", "etc/systemd/system", "usr/lib/systemd/system"):
+                for file in (self.root / directory / name).glob("*.conf"):
+                    files.setdefault(file.name, str(file))
+        return [file for _name, file in sorted(files.items())]
 
     def write(self, path, text, mode=0o644) -> None:
         path = pathlib.Path(path)
@@ -122,15 +131,13 @@ class OldHost:
         assert exported["variables"], exported["obstacles"]
         options = {"service_manager": "systemd", "cluster_name": "production", "audit_log_days": 0}
         for name, value in exported["variables"].items():
-            if name in JSON_OPTIONS:
-                options[JSON_OPTIONS[name]] = json.dumps(value)
-            elif name != "holdfast_release":
-                options[OPTIONS.get(name, name.removeprefix("holdfast_node_"))] = value
+            option = rehearsal.option_name(name)
+            options[option] = json.dumps(value) if option in JSON_OPTIONS else value
         for name in ("prefix", "config_dir"):
             options[name] = f"{self.root}{options[name]}"
         return {**options, **{f"{name}_dir": f"{self.root}/{name}" for name in ("data", "run", "log")}}
 
-    def run(self, options, adoption, state):
+    def run(self, options, adoption, state, check=False):
         """Run holdfast_node. Without `adoption`, that is as in the playbook build."""
         digest = "" if adoption else facts.text_of(f"{options['prefix']}/current/.complete")
         controller_inputs = {
@@ -140,7 +147,7 @@ class OldHost:
             "adoption": adoption,
             **{"extras": [], "path": "", "tls": False, "ca": False},
         }
-        return run_module(holdfast_node.main, {**options, "state": state, "_given": controller_inputs})
+        return run_module(holdfast_node.main, {**options, "state": state, "_given": controller_inputs}, check)
 
     def differences(self, options) -> list[str]:
         """Return the names of the settings that an adoption with these options would change."""

@@ -26,6 +26,21 @@ _QUOTES = (
     "backslashes"
 )
 _SHORTEST = 4  # minimum length of a word to mask in a malformed expression; shorter ones are too common
+# The environment variable that a provider reads if its expression lacks a secret key.
+VARIABLES = {
+    ("aws", "access_key_id"): "AWS_ACCESS_KEY_ID",
+    ("aws", "secret_access_key"): "AWS_SECRET_ACCESS_KEY",
+    ("aws", "session_token"): "AWS_SESSION_TOKEN",
+    ("azure", "secret_access_key"): "ARM_CLIENT_SECRET",
+    ("linode", "api_token"): "LINODE_TOKEN",
+    ("os", "password"): "OS_PASSWORD",
+    ("os", "token"): "OS_AUTH_TOKEN",
+    ("packet", "auth_token"): "PACKET_AUTH_TOKEN",
+    ("softlayer", "api_key"): "SL_API_KEY",
+    ("vsphere", "password"): "VSPHERE_PASSWORD",
+}
+# These providers take their secrets only from the expression.
+WITHOUT_VARIABLES = ("aliyun", "digitalocean", "scaleway", "tencentcloud")
 
 
 class Setting(t.NamedTuple):
@@ -56,6 +71,11 @@ def settings_of(text: str) -> dict[str, str]:
             "auto_join names no provider: it begins with provider=NAME, such as provider=dns host=cluster.example"
         )
     return settings
+
+
+def without(text: str, key: str) -> str:
+    """Return an expression without one of its keys. Raise RaftError if it is malformed."""
+    return " ".join(f"{setting.key}={setting.raw}" for setting in _parsed(text) if setting.key != key)
 
 
 def secrets_in(text: t.Any) -> set[str]:

@@ -38,6 +38,18 @@ def differences(old: Setup, new: Setup) -> list[Difference]:
     return changes
 
 
+def as_diff(changes: t.Sequence[Difference]) -> list[dict[str, str]]:
+    """Return the differences in the form that Ansible shows with --diff."""
+    before = ""
+    after = ""
+    for change in changes:
+        remark = ", and differs" if change["old"] == change["new"] else ""
+        before += f"{change['name']}: {change['old']}\n"
+        after += f"{change['name']}: {change['new']}{remark}\n"
+    headers = {"before_header": "the old settings", "after_header": "the new settings"}
+    return [{**headers, "before": before, "after": after}] if changes else []
+
+
 def effective(setup: Setup) -> dict[str, t.Any]:
     """Return each setting by its full name, with the server's default wherever this collection writes a value."""
     return {name: setting.value for name, setting in _settings(setup).items()}
@@ -62,7 +74,8 @@ def _settings(setup: Setup) -> dict[str, _Setting]:
             name += "+"
         taken_names.add(name)
         values.update(_flattened(f"{name}.", (block.name,), body) if body else {name: _Setting((block.name,), {})})
-    for group, table in (("environment", setup.environment), ("unit", setup.unit)):
+    directives = {name: " ".join(value) if isinstance(value, list) else value for name, value in setup.unit.items()}
+    for group, table in (("environment", setup.environment), ("unit", directives)):
         values.update({f"{group}.{name}": _Setting((group, name), value) for name, value in table.items()})
     return values
 

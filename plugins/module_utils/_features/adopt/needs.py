@@ -12,7 +12,7 @@ import typing as t
 from ..._base.hcl import means_true
 from ..._host.checks import access
 from ..._host.configuration import unit_file
-from . import unit
+from . import hardening, unit
 from .comparison import effective
 from .setup import Setup, address_of, cluster_address_of, port_of
 
@@ -38,9 +38,9 @@ def unit_settings(setup: Setup, directives: unit.Directives) -> dict[str, str]:
         settings.pop("LimitMEMLOCK", None)
     if any(0 < port < FIRST_UNPRIVILEGED_PORT for port in _ports(setup)):
         capabilities.append("CAP_NET_BIND_SERVICE")
-    bounds = " ".join(directives.get("CapabilityBoundingSet", ROOT_CAPABILITIES))
+    bounds = directives.get("CapabilityBoundingSet", ())
     if unit.last(directives, "User") in ("", "0", "root"):
-        capabilities += [name for name in ROOT_CAPABILITIES if name in bounds]
+        capabilities += [name for name in ROOT_CAPABILITIES if hardening.allows(bounds, name)]
     if capabilities:
         settings["AmbientCapabilities"] = " ".join(capabilities)
         settings["CapabilityBoundingSet"] = " ".join(capabilities)

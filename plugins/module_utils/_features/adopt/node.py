@@ -11,7 +11,7 @@ from __future__ import annotations
 
 import typing as t
 
-from ..._base import hcl
+from ..._base import hcl, versions
 from ..._base.errors import RaftError, Refused
 from ..._base.results import Adoption, Inspection, Stage
 from ..._host import changes, facts
@@ -26,10 +26,31 @@ from ..._host.node.lifecycle import Node
 from ..._host.node.switch import Switch
 from ..._host.node.wanted import Wanted
 from ..._host.service import replaced_unit
-from ..._host.service.managers import Start
+from ..._host.service.managers import Start, Systemd
 from . import comparison
-from .old_server import DROP_INS, OldServer
+from .drop_ins import DropIns
+from .old_server import OldServer
 from .setup import Setup
+
+
+class _TransferredService(Systemd):
+    """A unit whose drop-ins apply only while it is the old one."""
+
+    @property
+    def altered(self) -> bool:
+        return False
+
+
+def _drop_ins(instance: Instance) -> DropIns:
+    return DropIns(instance.paths, t.cast(Systemd, instance.service).drop_ins)
+
+
+def _restore_old_unit(instance: Instance) -> bool:
+    """Put the old unit back, and return whether there is one. Its drop-ins follow, so that ours never has them."""
+    has_old_unit = replaced_unit.restore(instance.paths)
+    if has_old_unit:
+        _drop_ins(instance).restore()
+    return has_old_unit
 
 
 class _AdoptingSwitch(Switch):
@@ -42,13 +63,21 @@ class _AdoptingSwitch(Switch):
         self.write_change(texts)
         self._instance.process.check(start)
 
+    def write(self, texts: t.Mapping[str, str]) -> None:
+        """Replace the drop-ins first, so that our unit never starts with them."""
+        instance = self._instance
+        if not instance.changes.dry:
+            replaced_unit.save(instance.paths, instance.service.unit)
+            _drop_ins(instance).replace(replaced_unit.origin(instance.paths))
+        super().write(texts)
+
     def restart(self, start: Start, texts: t.Mapping[str, str]) -> None:
         super().restart(start, texts)
         if not self._instance.service.enabled:
             self._instance.service.start(start)
 
     def restore(self) -> bool:
-        has_old_unit = replaced_unit.restore(self._instance.paths)
+        has_old_unit = _restore_old_unit(self._instance)
         host_setup.remove_logrotate_file(self._instance)
         return has_old_unit
 
@@ -57,10 +86,11 @@ class _ReturningSwitch(Switch):
     """The switch back to the unit from before the adoption."""
 
     def _back_up(self, texts: t.Mapping[str, str]) -> None:
-        changes.keep(self._instance.paths.kept, [self._instance.paths.unit_file], self._instance.backup_id)
+        files = [*_drop_ins(self._instance).changed_files(), self._instance.paths.unit_file]
+        changes.keep(self._instance.paths.kept, files, self._instance.backup_id)
 
     def _prepare_restart(self, start: Start, texts: t.Mapping[str, str]) -> None:
-        if not replaced_unit.restore(self._instance.paths):
+        if not _restore_old_unit(self._instance):
             raise RaftError(f"the record of its old unit is missing from {self._instance.paths.before_adoption}")
 
 
@@ -71,6 +101,7 @@ class _TransferredNode(Node):
         super().__init__(instance)
         if not self.instance.systemd:
             raise Refused("only a server that systemd runs can be adopted. Nothing was changed")
+        instance.service = _TransferredService(instance.module, instance.paths)
         self._stage = self._find_stage()
         self._old: OldServer | None = None
 
@@ -78,7 +109,8 @@ class _TransferredNode(Node):
         has_our_unit = conflicts.is_managed_unit(facts.text_of(self.instance.paths.unit_file))
         digest = self.instance.service.running()
         if not has_our_unit:
-            return "switching" if digest else "old"
+            lacks_drop_ins = replaced_unit.origin(self.instance.paths) and _drop_ins(self.instance).changed_files()
+            return "switching" if digest or lacks_drop_ins else "old"
         if not replaced_unit.origin(self.instance.paths):
             return "managed"
         return "switching" if digest == "" else "adopted"
@@ -96,12 +128,14 @@ class _TransferredNode(Node):
 
     def _read_old(self, report: Adoption, version: str) -> OldServer | None:
         """Read the old server, whose program must have `version`. Add the obstacles to the report."""
+        file, text = replaced_unit.read(self.instance.paths, self.instance.service.unit)
         try:
-            self._old = OldServer.read(*replaced_unit.read(self.instance.paths, self.instance.service.unit))
+            self._old = OldServer.read(file, text, _drop_ins(self.instance).originals(file))
         except RaftError as exc:
             report["obstacles"].append(str(exc))
             return None
-        if (self._old.setup.product, self._old.version) != (self.instance.kind, version):
+        wanted = versions.parse(version)
+        if not wanted or (self._old.setup.product, self._old.version) != (self.instance.kind, wanted.published):
             report["obstacles"].append(
                 f"its old program {self._old.program} is {self._old.setup.product.name} {self._old.version}, and must "
                 f"be {self.instance.kind.name} {version}"
@@ -137,11 +171,9 @@ class AdoptingNode(_TransferredNode):
         if old := self._read_old(report, self.instance.options["_given"]["version"]):
             wanted = self._setup(texts[self.instance.paths.configuration], unit_file.variables(self.instance.options))
             report["differences"] = comparison.differences(old.with_unknown_directives(), old.without_ignored(wanted))
-            report["obstacles"] += old.obstacles()
+            report["obstacles"] += old.obstacles() + _drop_ins(self.instance).obstacles(old.files[0])
             if self._stage == "old":
                 report["obstacles"] += old.process_obstacles(self.instance.service.pid)
-        if self.instance.service.altered:
-            report["obstacles"].append(DROP_INS)
         self._refuse(report)
         try:
             inspection = super().present(switch, always, starts)
@@ -150,6 +182,8 @@ class AdoptingNode(_TransferredNode):
                 raise
             report["obstacles"].append(str(exc).replace(". Nothing was changed", ""))
             return self._unchanged(report)
+        # Every file is new, so only the settings tell what changes.
+        self.instance.changes.diff = comparison.as_diff(report["differences"]) if switch or always else []
         return {**inspection, "change": "adopt", "pending_diff": [], "adoption": report}
 
     def previous(self) -> Inspection:
@@ -184,6 +218,8 @@ class ReturningNode(_TransferredNode):
             report["obstacles"].append(f"it has no unit {self.instance.paths.unit}. Take it out of the inventory")
         elif self._stage == "old":
             uninstall.check_stopped(self.instance)
+            if _drop_ins(self.instance).changed_files():
+                self.instance.changes.do("drop-ins", _drop_ins(self.instance).restore)
             host_setup.remove_logrotate_file(self.instance)
             uninstall.remove_installation(self.instance)
         if self._stage in ("old", "managed"):
@@ -193,7 +229,7 @@ class ReturningNode(_TransferredNode):
             environment = read_environment([self.instance.paths.environment])
             installed = self._setup(facts.text_of(self.instance.paths.configuration), environment)
             report["differences"] = comparison.differences(old.without_ignored(installed), old.setup)
-            report["obstacles"] += old.configuration.obstacles
+            report["obstacles"] += old.configuration.obstacles + _drop_ins(self.instance).conflicts()
         self._refuse(report)
         if not (always or switch):
             return {**self._unchanged(report, "undo"), "restart": True}

@@ -12,18 +12,18 @@ import glob
 import grp
 import os
 import pwd
-import re
 import shutil
 import subprocess
 import typing as t
 
+from ..._base import versions
 from ..._base.errors import RaftError
-from ..._base.products import KINDS, Product
+from ..._base.products import OPENBAO, VAULT, Product
 from ..._host import facts
 from ..._host.account import switch_to
 from ..._host.configuration.settings import read_environment
 from ..._host.next_start.launch import PROGRAM
-from . import needs, unit
+from . import hardening, joins, needs, unit
 from .old_configuration import SAVED_KEYS, OldConfiguration
 from .setup import Setup
 
@@ -33,12 +33,18 @@ SYSTEMD_PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 FLAGS = ("log-file", "log-format", "log-level", "log-rotate-bytes", "log-rotate-duration", "log-rotate-max-files")
 CLOCK_TOLERANCE_S = 1.0
 RESTART_FIRST = "Run the playbook rolling_restart with the old inventory first"
-DROP_INS = "its unit has drop-in files, which would also apply to ours. Merge them into the unit"
+SYSTEMD_PROGRAMS = ("/usr/lib/systemd/systemd", "/lib/systemd/systemd")
 
 
 @dataclasses.dataclass
 class OldServer:
-    """A server as its unit would start it. `files` are all that configure it, and `command` is its command line."""
+    """A server as its unit would start it.
+
+    - `files`: all that configure it.
+    - `version`: the publisher's name for its release, without the suffix of a package.
+    - `ignored_directives`: those in its unit that have no effect.
+    - `join_notes`: a line for each change to its retry_join stanzas.
+    """
 
     directives: unit.Directives = dataclasses.field(repr=False)
     command: list[str]
@@ -47,11 +53,13 @@ class OldServer:
     version: str
     setup: Setup
     configuration: OldConfiguration
+    ignored_directives: list[str]
+    join_notes: list[str]
 
     @classmethod
-    def read(cls, unit_file: str, unit_text: str) -> OldServer:
+    def read(cls, unit_file: str, unit_text: str, drop_ins: t.Sequence[str] = ()) -> OldServer:
         """Read a server. Raise RaftError if its unit or its configuration is not understood."""
-        directives = unit.parse(unit_text)
+        directives, ignored = unit.parse([unit_text, *map(facts.text_of, drop_ins)], _supported_directives())
         if "ExecStart" not in directives:
             raise RaftError(f"its unit {unit_file or 'file'} is missing, or starts nothing. Check the unit's name")
         environment_files = _environment_files(directives)
@@ -71,11 +79,14 @@ class OldServer:
         setup = Setup.of(product, configuration.items, environment, configuration.files_by_setting)
         setup.settings.update(overrides)
         _complete_storage(setup)
+        join_notes = joins.normalize(setup)
         own_paths = {program, *configuration.files, *map(os.path.dirname, configuration.files)}
         directives = unit.without_conditions(directives, own_paths)
         setup.unit = {**needs.unit_settings(setup, directives), "User": user.pw_name, "Group": group}
-        files = [unit_file, *environment_files, *configuration.files]
-        return cls(directives, [program, *arguments], files, environment, version, setup, configuration)
+        setup.unit.update(hardening.kept(directives))
+        files = [unit_file, *drop_ins, *environment_files, *configuration.files]
+        command = [program, *arguments]
+        return cls(directives, command, files, environment, version, setup, configuration, ignored, join_notes)
 
     @property
     def program(self) -> str:
@@ -83,24 +94,31 @@ class OldServer:
 
     def with_unknown_directives(self) -> Setup:
         """Return the setup with the directives that no inventory gets automatically."""
-        return dataclasses.replace(self.setup, unit={**self.setup.unit, **unit.unknown(self.directives)})
+        directives = {**self.setup.unit, **hardening.stricter(self.directives), **unit.unknown(self.directives)}
+        return dataclasses.replace(self.setup, unit=directives)
 
     def without_ignored(self, setup: Setup) -> Setup:
         """Return another setup without what was left out of this one. Inventories from version 0.5.0 can have that."""
         ignored = self.configuration.ignored_names - set(self.setup.settings)
         settings = {name: value for name, value in setup.settings.items() if name not in ignored}
-        return dataclasses.replace(setup, settings=settings)
+        ignored = set(self.ignored_directives) - {*self.directives, *self.setup.unit}
+        directives = {name: value for name, value in setup.unit.items() if name not in ignored}
+        return dataclasses.replace(setup, settings=settings, unit=directives)
 
     def notes(self) -> list[str]:
-        """Return a line for each file that was left out, and one for the variables that seem to have saved keys.
+        """Return a line for all that was left out or moved, and one for the variables that seem to have saved keys.
 
         Those variables are kept, because a command of the unit may use them.
         """
+        notes = [*self.configuration.notes, *self.join_notes]
+        # Many units have lines that systemd ignores, and for which ours has its own.
+        if names := [name for name in self.ignored_directives if name not in unit.HARMLESS_IF_IGNORED]:
+            notes.append(f"systemd ignores the lines {', '.join(names)} of its unit, so they were left out")
         names = [name for name in self.environment if SAVED_KEYS.search(name.lower())]
         if not names:
-            return self.configuration.notes
+            return notes
         return [
-            *self.configuration.notes,
+            *notes,
             f"its environment seems to have keys in {', '.join(names)}. They would be installed with "
             "holdfast_environment, and sudo may record them. Move them off the host, restart and unseal the server, "
             "and write the inventory again",
@@ -137,6 +155,21 @@ class OldServer:
                 'NAME="value" on one line'
             )
         return errors
+
+
+def _supported_directives() -> set[tuple[str, str]]:
+    """Return the section and the name of each directive of this host's systemd, or none if it does not list them."""
+    for program in SYSTEMD_PROGRAMS:
+        with contextlib.suppress(OSError, subprocess.SubprocessError):
+            listing = subprocess.run(  # pylint: disable=ansible-bad-function
+                [program, "--dump-configuration-items", "--no-pager"],
+                stdin=subprocess.DEVNULL,
+                capture_output=True,
+                timeout=VERSION_TIMEOUT_S,
+                check=True,
+            ).stdout.decode(errors="replace")
+            return {(section, name) for section, name, _type in unit.assignments(listing)}
+    return set()
 
 
 def _environment_files(directives: unit.Directives) -> list[str]:
@@ -178,12 +211,14 @@ def _identify(program: str, account: pwd.struct_passwd) -> tuple[Product, str]:
         ).stdout.decode(errors="replace")
     except (OSError, subprocess.SubprocessError):
         raise RaftError(f"its program {program} is missing, or does not run. Install the same version again") from None
-    match = re.match(r"(OpenBao|Vault) v(\d[\w.+-]*)", output)
-    if not match:
-        raise RaftError(f"{program} is neither OpenBao nor Vault")
-    if "+" in match[2]:
-        raise RaftError(f"it runs {match[1]} {match[2]}. Enterprise and HSM builds cannot be adopted")
-    return KINDS[match[1]], match[2]
+    name, text = versions.in_output(output)
+    product = {OPENBAO.name: OPENBAO, VAULT.name: VAULT}.get(name)
+    version = versions.parse(text)
+    if not product or not version:
+        raise RaftError(f"{program} is neither OpenBao nor Vault, or does not tell its whole version")
+    if version.is_other_edition:
+        raise RaftError(f"it runs {name} {text}. Enterprise and HSM builds cannot be adopted")
+    return product, version.published
 
 
 def _read_flags(arguments: t.Sequence[str], directory: str) -> tuple[list[str], dict[str, str]]:

@@ -45,14 +45,14 @@ class Setup:
 
     - `settings`, `blocks`: its configuration, with the variables and flags that override it.
     - `environment`: its other variables.
-    - `unit`: the directives that matter beyond those of our unit.
+    - `unit`: the directives that matter beyond those of our unit, each as a string or as a list of lines.
     """
 
     product: Product
     settings: Data = dataclasses.field(repr=False)
     blocks: list[Block] = dataclasses.field(repr=False)
     environment: dict[str, str] = dataclasses.field(repr=False)
-    unit: dict[str, str] = dataclasses.field(default_factory=dict, repr=False)
+    unit: Data = dataclasses.field(default_factory=dict, repr=False)
 
     @classmethod
     def of(

@@ -18,6 +18,8 @@ from ..._host.configuration import unit_file
 Directives = t.Dict[str, t.List[str]]
 
 SHELLS = ("sh", "bash", "dash")
+SECTIONS = ("Unit", "Service", "Install")
+PERMANENT = (*unit_file.DEPENDENCIES, "BindsTo", "Conflicts", "OnFailure", "OnSuccess", "PartOf", "Requisite")
 NETWORK_TARGETS = ("network.target", "network-online.target")
 # These keep their values. Those in LISTS add up if they are repeated.
 LISTS = (
@@ -32,8 +34,9 @@ LISTS = (
 KEPT = re.compile(
     r"Limit(?!CORE)[A-Z]+|Memory(Min|Low|High|Max|Limit)|CPU\w+|IO\w+|\w+DirectoryMode|RuntimeDirectoryPreserve"
     r"|\w+Accounting|Nice|OOMScoreAdjust|Slice|Standard(Output|Error)|Syslog\w+|TasksMax|UMask|WorkingDirectory"
+    r"|LogLevelMax|LogRateLimit\w+"
 )
-# Our unit has its own value for these, or does not need them.
+# Our unit has its own value for these, or does not need them. hardening.py keeps the stricter values.
 REPLACED = (
     *re.findall(r"(?m)^(\w+)=", unit_file.UNIT),
     "Capabilities",
@@ -51,31 +54,72 @@ REPLACED = (
     "StartLimitIntervalSec",
     "TimeoutSec",
 )
+HARMLESS_IF_IGNORED = ("Capabilities", "StartLimitIntervalSec")
 # Our unit has the same effect without these.
 DEFAULTS = {"LimitNOFILE": "65536", "StandardOutput": "journal", "StandardError": "journal", "UMask": "0077"}
 # The hard limit of a unit without LimitNOFILE. The servers raise their soft limit to it.
 SYSTEMD_FILE_LIMIT = "524288"
 # Our unit does the work of these commands. A unit that a shell has written has often lost its $MAINPID.
 KNOWN_COMMANDS = {
-    "ExecReload": re.compile(r"(\S*env )?\S*kill \W*(signal\W|s )?(SIG)?HUP( \$\{?MAINPID\}?)?"),
+    "ExecReload": re.compile(r"(\S*env )?\S*kill \W*(signal\W+|s )?(SIG)?HUP( \$\{?MAINPID\}?)?"),
     "ExecStartPre": re.compile(r"\S*setcap \W?cap_ipc_lock[=+]+ep\W? \S*/(vault|bao)"),
 }
 # The server's settings decide whether it needs these.
 KNOWN_CAPABILITIES = ("CAP_IPC_LOCK", "CAP_NET_BIND_SERVICE", "CAP_SYSLOG")
 
 
-def parse(text: str) -> Directives:
-    """Return the values of each directive. An empty assignment discards the earlier ones, as in systemd."""
+class Assignment(t.NamedTuple):
+    """One line of a unit. `section` is "" before the first header."""
+
+    section: str
+    name: str
+    value: str
+
+
+def assignments(text: str) -> t.Iterator[Assignment]:
+    """Yield the assignments in a unit, in a drop-in, or in systemd's list of its directives."""
     lines = [line.strip() for line in hcl.normalized(text).splitlines()]
     lines = [line for line in lines if not line.startswith(("#", ";"))]
-    directives: Directives = {}
-    for line in "\n".join(lines).replace("\\\n", " ").splitlines():
+    section = ""
+    for line in "\n".join([*lines, ""]).replace("\\\n", " ").splitlines():
         name, sign, value = line.partition("=")
-        if sign and value.strip():
-            directives.setdefault(name.strip(), []).append(value.strip())
+        if line.startswith("["):
+            section = line.strip("[] ")
         elif sign:
-            directives.pop(name.strip(), None)
-    return directives
+            yield Assignment(section, name.strip(), value.strip())
+
+
+def parse(texts: t.Iterable[str], supported: t.Collection[tuple[str, str]] = ()) -> tuple[Directives, list[str]]:
+    """Return the values of each directive in a unit and its drop-ins, and the names of those that systemd ignores.
+
+    `supported` has the section and the name of each directive of the host's systemd. Without it, any name counts.
+    """
+    directives: Directives = {}
+    ignored = []
+    for text in texts:
+        for section, name, value in assignments(text):
+            if section.startswith("X-") or name.startswith("X-"):
+                continue
+            if section not in SECTIONS or (supported and (section, name) not in supported):
+                ignored.append(name)
+            elif value:
+                directives.setdefault(name, []).append(value)
+            else:
+                _reset(directives, name)
+    return directives, list(dict.fromkeys(ignored))
+
+
+def _reset(directives: Directives, name: str) -> None:
+    """Apply an empty assignment. It discards no dependency, and all conditions or assertions at once."""
+    if name in PERMANENT:
+        return
+    if name == "CapabilityBoundingSet":  # This leaves no capability, whereas a unit without it has all.
+        directives[name] = [""]
+        return
+    family = re.match("Condition|Assert", name)
+    for other in list(directives):
+        if other == name or (family and other.startswith(family[0])):
+            del directives[other]
 
 
 def last(directives: Directives, name: str) -> str:

@@ -13,6 +13,7 @@ import typing as t
 
 from ..._base.address import endpoint, host_of
 from ..._base.products import HOLDFAST
+from ..._base.versions import without_packaging
 from ..._cluster.backup import record
 from ..._cluster.backup.names import file_safe
 from . import remedies
@@ -210,7 +211,7 @@ def mixed_versions(evidence: Evidence) -> t.Iterator[Diagnosis]:
     for server in evidence.servers:
         is_in_cluster = server.node.initialized and not server.node.removed and not evidence.is_foreign(server)
         if server.node.version and is_in_cluster:
-            versions.setdefault(server.node.version, []).append(server.name)
+            versions.setdefault(without_packaging(server.node.version), []).append(server.name)
     if len(versions) > 1:
         groups = [f"{version} on {', '.join(names)}" for version, names in versions.items()]
         cause = "the servers run different versions: " + "; ".join(groups)

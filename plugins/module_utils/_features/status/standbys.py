@@ -19,6 +19,7 @@ import typing as t
 from ..._base import kv
 from ..._base.errors import ApiError, NotPossible, Unreachable
 from ..._base.products import HOLDFAST, VAULT
+from ..._base.versions import is_other_edition
 from ..._base.waiter import Waiter
 from ..._cluster import plugin_catalog
 from ..._cluster.backup import record
@@ -136,7 +137,7 @@ class _Comparison:
         """Yield the reads to compare. Of the mounts in `serving`, these are the ones that fail a quick request."""
         yield Read("status", "auth/token/lookup-self")
         yield Read("status", f"{RAFT}/configuration")
-        if standby.product == VAULT.name and "+" not in standby.version:
+        if standby.product == VAULT.name and not is_other_edition(standby.version):
             return  # It forwards everything. Only the editions with a suffix such as +ent serve reads.
         if standby.product == HOLDFAST.name and serving:
             yield Read("status", record.PATH)  # It serves only secrets itself, and holdfast-status may read this one.

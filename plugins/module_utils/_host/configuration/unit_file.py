@@ -32,6 +32,14 @@ WRITABLE_DIRECTORIES = {
     "LogsDirectory": "/var/log/",
     "StateDirectory": "/var/lib/",
 }
+# The text that takes the place of an adopted server's drop-in. The path of the original follows it.
+PLACEHOLDER = "# The playbook adopt has taken this file's settings into the inventory of {unit}. The original is\n# "
+
+
+def original_of(text: str, unit_name: str) -> str:
+    """Return the path that the unedited placeholder of a drop-in names, or "" for any other text."""
+    match = re.fullmatch(re.escape(PLACEHOLDER.format(unit=unit_name)) + r"(/.*)\n", text)
+    return match[1] if match else ""
 
 
 def without_new_defaults(text: str) -> str:

@@ -11,14 +11,14 @@ import gzip
 import hashlib
 import lzma
 import os
-import re
 import tarfile
 import typing as t
 import zipfile
 import zlib
 
+from ..._base import versions
 from ..._base.errors import RaftError
-from ..._base.products import OPENBAO, VAULT, Product
+from ..._base.products import OPENBAO, VAULT, Product, version_numbers
 
 EXAMPLE = "openbao_2.6.2_linux_amd64.tar.gz"
 # ELF machine numbers, and the kernel's names for them.
@@ -63,12 +63,6 @@ def is_release(path: str) -> bool:
         return True
 
 
-def version_in_name(name: str) -> tuple[str, str] | None:
-    """Return the version number in the name of a release file, and its suffix such as `+ent`."""
-    match = re.search(r"_v?(\d+\.\d+\.\d+)([0-9A-Za-z.+~-]*)_", name)
-    return (match[1], match[2]) if match else None
-
-
 def read(path: str, target: str = "") -> Release:
     """Identify a release file, and extract its binary to `target` if that is given.
 
@@ -99,13 +93,14 @@ def read(path: str, target: str = "") -> Release:
 
 def _read(path: str, kind: Product, head: bytes, content: t.IO[bytes], copy: t.IO[bytes]) -> Release:
     """Hash, copy and identify the binary whose first bytes are `head` and whose remainder is in `content`."""
-    version = version_in_name(os.path.basename(path))
-    if version is None:
+    version = versions.in_file_name(os.path.basename(path))
+    if not version:
         raise RaftError(
             f"the name of {path} does not say the version: rename the file to its original name, such as {EXAMPLE}"
         )
     digest = hashlib.sha256()
-    missing = {SOURCES[kind], version[0].encode()}
+    plain_version = ".".join(map(str, version_numbers(version)))
+    missing = {SOURCES[kind], plain_version.encode()}
     overlap = b""
     piece = head
     while piece:
@@ -116,11 +111,11 @@ def _read(path: str, kind: Product, head: bytes, content: t.IO[bytes], copy: t.I
         piece = content.read(PIECE)
     if missing:
         raise RaftError(
-            f"{path} holds a program {kind.program} that is not {kind.name} {version[0]}: give a release file "
+            f"{path} holds a program {kind.program} that is not {kind.name} {plain_version}: give a release file "
             f"under the name that it was published with, such as {EXAMPLE}"
         )
     number = int.from_bytes(head[18:20], "little" if head[5] == 1 else "big")
-    return Release(kind.name, "".join(version), PROCESSORS.get(number, f"number {number}"), digest.hexdigest())
+    return Release(kind.name, version, PROCESSORS.get(number, f"number {number}"), digest.hexdigest())
 
 
 class _Part:

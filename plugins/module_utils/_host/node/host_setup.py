@@ -75,7 +75,8 @@ def _create_directories(instance: Instance) -> None:
             changes.directory(directory, server_owner)
     plugins = rendering.Plugins.of(options, instance.kind)
     if plugins.directory and not os.path.isdir(plugins.directory):
-        owner = server_owner if plugins.downloads else instance.owner(0o750)
+        must_own = instance.checks_file_permissions and not options["settings"].get("plugin_file_uid")
+        owner = server_owner if plugins.downloads or must_own else instance.owner(0o750)
         changes.directory(plugins.directory, owner)
 
 

@@ -19,7 +19,7 @@ from .. import facts
 from ..changes import Changes, Owner
 from ..checks.access import Account, access_error
 from ..checks.startup import with_provided_certificate
-from ..configuration import config
+from ..configuration import config, unit_file
 from ..configuration.config_file import ConfigFile
 from ..service import replaced_unit
 from ..service.managers import Process, Service, Systemd, uses_systemd
@@ -98,6 +98,13 @@ class Instance:
     def is_system_service(self) -> bool:
         """Return whether the server is installed for the whole host, and not only for the user who runs the task."""
         return self.systemd or bool(self.options["create_user"])
+
+    @property
+    def checks_file_permissions(self) -> bool:
+        """Return whether the server refuses a configuration or a plugin directory that another account owns."""
+        environment = unit_file.variables(self.options)
+        values = [environment.get(f"{prefix}_ENABLE_FILE_PERMISSIONS_CHECK", "") for prefix in ("BAO", "VAULT")]
+        return self.kind != HOLDFAST and any(value.lower() in ("1", "t", "true") for value in values)
 
     def owner(self, mode: int) -> Owner:
         """Return the owner, group and mode for a file that the server only reads.

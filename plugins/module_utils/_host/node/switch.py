@@ -92,6 +92,11 @@ class Switch:
         for path, text in texts.items():
             mask = report.mask_for(instance, path, text)
             if path == paths.unit_file:
+                if replaced_unit.is_foreign(instance.service.unit) and instance.service.altered:
+                    instance.module.warn(
+                        f"the drop-in files of the old unit {paths.unit} also apply to the new one. Review them with "
+                        f"`systemctl cat {paths.unit}`"
+                    )
                 if not instance.changes.dry:
                     replaced_unit.save(paths, instance.service.unit)
                 instance.changes.file(path, text, Owner("root", "root", 0o644), for_diff=mask)
@@ -103,8 +108,8 @@ class Switch:
                 else:
                     instance.changes.no_file(path)
             else:
-                has_secrets = ConfigFile(text).has_secrets
-                owner = instance.server_owner(0o600) if has_secrets else instance.owner(0o640)
+                is_private = ConfigFile(text).has_secrets or instance.checks_file_permissions
+                owner = instance.server_owner(0o600) if is_private else instance.owner(0o640)
                 instance.changes.file(path, text, owner, for_diff=mask)
         if instance.changes.done and not instance.changes.dry:
             hardening.restore_labels(instance.module, [instance.prefix, paths.config, paths.data, *texts])

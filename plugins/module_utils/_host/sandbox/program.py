@@ -13,6 +13,7 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
+from ..._base import versions
 from ..._base.errors import Refused
 from ..._base.products import KINDS, Product
 from ..facts import text_of
@@ -52,11 +53,11 @@ def product(module: AnsibleModule, program: str) -> tuple[Product, str]:
     # Some releases of Vault create directories in HOME and TMPDIR, and start a D-Bus daemon with every command.
     quiet = {"HOME": os.devnull, "TMPDIR": os.devnull, "DBUS_SESSION_BUS_ADDRESS": os.devnull}
     _status, output, error = module.run_command([program, "version"], environ_update=quiet)
-    match = re.search(r"(?m)^(\w+) v(\d\S+)", output)
-    if not match or match[1] not in KINDS:
+    name, version = versions.in_output(output)
+    if name not in KINDS:
         reason = " ".join((error or output).split())[-200:]
         raise Refused(f"{program} does not tell its version: {reason}. Repair the installation")
-    return KINDS[match[1]], match[2]
+    return KINDS[name], version
 
 
 def places(module: AnsibleModule, program: str, *pythons: str) -> list[str]:

@@ -19,7 +19,7 @@ from ansible.module_utils.basic import AnsibleModule
 from ..._base import durable
 from ..._base.errors import NotPossible, RaftError
 from ..configuration.config import InstancePaths
-from ..configuration.unit_file import check, command
+from ..configuration.unit_file import check, command, original_of
 from ..facts import hash_of_process, text_of
 
 STATE_PROPERTIES = "MainPID,UnitFileState,NeedDaemonReload,FragmentPath,DropInPaths,ActiveState,NRestarts,Environment"
@@ -156,14 +156,20 @@ class Systemd:
 
     @property
     def altered(self) -> bool:
-        """Return whether the unit has drop-ins.
+        """Return whether the unit has drop-ins, other than the placeholders of an adoption.
 
         The directory is checked too, because systemd lists none for a missing unit.
         """
-        drop_ins = self._show().get("DropInPaths")
-        if drop_ins is None or f"/{self._paths.unit_stem}" in drop_ins:
+        if "DropInPaths" not in self._show():
             return True
-        return bool(glob.glob(f"{self._paths.unit_file}.d/*.conf"))
+        files = [file for file in self.drop_ins if f"/{self._paths.unit_stem}" in file]
+        files += glob.glob(f"{self._paths.unit_file}.d/*.conf")
+        return any(not original_of(text_of(file), self._paths.unit) for file in files)
+
+    @property
+    def drop_ins(self) -> list[str]:
+        """Return the drop-in files that systemd has loaded for the unit."""
+        return self._show().get("DropInPaths", "").split()
 
     def running(self) -> str | None:
         """Return the running configuration's hash, or None.

@@ -12,10 +12,11 @@ import shlex
 import typing as t
 from urllib.parse import unquote
 
+from ....module_utils._base import versions
 from ....module_utils._base.errors import RaftError
 from ....module_utils._base.products import HOLDFAST, KINDS, Product
 from ....module_utils._host.configuration.config import NAMED, named
-from ....module_utils._host.installation.release import Release, version_in_name
+from ....module_utils._host.installation.release import Release
 from ....module_utils._host.installation.system import check_system
 from . import download
 from .package import Package, extras_among
@@ -99,4 +100,4 @@ def is_named(release: str, product: Product, version: str) -> bool:
     named_products = [kind for kind in KINDS.values() if kind.program in name.lower()]
     if named_products and product not in named_products:
         return False
-    return "".join(version_in_name(name) or ()) == version
+    return versions.in_file_name(name) == version

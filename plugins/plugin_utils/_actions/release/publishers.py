@@ -9,10 +9,10 @@ from __future__ import annotations
 import re
 import typing as t
 
+from ....module_utils._base import versions
 from ....module_utils._base.errors import RaftError
-from ....module_utils._base.products import OPENBAO, VAULT, Product
+from ....module_utils._base.products import OPENBAO, VAULT, Product, version_numbers
 
-NUMBER = r"\d+\.\d+\.\d+(?:-(?:alpha|beta|rc)[\d.]*)?"
 # Go's name for each processor, by the kernel's name.
 PROCESSORS = {"x86_64": "amd64", "aarch64": "arm64", "ppc64le": "ppc64le", "s390x": "s390x", "riscv64": "riscv64"}
 
@@ -58,16 +58,19 @@ class Version(t.NamedTuple):
     def parse(cls, text: str) -> Version | None:
         """Return the version in a text such as `openbao 2.6.2`, or None for a path or URL.
 
-        Raise RaftError for an incomplete one, and for another edition.
+        The suffix of a distribution's package is dropped. Raise RaftError for an incomplete version, and for another
+        edition.
         """
-        if match := re.fullmatch(rf"(openbao|bao|vault)\s+v?({NUMBER})", text.strip().lower()):
-            return cls(VAULT if match[1] == "vault" else OPENBAO, match[2])
-        if match := re.fullmatch(rf"(?:openbao|bao|vault)\s+v?{NUMBER}(\+[a-z\d.-]+)", text.strip().lower()):
-            edition = "Vault Enterprise" if match[1].startswith("+ent") else "a special build"
+        match = re.fullmatch(r"(openbao|bao|vault)\s+(\S+)", text.strip().lower())
+        version = versions.parse(match[2]) if match else None
+        if match and version and not version.variant:
+            return cls(VAULT if match[1] == "vault" else OPENBAO, version.published)
+        if version and (version.is_other_edition or not re.search(r"\.(zip|gz|xz|bz2|tgz|tar|deb)$", version.variant)):
+            edition = "Vault Enterprise" if version.variant.startswith("+ent") else "a special build"
             raise RaftError(
                 f"`{text}` is {edition}, which this collection is not tested with and does not download by version. "
-                f"Leave out {match[1]} for the community edition, or give the path of the release file, or its URL "
-                "with holdfast_release_checksum"
+                f"Leave out {version.variant} for the community edition, or give the path of the release file, or "
+                "its URL with holdfast_release_checksum"
             )
         if re.fullmatch(r"[a-z]*[\s=@:-]*(v?\d[\d.]*(\+\w+)?|latest)|openbao|vault", text.strip().lower()):
             raise RaftError(
@@ -78,8 +81,11 @@ class Version(t.NamedTuple):
     @classmethod
     def of_file(cls, name: str) -> Version | None:
         """Return the version in the name of a published file, if it is one."""
-        match = re.match(rf"(openbao|bao|vault)_({NUMBER})_", name)
-        return cls.parse(f"{match[1]} {match[2]}") if match else None
+        product = name.partition("_")[0]
+        text = versions.in_file_name(name)
+        version = versions.parse(text)
+        is_published = version and version.published == text and name.startswith(f"{product}_{text}_")
+        return cls.parse(f"{product} {text}") if is_published and product in ("openbao", "bao", "vault") else None
 
     @property
     def directory(self) -> str:
@@ -110,4 +116,4 @@ class Version(t.NamedTuple):
 
     @property
     def _has_old_names(self) -> bool:
-        return tuple(map(int, self.number.split(".")[:2])) < (2, 6)
+        return version_numbers(self.number) < (2, 6)

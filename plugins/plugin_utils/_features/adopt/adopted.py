@@ -177,7 +177,7 @@ def is_private(name: str, value: t.Any) -> bool:
     if name == "holdfast_node_settings":
         return not all(known_settings.is_known_at_top_level(setting, inner) for setting, inner in value.items())
     if name == "holdfast_node_unit_settings":
-        unknown = unit.unknown({directive: [text] for directive, text in value.items()})
+        unknown = unit.unknown({directive: scalars_in(lines) for directive, lines in value.items()})
         return bool(set(unknown) - {"AmbientCapabilities"})  # The export has chosen the capabilities itself.
     if name == "holdfast_audit":
         return any(device["type"] == "http" or set(device.get("options", ())) - set(audit.PUBLIC) for device in value)

@@ -13,15 +13,19 @@ import typing as t
 from ....module_utils._base import durable
 from ....module_utils._base.ephemeral import in_execution_environment
 from ....module_utils._base.errors import RaftError
-from ....module_utils._base.results import ClusterInfo
+from ....module_utils._base.results import Adoption, ClusterInfo
 from ....module_utils._cluster import audit
 from ....module_utils._host.facts import text_of
+from ....module_utils._host.installation.release import Release
+from ..._actions.release.package import Package
+from ..._actions.release.publishers import Version
 from ..._plan import command_line, jobs
 from ..._plan.inventory.values import Variables
 from ..._plan.modules import RunModule, raft_info
 from ..._plan.plan import Plan
 from ..._plan.result import ModuleResult, PlanResult
-from . import adopted, carried
+from ..servers.role import node_options
+from . import adopted, carried, steps
 from .adopted import Values
 
 
@@ -35,7 +39,7 @@ def write_inventory(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> 
     if not all(server.get("variables") for server in servers.values()):
         raise RaftError("\n".join(["No inventory was written, because a server cannot be adopted:", *obstacles]))
 
-    info = raft_info(run_module, probe=False)
+    info = raft_info(run_module)
     enabled_devices = run_module("audit_devices", devices=[])["present"]
     written = {host: plan.as_written(host) for host in servers}
     hosts = {}
@@ -43,6 +47,10 @@ def write_inventory(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> 
         server_variables = _server_variables(host, _plain(server["variables"]), info)
         hosts[_plain(host)] = _host_variables(plan, host, written[host], server_variables)
     _add_api_devices(list(hosts.values()), _plain(enabled_devices))
+
+    for host, server in servers.items():
+        obstacles += [f"{host}: {error}" for error in setting_errors(server, hosts[host])]
+    obstacles += _cluster_errors(plan, run_module, info, servers, hosts)
 
     path = plan.variables.path("holdfast_export_file")
     secrets_path = f"{os.path.splitext(path)[0]}.secrets.yml"
@@ -67,6 +75,35 @@ def write_inventory(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> 
         template = command_line.template_name("adoption plan", plan.variables)
         command = f"replace the repository's inventory with {path}, and launch {template}"
     return {"changed": changed, "summary": [*lines, "next:", command]}
+
+
+def setting_errors(server: Variables, variables: Values) -> list[str]:
+    """Return the errors that the next run would find in a host's `variables`, apart from the server's obstacles."""
+    report = Adoption(stage="old", obstacles=[], differences=server.get("differences", []), outdated=False)
+    errors, _notes = steps.judge(report, "adopt", accepted=())
+    version = Version.parse(server["variables"].get("holdfast_release", ""))
+    if version and "options" in server:
+        options = {**server["options"], "non_voter": variables.get("holdfast_node_non_voter", False)}
+        package = Package("", version.number, [], Release(version.product.name, version.number, "", ""))
+        try:
+            node_options.validate(options, package, auto_join=None, pgp=False)
+        except RaftError as exc:
+            errors.append(str(exc).replace(". Nothing was changed", ""))
+    return errors
+
+
+def _cluster_errors(plan: Plan, run_module: RunModule, info: ClusterInfo, servers: Values, hosts: Values) -> list[str]:
+    """Return the errors that the next run would find through the API. None keeps the inventory from being written."""
+    releases = [server["variables"].get("holdfast_release") for server in servers.values()]
+    inventory = steps.NewInventory(
+        node_ids={variables["holdfast_node_id"] for variables in hosts.values()},
+        versions={release.partition(" ")[2] for release in releases if release},
+        audit={host: variables.get("holdfast_audit", []) for host, variables in hosts.items()},
+    )
+    try:
+        return steps.cluster_errors(plan, run_module, info, inventory, has_begun=False)
+    except RaftError as exc:
+        return [str(exc)]
 
 
 def _plain(data: t.Any) -> t.Any:

@@ -33,6 +33,14 @@ ADDRESS = re.compile(r"api_addr|listener\..*\.(address|cluster_address|tls_disab
 QUORUM_WITHOUT_PAUSE = 3
 
 
+class NewInventory(t.NamedTuple):
+    """The facts of the new inventory that must suit the cluster. `audit` has each host's holdfast_audit."""
+
+    node_ids: set[str]
+    versions: set[str]
+    audit: dict[str, t.Any]
+
+
 def read(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> PlanResult:
     """Choose the task: writing the inventory, adopting the servers, or undoing that."""
     if plan.service:
@@ -64,7 +72,10 @@ def adopt(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
             errors.append((host, "it was adopted with other settings. Restore the inventory, or undo the adoption"))
     reasons = _lines_by_message(errors)
     if direction == "adopt" and not is_finished:
-        reasons += _cluster_errors(plan, run_module, info, has_begun)
+        node_ids = {member.node_id for member in plan.members.values()}
+        wanted = {plan.registered(host).inspection["server"].partition(" ")[2] for host in plan.wanted}
+        devices = {host: plan.hostvars[host].get("holdfast_audit") or [] for host in plan.wanted}
+        reasons += cluster_errors(plan, run_module, info, NewInventory(node_ids, wanted, devices), has_begun)
     if reasons:
         raise RaftError("\n".join(["Nothing was changed, because of:", *reasons]))
 
@@ -122,33 +133,34 @@ def _lines_by_message(messages: t.Iterable[tuple[str, str]]) -> list[str]:
     return [f"{', '.join(hosts)}: {message}" for message, hosts in grouped(messages).items()]
 
 
-def _cluster_errors(plan: Plan, run_module: RunModule, info: ClusterInfo, has_begun: bool) -> list[str]:
+def cluster_errors(
+    plan: Plan, run_module: RunModule, info: ClusterInfo, inventory: NewInventory, has_begun: bool
+) -> list[str]:
     """Return the reasons against an adoption that the API shows. One that has begun may have left a server sealed."""
     if not info["members"]:
         reason = info["membership_error"] or "no server is active"
         return [] if has_begun else [f"the members cannot be read: {reason}. Run the playbook status"]
     errors = []
-    node_ids = {member.node_id for member in plan.members.values()}
-    if missing := [member["node_id"] for member in info["members"] if member["node_id"] not in node_ids]:
+    if missing := [member["node_id"] for member in info["members"] if member["node_id"] not in inventory.node_ids]:
         errors.append(f"the inventory lacks the members {', '.join(missing)}. Add their hosts, or remove them")
     versions = {node["version"] for node in info["nodes"] if node["version"]}
-    wanted = {plan.registered(host).inspection["server"].partition(" ")[2] for host in plan.wanted}
+    wanted = inventory.versions
     if len({version_numbers(version) for version in versions | wanted}) > 1:
         errors.append(
             f"the servers run {', '.join(sorted(versions))}, and holdfast_release is {', '.join(sorted(wanted))}. An "
             "adoption keeps the version"
         )
-    errors += _audit_errors(plan, run_module("audit_devices", devices=[])["present"])
+    errors += _audit_errors(inventory.audit, run_module("audit_devices", devices=[])["present"])
     if not has_begun:
         errors += _key_errors(plan, run_module) + _status_errors(plan, info)
     return errors
 
 
-def _audit_errors(plan: Plan, enabled_devices: audit.Table) -> list[str]:
+def _audit_errors(devices_by_host: t.Mapping[str, t.Any], enabled_devices: audit.Table) -> list[str]:
     """Return an error for each audit log that our unit would not let a leader write."""
     errors = []
-    for host in plan.wanted:
-        wanted_devices = audit.devices_in(plan.hostvars[host].get("holdfast_audit") or [])
+    for host, devices in devices_by_host.items():
+        wanted_devices = audit.devices_in(devices)
         directories = {device.directory for device in wanted_devices}
         for path, listing in enabled_devices.items():
             device = audit.Device.listed(path, listing)

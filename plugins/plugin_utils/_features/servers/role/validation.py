@@ -13,7 +13,7 @@ from .....module_utils._base import hcl
 from .....module_utils._base.errors import RaftError
 from .....module_utils._base.products import HOLDFAST, KINDS, OPENBAO, VAULT, version_numbers
 from .....module_utils._cluster.audit import Device, devices_in
-from .....module_utils._cluster.raft.auto_join import is_secret, settings_of
+from .....module_utils._cluster.raft.auto_join import VARIABLES, WITHOUT_VARIABLES, is_secret, settings_of
 from .....module_utils._cluster.snapshot.libpq import environment_of
 from .....module_utils._host.configuration.rendering import LABELS
 from .....module_utils._host.configuration.unit_file import UNIT_NAME
@@ -38,11 +38,6 @@ STRING_KEYS = (
     *(f"{name}_file" for name in PEM),
 )
 SECRET_HINT = "put it into holdfast_environment, which is kept in a file that only the node's account may read"
-VARIABLES = {
-    "access_key_id": "AWS_ACCESS_KEY_ID",
-    "secret_access_key": "AWS_SECRET_ACCESS_KEY",
-    "session_token": "AWS_SESSION_TOKEN",
-}
 RESERVED_VARIABLES = ("HOLDFAST_CONFIG_HASH", "NOTIFY_SOCKET")
 # Any of these environment variables tells the server where its database is.
 DATABASE_VARIABLES = ("BAO_PG_CONNECTION_URL", "VAULT_PG_CONNECTION_URL", "PGHOST", "PGHOSTADDR", "PGSERVICE")
@@ -201,11 +196,10 @@ def _stanza_errors(stanza: dict[str, t.Any]) -> t.Iterator[str]:
         yield str(exc)
         settings = {}
     for key in settings:
-        if is_secret(key):
-            name = f", as {VARIABLES[key]}" if key in VARIABLES else ""
+        if is_secret(key) and (settings["provider"], key) != ("gce", "credentials_file"):  # That is only a path.
             yield (
                 f"the value of {key} in auto_join is a secret and would be written to the configuration: "
-                f"{SECRET_HINT}{name}"
+                f"{_secret_advice(settings['provider'], key)}"
             )
     if stanza.get("auto_join_scheme") not in (None, "", "http", "https"):
         yield "auto_join_scheme must be http or https"
@@ -221,6 +215,17 @@ def _stanza_errors(stanza: dict[str, t.Any]) -> t.Iterator[str]:
     has_key = bool(stanza.get("leader_client_key") or stanza.get("leader_client_key_file"))
     if has_certificate != has_key:
         yield "leader_client_cert and leader_client_key must be given together"
+
+
+def _secret_advice(provider: str, key: str) -> str:
+    if provider in WITHOUT_VARIABLES:
+        return (
+            f"the provider {provider} reads it from nowhere else, so use leader_api_addr, or leave the stanza out. The "
+            "playbooks join new servers without it"
+        )
+    if variable := VARIABLES.get((provider, key)):
+        return f"{SECRET_HINT}, as {variable}"
+    return SECRET_HINT
 
 
 def environment_errors(variables: t.Any) -> list[str]:

@@ -21,6 +21,7 @@ def no_program(host):
 
 def drop_in(host):
     host.write(f"{host.our_unit}.d/override.conf", "[Service]\nNice=1\n")
+    host.write(f"{host.our_unit}.d/override.conf.vault.before-adoption", "[Service]\nNice=2\n")
 
 
 def linked_unit(host):

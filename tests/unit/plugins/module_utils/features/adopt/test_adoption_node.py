@@ -44,10 +44,14 @@ def test_an_adopted_server_needs_no_build_and_can_be_given_back(any_host):
     assert not any_host.run(options, "undo", "present")["changed"]
 
 
-def test_the_diff_does_not_show_the_old_unit(any_host):
+def test_the_diff_shows_only_the_settings_that_differ(any_host):
+    options = any_host.options()
+    assert any_host.run(options, "adopt", "restarted", check=True)["diff"] == []
     any_host.edit(any_host.layout.unit_file, r"\[Install\]", "Environment=PASSWORD=s3cr3t\n[Install]")
-    result = any_host.run(any_host.options(), "adopt", "restarted")
-    assert result["diff"]
+    result = any_host.run({**options, "log_level": "warn"}, "adopt", "restarted")
+    (diff,) = result["diff"]
+    assert diff["before"] == 'environment.PASSWORD: a value that is not shown\nlog_level: "info"\n'
+    assert diff["after"] == 'environment.PASSWORD: not set\nlog_level: "warn"\n'
     assert "s3cr3t" not in str(result)
 
 
@@ -125,7 +129,14 @@ def test_a_removal_leaves_everything_but_the_data(any_host):
     assert any_host.run({**options, "remove_only": "cluster"}, "", "absent")["kept"] == ""
     for name in ("raft/raft.db", "vault.db", "node-id"):
         del files[f"{data_dir}/{name}"]
-    assert (any_host.files(), any_host.running, any_host.enabled) == (files, "", False)
+    remaining = any_host.files()
+    for (
+        placeholder
+    ) in any_host.drop_ins():  # It stays, so that a server which is added again does not get the original.
+        assert remaining.pop(placeholder)[0].startswith(b"# The playbook adopt")
+    assert {path.partition(".bao.before-adoption")[0]: file for path, file in remaining.items()} == files
+    assert (any_host.running, any_host.enabled) == ("", False)
+    files = any_host.files()
 
     again = any_host.run(options, "", "absent")
     assert (again["kept"], any_host.files()) == ("", files)

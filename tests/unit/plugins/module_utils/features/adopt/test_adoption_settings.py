@@ -130,6 +130,7 @@ def test_older_spellings_and_unused_certificates_are_no_differences(host, patter
     [
         {"unit": "ExecReload=\nExecReload=/bin/kill --signal HUP"},
         {"unit": "ExecReload=\nExecReload=/usr/bin/env kill -s SIGHUP $MAINPID"},
+        {"unit": "ExecReload=\nExecReload=/bin/kill --signal -HUP $MAINPID"},
         {"unit": "ExecStartPre=/sbin/setcap 'cap_ipc_lock=+ep' /usr/bin/vault"},
         {"unit": "PrivateTmp=no", "environment": "TMPDIR=/tmp"},
     ],
@@ -173,6 +174,9 @@ def test_a_line_of_a_long_secret_does_not_become_the_name_of_a_variable(host):
 def test_root_keeps_its_access_to_the_files_of_other_accounts():
     setup = Setup.of(OPENBAO, (), {})
     assert needs.unit_settings(setup, {})["CapabilityBoundingSet"] == "CAP_CHOWN CAP_DAC_OVERRIDE CAP_FOWNER"
+    assert (
+        "CAP_CHOWN" not in needs.unit_settings(setup, {"CapabilityBoundingSet": ["~CAP_CHOWN"]})["AmbientCapabilities"]
+    )
     assert needs.unit_settings(setup, {"User": ["openbao"]}) == {"LimitNOFILE": "524288"}
     assert needs.unit_settings(setup, {"CapabilityBoundingSet": ["CAP_SYSLOG"]}) == {"LimitNOFILE": "524288"}
 
@@ -292,7 +296,9 @@ def test_an_unknown_setting_is_kept_but_private(host, pattern, replacement):
     differences = host.run(options_without_it, "adopt", "planned")["adoption"]["differences"]
     assert differences
     assert SECRET not in json.dumps(differences)
-    result = host.run({**host.options(), "_ansible_diff": True}, "adopt", "restarted")
+    options = host.options()
+    host.run(options, "adopt", "restarted")
+    result = host.run({**options, "log_format": "json", "_ansible_diff": True}, "", "restarted")
     assert SECRET in text_of(result["configuration"])
     assert "storage" in json.dumps(result["diff"])
     assert result["invocation"] == {}
@@ -368,7 +374,8 @@ def test_other_storage_and_other_editions_are_refused(host):
 def test_one_inspection_has_all_obstacles_and_differences(host):
     options = {**host.options(), "log_format": "json"}
     host.install_program("1.0.0")
-    host.write(f"{host.our_unit}.d/override.conf", "[Service]\nNice=1\n")
+    os.mkdir(f"{host.our_unit}.d")
+    os.symlink("missing", f"{host.our_unit}.d/override.conf")
     report = host.run(options, "adopt", "planned")["adoption"]
     assert ["must be Vault 2.1.0" in report["obstacles"][0], "drop-in" in report["obstacles"][1]] == [True, True]
     assert report["differences"] == [{"name": "log_format", "old": '"standard"', "new": '"json"'}]

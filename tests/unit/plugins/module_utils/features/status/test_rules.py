@@ -525,6 +525,11 @@ CASES = {
     "many elections long ago": ({"observed": {"leader_age": 9000, "lost_elections": 9}}, [], []),
     "many elections": ({"observed": {"leader_age": 5, "lost_elections": 3}}, ["frequent_elections "], []),
     "mixed versions": ({"n3": {"node": {"version": "1.0"}}}, ["mixed_versions "], ["upgrade"]),
+    "one version from two packages": (
+        {name: {"node": {"version": f"2.6.2{suffix}"}} for name, suffix in (("n1", "-1.el9"), ("n2", ""), ("n3", ""))},
+        [],
+        [],
+    ),
     "half adopted": (
         {"n3": {"report": {"awaits_adoption": True}}},
         ["adoption_unfinished "],

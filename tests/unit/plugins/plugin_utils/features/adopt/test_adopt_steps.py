@@ -50,11 +50,11 @@ def old_host(name, **variables):
     }
 
 
-def export(path, hosts, written=None):
+def export(path, hosts, written=None, keys=PROVEN):
     """Write the inventory. `written` has the variables that the old one does not have as plain values."""
-    run = plan("adopt", hosts=hosts, holdfast_service="vault", holdfast_export_file=str(path))
+    run = plan("adopt", hosts=hosts, holdfast_service="vault", holdfast_export_file=str(path), **OVERRIDES)
     run = dataclasses.replace(run, as_written=lambda host: {**hosts[host], **(written or {})})
-    servers = Servers(raft_info=members(*ALL), audit_devices={"present": AUDIT})
+    servers = Servers(raft_info=members(*ALL), audit_devices={"present": AUDIT}, raft_keys_info=keys)
     return step("adopt", "write_inventory")(run, servers, {})
 
 
@@ -141,6 +141,16 @@ def test_the_run_names_left_out_files_and_a_changed_inventory_dir(tmp_path):
     summary = export(tmp_path / "new.yml", hosts, written)["summary"]
     assert "WARNING: n1: init.json was left out" in summary
     assert "its templates use inventory_dir" in "".join(summary)
+
+
+def test_the_first_run_names_what_the_next_would_refuse(tmp_path):
+    hosts = {"n1": old_host("n1")}
+    hosts["n1"]["_hf_old_server"]["differences"] = report("entropy")["differences"]
+    keys = {**PROVEN, "shares": {"status": "wrong"}}
+    warnings = "\n".join(export(tmp_path / "new.yml", hosts, keys=keys)["summary"])
+    assert "WARNING: n1: entropy would change" in warnings
+    assert "WARNING: the inventory lacks the members n2, n3" in warnings
+    assert "are not this cluster's" in warnings
 
 
 # Reads the variables in a process of its own, because Ansible keeps the passwords and -e in global state.

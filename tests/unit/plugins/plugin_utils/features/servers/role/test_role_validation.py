@@ -19,6 +19,7 @@ PEM = "-----BEGIN CERTIFICATE-----\nTUlJ\n-----END CERTIFICATE-----\n"
 ADDRESS = {"leader_api_addr": "https://10.0.0.1:8200"}
 FINE: list[dict[str, t.Any]] = [
     ADDRESS,
+    {"auto_join": "provider=gce tag_value=vault credentials_file=/etc/vault.d/account.json"},
     {"auto_join": "provider=dns host=a.example"},
     {**ADDRESS, "auto_join": "provider=aws region=eu tag_key=a tag_value=b"},
     {
@@ -56,6 +57,8 @@ WRONG: list[tuple[t.Any, str]] = [
         "AWS_SECRET_ACCESS_KEY",
     ),
     ([{"auto_join": "provider=aws access_key_id=planted"}], "put it into holdfast_environment"),
+    ([{"auto_join": "provider=azure secret_access_key=planted"}], "may read, as ARM_CLIENT_SECRET"),
+    ([{"auto_join": "provider=aliyun access_key_id=planted"}], "reads it from nowhere else"),
     ([{"auto_join": "provider=os password=planted"}], "the value of password in auto_join is a secret"),
     ([{**ADDRESS, "auto_join_scheme": "ftp"}], "auto_join_scheme must be http or https"),
     ([{**ADDRESS, "auto_join_port": 0}], "auto_join_port must be a number between 1 and 65535"),
