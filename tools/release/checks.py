@@ -46,6 +46,7 @@ subprocess.run([sys.executable, "-m", "ensurepip"], stdout=subprocess.DEVNULL, c
 words = [word for word in sys.argv[1:] if word not in ("--no-setuptools", "--no-wheel")]
 sys.exit(subprocess.run([sys.executable, "-m", "pip", "install", *words]).returncode)
 """
+IMPORTS_SERVER = "tests/unit/plugins/module_utils/host/test_host_config.py"  # The server needs Python 3.11.
 SIGN_IN_TESTS = "tests/clients/test_browser_sign_in.py"
 TERRAFORM_TESTS = "tests/clients/test_terraform.py"
 BUILDER = "ansible-builder==3.2.0"
@@ -308,7 +309,10 @@ def core(version: str, *tests: str) -> bool:
         return True
     programs = venv(f"core-{version}", f"ansible-core=={version}.*", *UNIT, python=found)
     search = os.pathsep.join([str(programs), os.environ["PATH"]])
-    return run(programs / "python", "-m", "pytest", "-q", "-n", "2", *(tests or ["tests/unit/plugins"]), PATH=search)
+    arguments = [*(tests or ["tests/unit/plugins"])]
+    if found == python("3.10"):
+        arguments.append(f"--ignore={IMPORTS_SERVER}")
+    return run(programs / "python", "-m", "pytest", "-q", "-n", "2", *arguments, PATH=search)
 
 
 def documents() -> bool:
