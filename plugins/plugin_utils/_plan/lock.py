@@ -138,7 +138,7 @@ def holder(cluster: str) -> str:
     """Return this run's ID for the restart lock.
 
     Runs that wait for each other share an ID, so a repeated command need not wait for its own restart lock to expire.
-    A run that continues without the lock has an ID of its own.
+    That includes a run that the holder has started. A run that continues without any lock has an ID of its own.
     """
     name = _name(cluster)
     identity = _run.id
@@ -174,7 +174,7 @@ def _try_locks(cluster: str) -> str:
         except _Busy as busy:
             return str(busy)
         except _HeldByAncestor:
-            _run.continue_without(_name(cluster))
+            _lock_nested_file(cluster)
             break
         except OSError as exc:
             _run.continue_without(_name(cluster))
@@ -185,9 +185,22 @@ def _try_locks(cluster: str) -> str:
     return ""
 
 
-def _lock_user_file(cluster: str) -> None:
+def _lock_nested_file(cluster: str, depth: int = 1) -> None:
+    """Take the place of the run that has started this one and now waits for it.
+
+    One task can start several runs at once. None of them waits here, but only one shares the holder's restart lock.
+    """
+    try:
+        _lock_user_file(cluster, suffix=f"-{depth}")
+    except _HeldByAncestor:
+        _lock_nested_file(cluster, depth + 1)
+    except (_Busy, OSError):
+        _run.continue_without(_name(cluster))
+
+
+def _lock_user_file(cluster: str, suffix: str = "") -> None:
     """Lock the file that all runs of this user on this machine share."""
-    path = f"{_user_directory()}/{_name(cluster)}"
+    path = f"{_user_directory()}/{_name(cluster)}{suffix}"
     try:
         _flock(path, f"{_describe_run()}\n{_process_name(_run.main_pid)}", is_temporary=True)
     except _Busy as busy:

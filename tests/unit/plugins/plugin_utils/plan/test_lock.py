@@ -25,10 +25,11 @@ PLATFORMS = sorted({sys.platform, "darwin"})
 class Run:
     """A process that tries once to lock a home, and reports `waits_for`, `warnings` and `holder`.
 
-    As in Ansible, a worker takes the lock and ends. With `nests`, the report is that of a run which this one starts.
+    As in Ansible, a worker takes the lock and ends. With `nests`, the report is that of the run which that function
+    returns. It is called in this run's process.
     """
 
-    def __init__(self, home, nests=False, **environment):
+    def __init__(self, home, nests=None, **environment):
         self._pipe, far_end = FORKS.Pipe()
         self._process = FORKS.Process(target=self._main, args=(str(home), far_end, nests, environment))
         self._process.start()
@@ -44,8 +45,7 @@ class Run:
         worker.join()
         report = reader.recv()
         if nests:
-            nested = Run(home)
-            nested.end()
+            nested = nests(home)
             report = (nested.waits_for, nested.warnings, nested.holder)
         pipe.send(report)
         pipe.recv()
@@ -63,6 +63,28 @@ class Run:
     def kill(self):
         self._process.kill()
         self._process.join()
+
+
+def one_run(home, nests=None):
+    run = Run(home, nests)
+    run.end()
+    return run
+
+
+def two_runs_in_turn(home):
+    one_run(home)
+    return one_run(home)
+
+
+def a_run_inside_a_run(home):
+    return one_run(home, nests=one_run)
+
+
+def two_runs_at_once(home):
+    first = Run(home)
+    second = one_run(home)
+    first.end()
+    return second
 
 
 @pytest.fixture(params=PLATFORMS)
@@ -124,12 +146,16 @@ def test_machines_with_one_name_have_different_holders(start, home, tmp_path, mo
     assert start(home).holder != first.holder
 
 
-def test_a_nested_run_does_not_wait_and_has_its_own_holder(start, home):
-    nested = start(home, nests=True)
+@pytest.mark.parametrize(
+    ("nests", "shares_holder"),
+    [(one_run, True), (two_runs_in_turn, True), (a_run_inside_a_run, True), (two_runs_at_once, False)],
+)
+def test_a_nested_run_waits_neither_for_the_lock_nor_for_the_restart_lock(start, home, nests, shares_holder):
+    nested = start(home, nests)
     assert (nested.waits_for, nested.warnings) == ("", [])
     outsider = start(home)
     assert outsider.waits_for
-    assert outsider.holder != nested.holder
+    assert (outsider.holder == nested.holder) == shares_holder
 
 
 def test_without_file_locks_runs_warn_and_have_different_holders(start, home, monkeypatch):
