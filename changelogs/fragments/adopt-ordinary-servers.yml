@@ -13,7 +13,8 @@ breaking_changes:
     the servers are not adopted yet, write it again or accept the difference.
 bugfixes:
   - adopt - a version with a distribution's suffix, such as ``2.6.2-1.el9``, gave an inventory that could not be used.
-    ``holdfast_release`` now takes it for the published version, and ``status`` does not count it as another one.
+    ``holdfast_release`` now takes it for the published version, and neither ``status`` nor a rollback counts it
+    as another one.
   - holdfast_node - with ``VAULT_ENABLE_FILE_PERMISSIONS_CHECK``, the server did not start, because root owned its
     configuration and a new plugin directory.
   - holdfast_node - the error about a secret in ``auto_join`` named a variable of AWS for other providers too, and

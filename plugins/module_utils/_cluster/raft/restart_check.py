@@ -11,6 +11,7 @@ import typing as t
 
 from ..._base.errors import ApiError, Forbidden, Refused, TimedOut, Unreachable
 from ..._base.products import HOLDFAST
+from ..._base.versions import without_packaging
 from ..._base.waiter import Waiter
 from ..models import ClusterView, Node, hostport
 from ..session import Cluster, check_not_removed, read_nodes
@@ -47,8 +48,9 @@ class ClusterObservation:
             possible_leaders = [other for other in self.versions if other != node_id]
         else:
             possible_leaders = [self.leader_id]
-        version = self.versions.get(node_id)
-        return all(self.versions.get(other, version) == version for other in possible_leaders)
+        versions = {member: without_packaging(version) for member, version in self.versions.items()}
+        version = versions.get(node_id)
+        return all(versions.get(other, version) == version for other in possible_leaders)
 
     @property
     def leader_id(self) -> str:

@@ -35,6 +35,10 @@ class DropIns:
         """Return the files with the settings of the old unit's drop-ins, in the order in which systemd applies them."""
         return [self._original(file) for file in self._effective(old_unit)]
 
+    def replaced_originals(self, old_unit: str) -> list[str]:
+        """Return only those of `originals` that have given way to a placeholder."""
+        return [self._original(file) for file in self._effective(old_unit) if self._original(file) != file]
+
     def obstacles(self, old_unit: str) -> list[str]:
         """Return the reasons why a drop-in could not be replaced and restored."""
         errors = self.conflicts()

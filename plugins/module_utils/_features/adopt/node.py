@@ -129,8 +129,11 @@ class _TransferredNode(Node):
     def _read_old(self, report: Adoption, version: str) -> OldServer | None:
         """Read the old server, whose program must have `version`. Add the obstacles to the report."""
         file, text = replaced_unit.read(self.instance.paths, self.instance.service.unit)
+        drop_ins = _drop_ins(self.instance)
+        # A drop-in from after the adoption applies to both units, so it makes no difference between them.
+        originals = drop_ins.replaced_originals(file) if self._stage == "adopted" else drop_ins.originals(file)
         try:
-            self._old = OldServer.read(file, text, _drop_ins(self.instance).originals(file))
+            self._old = OldServer.read(file, text, originals)
         except RaftError as exc:
             report["obstacles"].append(str(exc))
             return None

@@ -10,13 +10,14 @@ import json
 import os
 import typing as t
 
-from ....module_utils._base import durable
+from ....module_utils._base import durable, versions
 from ....module_utils._base.ephemeral import in_execution_environment
 from ....module_utils._base.errors import RaftError
 from ....module_utils._base.results import Adoption, ClusterInfo
 from ....module_utils._cluster import audit
 from ....module_utils._host.facts import text_of
 from ....module_utils._host.installation.release import Release
+from ..._actions.release import download
 from ..._actions.release.package import Package
 from ..._actions.release.publishers import Version
 from ..._plan import command_line, jobs
@@ -50,7 +51,7 @@ def write_inventory(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> 
 
     for host, server in servers.items():
         obstacles += [f"{host}: {error}" for error in setting_errors(server, hosts[host])]
-    obstacles += _cluster_errors(plan, run_module, info, servers, hosts)
+    obstacles += _cluster_errors(plan, run_module, info, hosts)
 
     path = plan.variables.path("holdfast_export_file")
     secrets_path = f"{os.path.splitext(path)[0]}.secrets.yml"
@@ -92,18 +93,25 @@ def setting_errors(server: Variables, variables: Values) -> list[str]:
     return errors
 
 
-def _cluster_errors(plan: Plan, run_module: RunModule, info: ClusterInfo, servers: Values, hosts: Values) -> list[str]:
+def _cluster_errors(plan: Plan, run_module: RunModule, info: ClusterInfo, hosts: Values) -> list[str]:
     """Return the errors that the next run would find through the API. None keeps the inventory from being written."""
-    releases = [server["variables"].get("holdfast_release") for server in servers.values()]
-    inventory = steps.NewInventory(
-        node_ids={variables["holdfast_node_id"] for variables in hosts.values()},
-        versions={release.partition(" ")[2] for release in releases if release},
-        audit={host: variables.get("holdfast_audit", []) for host, variables in hosts.items()},
-    )
     try:
+        inventory = steps.NewInventory(
+            node_ids={variables["holdfast_node_id"] for variables in hosts.values()},
+            versions={_named_version(variables.get("holdfast_release")) for variables in hosts.values()} - {""},
+            audit={host: variables.get("holdfast_audit", []) for host, variables in hosts.items()},
+        )
         return steps.cluster_errors(plan, run_module, info, inventory, has_begun=False)
     except RaftError as exc:
         return [str(exc)]
+
+
+def _named_version(release: object) -> str:
+    """Return the version in holdfast_release, which may be a copy from the old inventory. A template gives ""."""
+    if not isinstance(release, str):
+        return ""
+    version = download.version_in(release)
+    return version.number if version else versions.in_file_name(os.path.basename(release))
 
 
 def _plain(data: t.Any) -> t.Any:

@@ -161,6 +161,8 @@ def test_a_sealed_openbao_member_is_not_matched_by_address(lab: Lab, cluster: Fa
         ({"n1": "1", "n2": "2", "n3": "2"}, "n2", "n1", False),
         ({"n2": "2", "n3": "2"}, "n2", "n1", False),  # The server does not respond.
         ({"n1": "1", "n2": "1"}, "n1", "n1", True),  # n3 does not respond.
+        ({"n1": "2.6.2-1.el9", "n2": "2.6.2"}, "n1", "n2", True),  # An adopted package, and a server from grow.
+        ({"n1": "2.6.3-1.el9", "n2": "2.6.2-1.el9"}, "n1", "n2", False),
         ({}, "n1", "n1", True),  # holdfast servers.
     ],
 )

@@ -50,11 +50,11 @@ def old_host(name, **variables):
     }
 
 
-def export(path, hosts, written=None, keys=PROVEN):
+def export(path, hosts, written=None, keys=PROVEN, info=None):
     """Write the inventory. `written` has the variables that the old one does not have as plain values."""
     run = plan("adopt", hosts=hosts, holdfast_service="vault", holdfast_export_file=str(path), **OVERRIDES)
     run = dataclasses.replace(run, as_written=lambda host: {**hosts[host], **(written or {})})
-    servers = Servers(raft_info=members(*ALL), audit_devices={"present": AUDIT}, raft_keys_info=keys)
+    servers = Servers(raft_info=info or members(*ALL), audit_devices={"present": AUDIT}, raft_keys_info=keys)
     return step("adopt", "write_inventory")(run, servers, {})
 
 
@@ -151,6 +151,17 @@ def test_the_first_run_names_what_the_next_would_refuse(tmp_path):
     assert "WARNING: n1: entropy would change" in warnings
     assert "WARNING: the inventory lacks the members n2, n3" in warnings
     assert "are not this cluster's" in warnings
+
+
+@pytest.mark.parametrize(
+    ("release", "warns"),
+    [("vault 9.1.0-1.el9", False), ("vault 9.2.0", True), ("/srv/vault_9.2.0_linux_amd64.zip", True)],
+)
+def test_the_first_run_judges_the_release_that_it_copies_from_the_old_inventory(tmp_path, release, warns):
+    info = {**members(*ALL), "nodes": [{"version": "9.1.0"}]}
+    hosts = {name: old_host(name, holdfast_release="vault 9.1.0") for name in ALL}
+    summary = export(tmp_path / "new.yml", hosts, {"holdfast_release": release}, info=info)["summary"]
+    assert ("An adoption keeps the version" in "".join(summary)) == warns
 
 
 # Reads the variables in a process of its own, because Ansible keeps the passwords and -e in global state.

@@ -120,6 +120,17 @@ def test_a_switch_that_ends_between_two_drop_ins_can_go_either_way(host, monkeyp
     assert applied_drop_ins(host) == expected
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize("variable", ["NAME=%H", "VAULT_API_ADDR=https://vault.example.com"])
+def test_a_drop_in_from_after_the_adoption_applies_to_both_units_and_is_no_obstacle(host, variable):
+    add_drop_ins(host)
+    options = host.options()
+    host.run(options, "adopt", "restarted")
+    host.write(host.root / LOCAL / "later.conf", f"[Service]\nEnvironment={variable}\n")
+    report = host.run(options, "undo", "planned")["adoption"]
+    assert (report["obstacles"], report["differences"]) == ([], [])
+
+
 def test_an_edited_placeholder_is_not_overwritten(host):
     add_drop_ins(host)
     options = host.options()
