@@ -121,3 +121,37 @@ async def test_a_backup_must_fit_its_own_description(transit: Mounted, change: d
 async def test_a_byte_order_mark_is_ignored(transit: Mounted) -> None:
     ciphertext = (await transit.write("encrypt/app", plaintext=f"\ufeff{DATA}\r\n"))["ciphertext"]
     assert await transit.write("decrypt/app", ciphertext=f"\ufeff{ciphertext}\r\n") == {"plaintext": DATA}
+
+
+@pytest.mark.parametrize(
+    ("path", "field", "proof", "accepted"),
+    [
+        ("sign/signer", "input", "", {"absent", "null", "null in a batch"}),
+        ("verify/signer", "input", "sign", {"absent", "null", "null in a batch"}),
+        ("verify/signer", "input", "hmac", {"absent", "null", "null in a batch"}),
+        ("hmac/signer", "input", "", {"null", "null in a batch"}),
+        ("hash", "input", "", {"null"}),
+        ("encrypt/app", "plaintext", "", {"null"}),
+    ],
+)
+async def test_a_missing_input_is_empty_where_it_is_in_openbao(
+    transit: Mounted, path: str, field: str, proof: str, accepted: set[str]
+) -> None:
+    await transit.write("keys/signer", type="ed25519")
+    absent = await transit.write(f"{proof}/signer", input="") if proof else {}
+    absent.pop("key_version", None)
+    null = absent | {field: None}
+    bodies = {"absent": absent, "null": null}
+    if path != "hash":
+        bodies["absent in a batch"] = {field: DATA, "batch_input": [absent]}
+        bodies["null in a batch"] = {"batch_input": [null]}
+    expected = await transit.write(path, **absent | {field: ""})
+    for form, body in bodies.items():
+        _, response = await transit.node.call("POST", f"transit/{path}", body)
+        if form not in accepted:
+            assert f"missing {field}" in str(response), form
+        elif field == "plaintext":
+            assert await transit.write("decrypt/app", ciphertext=response["data"]["ciphertext"]) == {"plaintext": ""}
+        else:
+            (result,) = response["data"].get("batch_results", [response["data"]])
+            assert expected.items() <= result.items(), form

@@ -59,11 +59,9 @@ def _decoded(text: str, field: str) -> bytes:
 
 
 def binary(item: Item, field: str, *, required: bool = True) -> bytes:
-    """Return a field that is given in base64."""
-    if item.get(field) is None:
-        if required:
-            raise ApiError(400, f"missing {field}")
-        return b""
+    """Return a field that is given in base64. As in OpenBao, null is the empty string."""
+    if required and field not in item:
+        raise ApiError(400, f"missing {field}")
     value = _decoded(_text(item, field), field)
     if len(value) > MAX_INPUT_BYTES:
         raise _too_long(field)

@@ -58,10 +58,23 @@ def _batch_status(operation: Operation, results: list[Record], partial_failure_s
     return partial_failure_status
 
 
+def _batch_item(operation: Operation, data: Item, entry: Item) -> Item:
+    """Return the fields for one entry of a batch. As in OpenBao, its plaintext may not be null, but its input may."""
+    item = {name: value for name, value in data.items() if name not in _OWN}
+    item |= {name: entry[name] for name in _OWN if name in entry}
+    if item.get("plaintext") is None:
+        item.pop("plaintext", None)
+    if operation in _CIPHERS and "key_version" in entry:
+        item["key_version"] = entry["key_version"]
+    return item
+
+
 async def _respond(operation: Operation, key: Key, request: MountRequest) -> Response:
     data = {**request.data, **request.params}
     batch = data.get("batch_input")
     if batch is None:
+        if operation in (operations.sign, operations.verify):
+            data.setdefault("input", "")  # As in OpenBao, only these two default to an empty message.
         return Response(await _apply(operation, key, data))
     if not _is_valid_batch(batch):
         raise ApiError(400, f"invalid batch_input: expected a list of 1 to {_MAX_BATCH} objects")
@@ -71,9 +84,7 @@ async def _respond(operation: Operation, key: Key, request: MountRequest) -> Res
     results = []
     with TimeSlicer() as rest:
         for entry in batch:
-            item = data | {name: entry.get(name) for name in _OWN}
-            if operation in _CIPHERS and "key_version" in entry:
-                item["key_version"] = entry["key_version"]
+            item = _batch_item(operation, data, entry)
             try:
                 result = await _apply(operation, key, item)
             except ApiError as error:
