@@ -664,7 +664,7 @@ def main() -> None:
     module = QuietModule(argument_spec=SPEC, required_if=needed, supports_check_mode=True)
     progress.reset()
     try:
-        tidy(module.params)
+        tidy(module.params, module.argument_spec)
         if module.params["state"] != "absent":
             check_system(platform.system())
         module.exit_json(**run(module))

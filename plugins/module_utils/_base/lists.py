@@ -2,7 +2,10 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""Clean-up of list options. Ansible splits the string "n4, n5" at the comma, but keeps the space."""
+"""Clean-up of the whitespace in options.
+
+Ansible splits the string "n4, n5" at the comma, but keeps the space. YAML's `>` leaves a final line break.
+"""
 
 from __future__ import annotations
 
@@ -15,17 +18,37 @@ UNKNOWN_HOME = "{} begins with a home directory that is not known here (HOME is 
 COMMAND_SUFFIX = "_command"  # the suffix of options that hold a command, where whitespace matters
 # may have empty elements: surveys produce them, and an empty URL has its own error
 ALLOW_EMPTY_ELEMENTS = ("shares", "extras", "url")
+# the suffixes of options that hold the text of a file or a policy, which is stored as it is
+CONTENT_SUFFIXES = ("_content", "hcl", "policy")
 
 
-def tidy(params: t.MutableMapping[str, t.Any]) -> None:
-    """Strip whitespace from the elements of every list option. Raises RaftError if an element is then empty."""
+def tidy(params: t.MutableMapping[str, t.Any], spec: t.Mapping[str, t.Mapping[str, t.Any]]) -> None:
+    """Strip whitespace from single values and from the elements of lists. `spec` is the module's argument spec.
+
+    Raises RaftError if an element is then empty.
+    """
     for name, value in params.items():
-        if not isinstance(value, list) or name.endswith(COMMAND_SUFFIX):
+        if name.endswith(COMMAND_SUFFIX):
+            continue
+        if isinstance(value, str) and name in spec and not _is_verbatim(name, value, spec[name]):
+            params[name] = _tidied(value)
+        if not isinstance(value, list):
             continue
         params[name] = [_tidied(element) for element in value]
         if "" in params[name] and name not in ALLOW_EMPTY_ELEMENTS:
             singular = name[:-1] if name.endswith("s") else name
             raise RaftError(f"a {singular} in {name} is empty: check that list option for a stray comma")
+
+
+def _is_verbatim(name: str, value: str, option: t.Mapping[str, t.Any]) -> bool:
+    """Return whether the whitespace around a single value may matter."""
+    if option.get("no_log") or name.endswith(CONTENT_SUFFIXES):
+        return True
+    if len(value.strip().splitlines()) != 1:  # A blank value must not become an absent one.
+        return True
+    if option.get("type") == "path":
+        return os.path.lexists(value)
+    return bool(option.get("type", "str") != "str")
 
 
 def _tidied(element: t.Any) -> t.Any:

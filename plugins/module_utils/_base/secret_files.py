@@ -13,6 +13,7 @@ from __future__ import annotations
 import contextlib
 import json
 import os
+import re
 import socket
 import typing as t
 
@@ -20,6 +21,10 @@ from .durable import write_credential
 from .errors import KeyStoreError
 
 VAULT_HEADER = b"$ANSIBLE_VAULT;"
+HEAD_BYTES = 8192  # The start of a file, in which its header is looked for.
+# The lines that YAML, its comments, encrypt_string and git put around a ciphertext.
+WRAPPING = re.compile(r"|---|#.*|Encryption successful|\S+:|(.*\s)?!vault\s*[|>][-+]?|([<=>|])\2{6}( .*)?")
+CONFLICT_MARKER = re.compile(r"(?m)^(<{7}|={7}|>{7})")
 SOCKET_VARIABLE = "HOLDFAST_CIPHER_SOCKET"
 SOCKET_TIMEOUT_S = 60
 PASSWORD_ADVICE = "give its password with --ask-vault-pass, --vault-password-file or --vault-id"
@@ -70,25 +75,24 @@ cipher: Cipher = SocketCipher()
 
 
 def is_encrypted(path: str) -> bool:
-    """Return True for a file that is encrypted with Ansible Vault."""
-    try:
-        if not os.path.isfile(path):  # Reading from a pipe would consume its content.
-            return False
-        with open(path, "rb") as stream:
-            return stream.read(len(VAULT_HEADER)) == VAULT_HEADER
-    except OSError:
-        return False
+    """Return True for a secret file that is encrypted with Ansible Vault, also in a form that Ansible does not read."""
+    return _holds_ciphertext(_head(path))
+
+
+def has_vault_header(path: str) -> bool:
+    """Return True for a file that Ansible itself decrypts as a whole, such as an inventory."""
+    return _head(path).startswith(VAULT_HEADER)
 
 
 def read(path: str) -> bytes:
     """Return a file's plaintext. Raises OSError, or KeyStoreError if it cannot be decrypted."""
     content = _stored_bytes(path)
-    if not content.startswith(VAULT_HEADER):
+    if not _holds_ciphertext(content[:HEAD_BYTES]):
         return content
     if os.path.realpath(path) in DECRYPTED:
         return DECRYPTED[os.path.realpath(path)]
     try:
-        return cipher.decrypt(content)
+        return cipher.decrypt(_ciphertext(content))
     except KeyStoreError as exc:
         raise KeyStoreError(f"{path} is encrypted with Ansible Vault and cannot be decrypted: {exc}") from None
 
@@ -150,7 +154,7 @@ def _encrypted_like(model: str, plaintext: bytes) -> bytes:
     if not is_encrypted(model):
         return plaintext
     try:
-        ciphertext = cipher.encrypt(plaintext, _stored_bytes(model))
+        ciphertext = cipher.encrypt(plaintext, _ciphertext(_stored_bytes(model)))
         if cipher.decrypt(ciphertext) != plaintext:
             raise KeyStoreError("a trial did not decrypt to the same content; check the installation of ansible-core")
     except (OSError, KeyStoreError) as exc:
@@ -158,6 +162,42 @@ def _encrypted_like(model: str, plaintext: bytes) -> bytes:
             f"{model} is encrypted with Ansible Vault, and new keys cannot be encrypted: {exc}"
         ) from None
     return ciphertext
+
+
+def _holds_ciphertext(content: bytes) -> bool:
+    lines = _unwrapped_lines(content)
+    return bool(lines) and lines[0].startswith(VAULT_HEADER)
+
+
+def _ciphertext(content: bytes) -> bytes:
+    """Return an encrypted file's content as `ansible-vault encrypt` writes it. Raises KeyStoreError."""
+    if CONFLICT_MARKER.search(_text(content)):
+        raise KeyStoreError("it is damaged by the conflict markers of a merge; restore it from git or a backup")
+    header, *lines = _unwrapped_lines(content)
+    if any(line.startswith(VAULT_HEADER) or b": " in line for line in lines):
+        raise KeyStoreError("it has several values; put the plain keys into one file, and run ansible-vault encrypt")
+    return b"\n".join([header, *lines, b""])
+
+
+def _unwrapped_lines(content: bytes) -> list[bytes]:
+    lines = (line.strip() for line in _text(content).splitlines())
+    return [line.encode() for line in lines if not WRAPPING.fullmatch(line)]
+
+
+def _text(content: bytes) -> str:
+    """Decode UTF-8 or UTF-16, without a byte order mark."""
+    return content.decode(json.detect_encoding(content), "replace")
+
+
+def _head(path: str) -> bytes:
+    """Return the start of a regular file, or b"" if it cannot be read."""
+    try:
+        if not os.path.isfile(path):  # Reading from a pipe would consume its content.
+            return b""
+        with open(path, "rb") as stream:
+            return stream.read(HEAD_BYTES)
+    except OSError:
+        return b""
 
 
 def _stored_bytes(path: str) -> bytes:

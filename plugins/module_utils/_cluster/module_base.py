@@ -383,7 +383,7 @@ def run(module: AnsibleModule, action: Action, assumed: t.Mapping[str, t.Any] | 
         decrypted_files = module.params.get("decrypted_files") or {}
         for path, text in decrypted_files.items():
             DECRYPTED[path] = base64.b64decode(text)
-        tidy(module.params)
+        tidy(module.params, module.argument_spec)
         _check_homes(module)
         result = _perform(module, action, assumed or {})
     except MissingLibrary as exc:

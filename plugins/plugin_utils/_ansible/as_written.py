@@ -85,7 +85,7 @@ def _names_in_encrypted_files(loader: t.Any) -> set[str]:
     """Return the names in the encrypted files of variables that Ansible has loaded, and in pipes such as -e @<(…)."""
     names: set[str] = set()
     for path, content in loader._FILE_CACHE.items():
-        if isinstance(content, t.Mapping) and (not os.path.isfile(path) or secret_files.is_encrypted(path)):
+        if isinstance(content, t.Mapping) and (not os.path.isfile(path) or secret_files.has_vault_header(path)):
             names.update(content)
     return names
 
@@ -94,7 +94,7 @@ def _names_in_encrypted_inventories(loader: t.Any, sources: t.Iterable[str]) -> 
     """Return each word that an encrypted inventory assigns a value to, in YAML, JSON, INI or TOML."""
     names: set[str] = set()
     for path in _inventory_files(sources):
-        if secret_files.is_encrypted(path):
+        if secret_files.has_vault_header(path):
             with contextlib.suppress(KeyStoreError):  # Without the password, Ansible has not read it either.
                 text = vault_files.read(loader, path).decode(errors="replace")
                 names.update(re.findall(r"""(\w+)["']?\s*[:=]""", text))

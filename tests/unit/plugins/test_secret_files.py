@@ -6,6 +6,7 @@ from __future__ import annotations
 import json
 import pathlib
 import ssl
+import textwrap
 import typing as t
 
 import pytest
@@ -121,3 +122,48 @@ def test_the_tasks_of_a_play_use_its_passwords(tmp_path: pathlib.Path) -> None:
     assert set(keys) == {"ca", "client-ann", "web", "seal", "previous"}
     assert (keys["previous"], len(keys["seal"])) == ("seal.key", 64)
     assert not [secret for secret in ("kettle", "PRIVATE KEY", keys["seal"]) if secret in output]
+
+
+def as_variable(ciphertext: str, name: str = "keys: ") -> str:
+    return f"{name}!vault |\n{textwrap.indent(ciphertext, ' ' * 10)}"
+
+
+SAVED_FORMS: dict[str, t.Callable[[str], bytes]] = {
+    "a byte order mark": lambda text: text.encode("utf-8-sig"),
+    "PowerShell": lambda text: text.replace("\n", "\r\n").encode("utf-16"),
+    "an empty first line": lambda text: f"\n{text}".encode(),
+    "encrypt_string": lambda text: as_variable(text, "").encode(),
+    "encrypt_string with a name": lambda text: f"---\n# Ours\n{as_variable(text)}Encryption successful\n".encode(),
+}
+UNUSABLE_FORMS = {
+    "<<<<<<< HEAD\n{text}=======\n{text}>>>>>>> main\n": "conflict markers",
+    "{text}<<<<<<< HEAD\n30\n=======\n31\n>>>>>>> main\n": "conflict markers",
+    "keys:\n{item}{item}": "several values",
+}
+
+
+@pytest.mark.parametrize("form", SAVED_FORMS)
+def test_a_file_in_another_saved_form_is_read_and_stays_encrypted(tmp_path: pathlib.Path, form: str) -> None:
+    file = tmp_path / "keys"
+    path = encrypt(file)
+    file.write_bytes(SAVED_FORMS[form](file.read_text()))
+    assert secret_files.read(path) == b"keys"
+    assert not secret_files.has_vault_header(path)
+    secret_files.write(path, b"new")
+    assert decrypt(file) == b"new"
+
+
+@pytest.mark.parametrize("form", UNUSABLE_FORMS)
+def test_an_unusable_encrypted_file_is_named_and_not_replaced(tmp_path: pathlib.Path, form: str) -> None:
+    file = tmp_path / "keys"
+    path = encrypt(file)
+    file.write_text(form.format(text=file.read_text(), item=as_variable(file.read_text(), "- ")))
+    with pytest.raises(KeyStoreError, match=UNUSABLE_FORMS[form]):
+        secret_files.read(path)
+    assert UNUSABLE_FORMS[form] in secret_files.encryption_error(path)
+
+
+def test_plain_notes_that_mention_ansible_vault_stay_plain(tmp_path: pathlib.Path) -> None:
+    notes = b"# $ANSIBLE_VAULT;1.1;AES256\nUnseal Key 1: abc\n"
+    (tmp_path / "keys").write_bytes(notes)
+    assert secret_files.read(str(tmp_path / "keys")) == notes

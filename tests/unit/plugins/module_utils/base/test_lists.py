@@ -19,7 +19,7 @@ def test_insignificant_whitespace_is_stripped() -> None:
         "path": " a",
         "peers": None,
     }
-    tidy(params)
+    tidy(params, {})
     assert params == {
         "node_ids": ["n1", "n2"],
         "pgp_key_files": ["/a", os.path.expanduser("~/b")],
@@ -33,4 +33,32 @@ def test_insignificant_whitespace_is_stripped() -> None:
 
 def test_an_empty_element_is_refused() -> None:
     with pytest.raises(RaftError, match="a peer in peers is empty"):
-        tidy({"peers": ["https://a", " "]})
+        tidy({"peers": ["https://a", " "]}, {})
+
+
+@pytest.mark.parametrize(
+    ("name", "option", "value", "expected"),
+    [
+        ("leader_api_addr", {"type": "str"}, "https://a:8200\n", "https://a:8200"),
+        ("node_id", {}, " n1\r\n", "n1"),
+        ("ca_cert", {"type": "path"}, " ~/ca.pem\n", os.path.expanduser("~/ca.pem")),
+        ("node_id", {}, " ", " "),
+        ("hash_key", {"no_log": True}, " secret\n", " secret\n"),
+        ("hcl", {}, "ui = true\n", "ui = true\n"),
+        ("policy", {}, 'path "a" {}\n', 'path "a" {}\n'),
+        ("leader_ca_cert", {}, "two\nlines\n", "two\nlines\n"),
+        ("log_command", {}, "echo \\ ", "echo \\ "),
+        ("seal", {"type": "json"}, "{} ", "{} "),
+    ],
+)
+def test_a_single_value_is_stripped_unless_its_whitespace_may_matter(name, option, value, expected) -> None:
+    params = {name: value}
+    tidy(params, {name: option})
+    assert params == {name: expected}
+
+
+def test_an_existing_path_keeps_its_whitespace(tmp_path) -> None:
+    (tmp_path / "keys ").touch()
+    params = {"path": f"{tmp_path}/keys "}
+    tidy(params, {"path": {"type": "path"}})
+    assert params == {"path": f"{tmp_path}/keys "}
