@@ -207,6 +207,16 @@ groups:
           summary: "The CA of the cluster port of {{ $labels.job }} expires in less than 90 days"
           description: Replace it with the playbook rotate_certificates.
 
+      - alert: HoldfastLoginCrlOutdated
+        # The time is 0 if it is unknown. The delay leaves time for a download.
+        expr: >-
+          time() - max by (job, mount, crl) (holdfast_login_crl_next_update_timestamp_seconds{job=~"holdfast.*"} > 0)
+          > 900
+        labels: {severity: warning, only: holdfast}
+        annotations:
+          summary: "The CRL {{ $labels.mount }}crls/{{ $labels.crl }} is out of date for certificate logins"
+          description: Write the CA's current CRL there. If it has a URL, the leader's log says why a download fails.
+
       - alert: HoldfastFilesDamaged
         expr: holdfast_storage_damaged_files{job=~"holdfast.*"} > 0
         labels: {severity: critical, only: holdfast}

@@ -234,10 +234,11 @@ def _name_constraint_rows() -> list[Row]:
         IPAddress(ipaddress.ip_address("10.1.1.1")): True,
         IPAddress(ipaddress.ip_address("::1")): False,
     }
-    return [
+    rows = [
         Row(f"name constraints: {name.value}", accepted, ROOT.pem, Holder("CN=a", issuer, _names(name)))
         for name, accepted in verdicts.items()
     ]
+    return [*rows, Row("name constraints: a common name with a dot", True, issuer.pem, Holder("CN=user.name", issuer))]
 
 
 TABLE = [*_restriction_rows(), *_single_certificate_rows(), *_chain_rows(), *_name_constraint_rows()]

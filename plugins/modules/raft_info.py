@@ -48,8 +48,8 @@ options:
     description:
       - With O(probe), whether to read C(sys/metrics) for the free disk space, the number of leases and frequent
         elections, and C(holdfast/snapshot) for the state of the scheduled snapshots.
-      - It also decides whether the CAs and CRLs of PKI mounts are checked, and whether the policies and transit keys
-        of OpenBao's standbys are compared with the leader's.
+      - It also decides whether the CAs and CRLs of PKI mounts and the CRLs of certificate logins are checked, and
+        whether the policies and transit keys of OpenBao's standbys are compared with the leader's.
       - Each unsealed holdfast server is then also asked to verify its Raft files. It repairs the damage that it finds,
         as it does in the background.
     type: bool

@@ -6,6 +6,7 @@ from __future__ import annotations
 import gzip
 import pathlib
 import runpy
+import time
 import types
 
 import pytest
@@ -14,12 +15,12 @@ import yaml
 from framework import ROOT
 from framework.configurations import entry, settles
 from framework.processes import PORTS
-from framework.products import IS_VAULT, LIVE
+from framework.products import IS_VAULT, LIVE, PRODUCTS
 from framework.single_server import HOLDFAST, SingleServer
 from test_converted_identity import dropped, move
 from test_converter import convert, saved
 
-from ansible_collections.holdfast.raft.plugins.modules import config_export
+from ansible_collections.holdfast.raft.plugins.modules import config_export, raft_info
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import make_tls
 from tools.local_cluster import reserve_ports
@@ -172,3 +173,36 @@ def test_a_crl_with_a_url_is_compared_and_exported(server, tmp_path):
     run_module(config_export.main, server.options(path=tmp_path / "export.yml"))
     exported = entries_in(tmp_path / "export.yml")
     assert {"path": crl["path"], "data": crl["data"]} in exported
+
+
+@pytest.mark.parametrize("program", PRODUCTS)
+def test_status_warns_of_an_outdated_crl_or_says_that_it_cannot_tell(program, tmp_path, monkeypatch):
+    def status(policy):
+        server.call("sys/policies/acl/status", policy=policy)
+        token = server.call("auth/token/create", policies=["status"])["auth"]["client_token"]
+        result = run_module(raft_info.main, server.options(token=token))
+        causes = [finding["cause"] for finding in result["findings"] if finding["rule"] == "login_crl_outdated"]
+        return [cause.split()[2] for cause in causes], "\n".join(result["not_checked"])
+
+    with SingleServer(program, tmp_path / "server") as server:
+        server.call("sys/mounts/pki", type="pki")
+        server.call("pki/root/generate/internal", common_name="CA", key_type="ec")
+        server.call("sys/auth/cert", type="cert")
+        server.call("sys/auth/empty", type="cert")
+        server.call("auth/cert/crls/downloaded", url=f"{server.url}/v1/pki/crl")
+        server.call("auth/cert/crls/given", crl=cases.ROOT.crl())
+        policy = (ROOT / "playbooks/files/policies/status.hcl").read_text()
+        earlier_policy = policy.replace("auth/+/crls/*", "nothing")
+        outdated, not_checked = status(policy)
+        assert outdated == []
+        assert "auth/empty/" not in not_checked
+
+        now = time.time
+        monkeypatch.setattr(time, "time", lambda: now() + 4 * 86400)
+        if program == HOLDFAST:
+            assert status(earlier_policy)[0] == ["auth/cert/crls/downloaded", "auth/cert/crls/given"]
+        else:
+            assert "auth/cert/crls: the token may not read auth/cert/crls/" in status(earlier_policy)[1]
+        outdated, not_checked = status(policy.replace("sys/metrics", "nothing"))
+        assert outdated == ["auth/cert/crls/downloaded"]
+        assert "the CRL auth/cert/crls/given: the server has not stored" in not_checked

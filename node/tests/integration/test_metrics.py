@@ -17,6 +17,7 @@ import pytest
 import urllib3
 from prometheus_client.parser import text_string_to_metric_families
 
+from tests.cert_logins import CRL
 from tests.certificates import issue
 from tests.integration.harness import Server, ServerGroup
 from tests.integration.sharing import Group
@@ -58,6 +59,8 @@ def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ServerGroup]:
     try:
         made.build().mount()
         assert made.leader().post("secret/data/hidden-name", {"data": {"v": "hidden-value"}}).status == 200
+        assert made.leader().post("sys/auth/cert", {"type": "cert"}).status == 204
+        assert made.leader().post("auth/cert/crls/ca", {"crl": CRL}).status == 204
         for server in made.running():
             assert server.get("secret/data/hidden-name").status == 200
         yield made

@@ -39,6 +39,11 @@ path "sys/namespaces" {
   capabilities = ["list"]
 }
 
+# To find CRLs for certificate logins that are out of date. They have serial numbers and a URL.
+path "auth/+/crls/*" {
+  capabilities = ["read", "list"]
+}
+
 # To ask the mounts no faster than a rate limit allows.
 path "sys/quotas/rate-limit" {
   capabilities = ["list"]

@@ -4,7 +4,9 @@
 from __future__ import annotations
 
 import codecs
+import contextlib
 import re
+import warnings
 from pathlib import Path
 
 import click
@@ -38,7 +40,7 @@ def decode_value(content: bytes, source: str) -> str:
     """Return the text of a value. Leave UTF-8 exactly as it is, because a stored file must come back unchanged."""
     text = _text(content)
     if text is None:
-        raise click.ClickException(f"{source} is not text: save it as UTF-8, or encode binary data with base64")
+        raise click.ClickException(f"{source} is not text: {_advice_for_binary(content)}")
     if content.startswith(_UTF16_MARKS):
         click.echo(f"WARNING! {source} is UTF-16, and is sent as UTF-8.", err=True)
         return text
@@ -49,6 +51,23 @@ def decode_value(content: bytes, source: str) -> str:
             err=True,
         )
     return content.decode()
+
+
+def _advice_for_binary(content: bytes) -> str:
+    """Return how to make text of a file. The server reads certificates and their like in PEM."""
+    from cryptography import x509  # Importing these would delay every command.
+    from cryptography.hazmat.primitives.serialization import pkcs7
+
+    for kind, load, command in (
+        ("a CRL", x509.load_der_x509_crl, "crl"),
+        ("a certificate", x509.load_der_x509_certificate, "x509"),
+        ("a certificate signing request", x509.load_der_x509_csr, "req"),
+        ("a PKCS #7 chain", pkcs7.load_der_pkcs7_certificates, "pkcs7 -print_certs"),
+    ):
+        with contextlib.suppress(Exception), warnings.catch_warnings(action="ignore"):
+            load(content)
+            return f"it is {kind} in DER, so convert it to PEM with openssl {command} -inform der -in FILE"
+    return "save it as UTF-8, or encode binary data with base64"
 
 
 def without_mark(content: bytes, source: str) -> bytes:

@@ -12,6 +12,7 @@ from holdfast.convert.move import Move
 from holdfast.convert.report import NAMED_BY_OPERATOR
 from holdfast.core.mounts.entry import MountEntry
 from holdfast.framework.records import Record
+from holdfast.remote.service import is_url
 
 # Settings of Vault that restrict no login. Those of a role apply only with OCSP.
 _HARMLESS_IN_CONFIG = ("role_cache_size", "enable_metadata_on_failures")
@@ -41,6 +42,10 @@ def convert(move: Move, mount: MountEntry) -> None:
             stores.put_record(key, role)
             has_roles = True
         stores.drop(key)
+    for key in stores.unclaimed(mount.data + crls.PREFIX):
+        if url := crls.url_of(stores.record(key)):
+            row = rows.CRL_DOWNLOAD if is_url(url) else rows.CRL_URL
+            differences.check(move, mount.prefix + key.removeprefix(mount.data), {row: True})
     is_bound = not _config(move, mount).get("disable_binding")
     has_tokens = stores.old.keys(LEASES + mount.prefix)
     applies = {

@@ -19,6 +19,7 @@ from typing import Any, Protocol, runtime_checkable
 
 from cryptography import x509
 
+from holdfast.auth.cert.paths import Cert
 from holdfast.auth.token.records import ID_PREFIX
 from holdfast.barrier.keyring import BarrierError
 from holdfast.core.lifecycle.serving import ServingState
@@ -27,7 +28,7 @@ from holdfast.core.seal.health import SealHealth
 from holdfast.identity import records as identity
 from holdfast.logical.response import ApiError
 from holdfast.storage.types import AutopilotState, Event, RaftMembership, StorageError, Verification
-from holdfast.telemetry.metrics import Family, Kind, Tally, Telemetry, add, gauge
+from holdfast.telemetry.metrics import Family, Kind, Labels, Tally, Telemetry, add, gauge
 from holdfast.telemetry.metrics_formats import Scrape
 
 # Holds {"time": Unix time} for the last snapshot that a client downloaded completely.
@@ -171,6 +172,9 @@ class Metrics:
                 taken = float(json.loads(item.value)["time"]) if item else 0
                 text = "Unix time of the last snapshot that a client downloaded completely, or 0."
                 yield gauge("holdfast.snapshot.saved_timestamp_seconds", text, taken)
+        if self._core.is_active() and (next_updates := await _crl_next_updates(opened)):
+            text = "Unix time from which a CRL for certificate logins is out of date, or 0 if that is unknown."
+            yield Family("holdfast.login_crl.next_update_timestamp_seconds", Kind.GAUGE, text, next_updates)
         period = self.settings.usage_gauge_period
         if period and self._core.is_active():
             if time.monotonic() - self._counted >= period and (self._counting is None or self._counting.done()):
@@ -189,6 +193,17 @@ class Metrics:
             }
         except StorageError:
             self._counts, self._counted = {}, -math.inf
+
+
+async def _crl_next_updates(opened: UnsealedState) -> list[tuple[Labels, float]]:
+    """Return a series for each CRL of the cert auth methods that can be read now."""
+    series: list[tuple[Labels, float]] = []
+    for mount in list(opened.mounts.all()):
+        if isinstance(mount.engine, Cert):
+            with contextlib.suppress(ApiError, BarrierError, StorageError):
+                for name, next_update in (await mount.engine.crl_next_updates()).items():
+                    series.append(({"mount": mount.entry.prefix, "crl": name}, next_update))
+    return series
 
 
 def _raft(raft: RaftMembership, term: int, cluster: str) -> Iterator[Family]:

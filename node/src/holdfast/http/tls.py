@@ -89,6 +89,8 @@ def server_context(listener: Listener) -> ssl.SSLContext:
         wanted = listener.tls_require_and_verify_client_cert
         context.verify_mode = ssl.CERT_REQUIRED if wanted else ssl.CERT_OPTIONAL
     if listener.tls_cert_logins:
+        # As in Go, a CA's name constraints do not apply to a common name such as user.name.
+        context.hostname_checks_common_name = False
         # A ticket has the client's certificate without its intermediates. The session cache of TLS 1.2 has both.
         context.num_tickets = 0
         context.options |= ssl.OP_NO_TICKET | ssl.OP_NO_RENEGOTIATION

@@ -375,7 +375,7 @@ class RemoteClient:
             "timeout": urllib3.Timeout(connect=_CONNECT_TIMEOUT_S, read=_READ_TIMEOUT_S),
             "retries": False,
         }
-        if url.startswith("https:"):
+        if _lower_scheme(url).startswith("https:"):
             options["ssl_context"] = self._context
             if self._tls.servername:
                 options |= {"server_hostname": self._tls.servername, "assert_hostname": self._tls.servername}

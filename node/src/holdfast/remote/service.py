@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The client for the services that an auth method asks: an identity provider, or the Kubernetes API."""
+"""The client for the services that an auth method asks: an identity provider, the Kubernetes API, or a CA."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ import json
 from collections.abc import Mapping
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
-from urllib.parse import urlsplit
+from urllib.parse import urldefrag, urljoin, urlsplit
 
 from holdfast.remote.client import RemoteClient, RemoteError, Sockets, TlsMaterial, TlsMaterialError
 
@@ -16,6 +16,8 @@ DEADLINE_S = 15.0
 _MAX_CALLS = 256  # At the same time. All pods of a cluster may log in at once, while its API is slow.
 _QUEUE_WAIT_S = 30.0
 _MAX_RESPONSE_BYTES = 1_048_576
+_REDIRECTS = (301, 302, 303, 307, 308)
+_MAX_REDIRECTS = 10
 
 
 def is_url(text: object) -> bool:
@@ -37,16 +39,32 @@ def as_object(body: bytes) -> dict[str, Any]:
     return found if isinstance(found, dict) else {}
 
 
+def _redirect_target(url: str, location: str) -> str:
+    """Return the URL to which `url` redirects. Raises RemoteError if that is unusable or gives up TLS."""
+    try:
+        target = urldefrag(urljoin(url, location.strip().replace(" ", "%20"))).url
+    except ValueError:
+        target = ""
+    if not location or not is_url(target):
+        raise RemoteError("it redirects to no usable address")
+    if urlsplit(url).scheme == "https" and urlsplit(target).scheme != "https":
+        raise RemoteError("it redirects from https to http, which is refused")
+    return target
+
+
 class Service:
     """A client with a thread for each call, so that a silent service delays only the logins that need it.
 
-    `ca` replaces the system's CAs, and `ca_setting` names it in errors. Redirects are not followed, so requests go
-    only where the settings say. A response may have `max_bytes`.
+    `ca` replaces the system's CAs, and `ca_setting` names it in errors. A response may have `max_bytes`.
+    Requests go only where the settings say. `follows_redirects` lifts that for those without a body or headers.
     """
 
-    def __init__(self, ca: str, ca_setting: str, max_bytes: int = _MAX_RESPONSE_BYTES) -> None:
+    def __init__(
+        self, ca: str, ca_setting: str, max_bytes: int = _MAX_RESPONSE_BYTES, *, follows_redirects: bool = False
+    ) -> None:
         self._tls, self._ca_setting = TlsMaterial(ca=ca), ca_setting
         self._max_bytes = max_bytes
+        self._follows_redirects = follows_redirects
         self._calls = asyncio.Semaphore(_MAX_CALLS)
 
     async def fetch(self, url: str, body: bytes | None, headers: Mapping[str, str]) -> tuple[int, bytes]:
@@ -92,7 +110,12 @@ class Service:
         except TlsMaterialError:
             raise RemoteError(f"{self._ca_setting} is not a usable PEM certificate") from None
         method = "GET" if body is None else "POST"
-        status, _, text = client.send(method, url, body, headers, sockets, self._max_bytes + 1)
-        if len(text) > self._max_bytes:
-            raise RemoteError(f"its response has more than {self._max_bytes} bytes")
-        return status, text
+        may_follow = self._follows_redirects and body is None and not headers
+        for _ in range(_MAX_REDIRECTS + 1):
+            status, response_headers, text = client.send(method, url, body, headers, sockets, self._max_bytes + 1)
+            if len(text) > self._max_bytes:
+                raise RemoteError(f"its response has more than {self._max_bytes} bytes")
+            if not may_follow or status not in _REDIRECTS:
+                return status, text
+            url = _redirect_target(url, response_headers.get("Location", ""))
+        raise RemoteError(f"it redirects more than {_MAX_REDIRECTS} times")

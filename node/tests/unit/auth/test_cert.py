@@ -4,10 +4,12 @@
 from __future__ import annotations
 
 import ssl
-from base64 import b64decode
+import time
+from base64 import b64decode, encodebytes
 from typing import Any
 
 import pytest
+from cryptography.hazmat.primitives.serialization import Encoding, pkcs7
 
 from holdfast.engines.pki.encoding import element
 from holdfast.remote.client import RemoteClient
@@ -244,3 +246,95 @@ async def test_a_crl_that_outgrows_the_storage_is_told_the_way_out(node: Any, mo
     status, response = await node.call("POST", CRL_PATH, {"crl": CRL})
     assert status == 413
     assert "raise max_entry_size" in response["errors"][0]
+
+
+FIRST, SECOND = ROOT.crl(PLAIN), MIDDLE.crl(WEB)
+BEGIN, END = "-----BEGIN X509 CRL-----\n", "-----END X509 CRL-----\n"
+SECOND_IN_BASE64 = SECOND.removeprefix(BEGIN).removesuffix(END)
+PKCS7 = pkcs7.serialize_certificates([ROOT.certificate], Encoding.PEM).decode()
+PKCS7_IN_BASE64 = encodebytes(pkcs7.serialize_certificates([ROOT.certificate], Encoding.DER)).decode()
+# The text of a CRL that names WEB, and the words of its error, if it has one.
+CRL_FORMS = {
+    "base64": (SECOND_IN_BASE64, ""),
+    "from Windows": ("\ufeff" + (FIRST + SECOND).replace("\n", "\r\n"), ""),
+    "quoted": (SECOND.replace("\n", "\n> "), ""),
+    "no last line": (FIRST + SECOND.removesuffix(END), ""),
+    "beside a broken certificate": (ROOT.pem[:100] + SECOND, ""),
+    "401 CRLs": (400 * FIRST + SECOND, ""),
+    "no second BEGIN": (FIRST + SECOND.removeprefix(BEGIN), "complete PEM blocks"),
+    "no first BEGIN and no last END": (SECOND.removeprefix(BEGIN) + FIRST.removesuffix(END), "complete PEM blocks"),
+    "no lines between": (FIRST.removesuffix(END) + SECOND.removeprefix(BEGIN), "crl"),
+    "other dashes": (FIRST + SECOND.replace("-----", "\u2014"), "complete PEM blocks"),
+    "another label": (FIRST + SECOND.replace("X509 CRL", "CRL"), "failed to parse CRL"),
+    "PKCS #7": (PKCS7, "openssl pkcs7 -print_certs"),
+    "PKCS #7 in base64": (PKCS7_IN_BASE64, "openssl pkcs7 -inform der"),
+}
+
+
+async def test_a_crl_is_read_whole_or_refused(node: Any) -> None:
+    for form, (text, error) in CRL_FORMS.items():
+        await node.done("POST", CRL_PATH, {"crl": ROOT.crl()})
+        status, response = await node.call("POST", CRL_PATH, {"crl": text})
+        if error:
+            assert status == 400, form
+            assert error.lower() in response["errors"][0].lower(), form
+        else:
+            assert status == 204, form
+            assert "a CRL names it" in await send(node, WEB), form
+
+
+async def test_a_role_gets_the_errors_of_pki(node: Any) -> None:
+    for text, error in (
+        (PKCS7, "openssl pkcs7 -print_certs"),
+        (PKCS7.replace("PKCS7", "CERTIFICATE"), "openssl pkcs7 -print_certs"),
+        (PKCS7_IN_BASE64, "openssl pkcs7 -inform der"),
+        (encodebytes(ROOT.der).decode(), "openssl x509 -inform der"),
+        (ROOT.pem + MIDDLE.pem[30:], "complete PEM blocks"),
+        (401 * ROOT.pem, "more than 400"),
+        (FIRST, "none of its PEM blocks"),
+    ):
+        assert error in (await node.call("POST", ROLE, {"certificate": text}))[1]["errors"][0]
+    await node.done("POST", ROLE, {"certificate": 100 * OTHER.pem + PKCS7 + ROOT.pem})
+    assert "client_token" in await send(node, WEB)
+
+
+@pytest.mark.parametrize(
+    ("url", "location", "error"),
+    [
+        ("http://127.0.0.1/old", "/ca.crl#part", ""),
+        ("http://127.0.0.1/old", "https://localhost/ca.crl", ""),
+        ("HTTPS://127.0.0.1/old", "http://127.0.0.1/ca.crl", "from https to http"),
+        ("http://127.0.0.1/old", "ldap://127.0.0.1/ca.crl", "no usable address"),
+        ("http://127.0.0.1/old", "", "no usable address"),
+        ("http://127.0.0.1/old", "/old", "more than 10 times"),
+    ],
+)
+async def test_a_download_follows_safe_redirects(
+    node: Any, monkeypatch: Any, url: str, location: str, error: str
+) -> None:
+    def respond(_client: Any, _method: str, target: str, *_: Any) -> tuple[int, dict[str, str], bytes]:
+        return (200, {}, SECOND.encode()) if target.endswith("/ca.crl") else (301, {"Location": location}, b"")
+
+    monkeypatch.setattr(RemoteClient, "send", respond)
+    status, response = await node.call("POST", CRL_PATH, {"url": url})
+    assert error in response["errors"][0] if error else status == 204
+    assert ("client_token" in await send(node, WEB)) == bool(error)
+    assert (await Service("", "").fetch(url, None, {}))[0] == 301
+
+
+async def test_a_metric_has_the_next_update_of_each_crl(node: Any, monkeypatch: Any) -> None:
+    undated = unusual_der.CRLS["no next update"]
+    monkeypatch.setattr(RemoteClient, "send", lambda *_: (200, {}, undated.encode()))
+    bodies = {
+        "new": {"crl": FIRST},
+        "old": {"crl": FIRST + ROOT.crl(days_left=-1)},
+        "undated": {"crl": undated},
+        "downloaded": {"url": "http://127.0.0.1/crl"},
+    }
+    for name, body in bodies.items():
+        await node.done("POST", f"auth/cert/crls/{name}", body)
+    (family,) = (family for family in (await node.core.metrics.scrape()).families if "login_crl" in family.name)
+    times = {labels["mount"] + labels["crl"]: value for labels, value in family.series}
+    assert times["auth/cert/undated"] == 0
+    assert 0 < times["auth/cert/old"] < time.time() < times["auth/cert/downloaded"] < times["auth/cert/new"]
+    assert list((await node.done("GET", "auth/cert/crls/old"))["data"]) == ["serials"]

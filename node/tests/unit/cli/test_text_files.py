@@ -3,15 +3,18 @@
 
 from __future__ import annotations
 
+import base64
 import io
 from pathlib import Path
 from typing import Any
 
 import click
 import pytest
+from cryptography.hazmat.primitives.serialization import Encoding, pkcs7
 
 from holdfast.cli import pairs, policies, raft, root_token, shares, stdio
 from holdfast.cli.client import Settings
+from tests.cert_logins import CRL, ROOT
 
 every_encoding = pytest.mark.parametrize("encoding", ["utf-8", "utf-16-le", "utf-16-be"])
 
@@ -94,3 +97,19 @@ async def test_a_policy_given_as_a_value_is_stored_without_the_mark(leader: Any,
     path = save(tmp_path, policy, encoding)
     await leader.done("PUT", "sys/policies/acl/a", pairs.parse([f"policy=@{path}"]))
     assert (await leader.done("GET", "sys/policies/acl/a"))["data"]["policy"] == policy
+
+
+@pytest.mark.parametrize(
+    ("content", "advice"),
+    [
+        (base64.b64decode(CRL.split("-----")[2]), "openssl crl -inform der"),
+        (ROOT.der, "openssl x509 -inform der"),
+        (pkcs7.serialize_certificates([ROOT.certificate], Encoding.DER), "openssl pkcs7 -print_certs -inform der"),
+        (b"\x30\x82\xff", "base64"),
+    ],
+    ids=["CRL", "certificate", "PKCS #7", "other"],
+)
+def test_a_binary_value_gets_the_advice_for_its_form(tmp_path: Path, content: bytes, advice: str) -> None:
+    (tmp_path / "file").write_bytes(content)
+    with pytest.raises(click.ClickException, match=advice):
+        pairs.parse([f"name=@{tmp_path / 'file'}"])

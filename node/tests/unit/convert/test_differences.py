@@ -63,6 +63,14 @@ def cert(has_token: bool = False, **config: Any) -> Fill:
     return fill
 
 
+def login_crl(url: str = "") -> Fill:
+    def fill(old: Snapshot) -> None:
+        source = {"url": url, "valid_until": "2030-01-01T00:00:00Z"} if url else None
+        old.put(old.mount("auth/m/", "cert") + "crls/ca", {"cdp": source, "serials": {}})
+
+    return fill
+
+
 def approle(networks: list[str] | None = None, **settings: Any) -> Fill:
     """Return a function that adds a role with one secret ID for `networks`."""
 
@@ -215,6 +223,10 @@ CASES = [
     Case("list-rules", nested_rules, POLICY, "consent", "consent", VAULT),
     Case("list-rules", nested_rules, POLICY, "", ""),
     Case("cert-listener", cert(), "auth/m/", "consent", "consent"),
+    Case("crl-download", login_crl("http://ca.test/crl"), "auth/m/crls/ca", "consent", ""),
+    Case("crl-download", login_crl(), "auth/m/crls/ca", "", ""),
+    Case("crl-url", login_crl("https://ann:secret@ca.test/crl"), "auth/m/crls/ca", "consent", ""),
+    Case("crl-url", login_crl("http://ca.test/crl"), "auth/m/crls/ca", "", ""),
     Case("cert-renewal", cert(), "auth/m/", "note", "", VAULT),
     Case("cert-renewal", cert(has_token=True), "auth/m/", "consent", "", VAULT),
     Case("cert-renewal", cert(has_token=True, disable_binding=True), "auth/m/", "", "", VAULT),

@@ -13,6 +13,7 @@ import pytest
 from tests.promtool import ALERTS, MONITORING, SNAPSHOT_JOB, promtool, queries, rules, selectors
 
 _DAY = 86_400
+_CRL = 'holdfast_login_crl_next_update_timestamp_seconds{mount="auth/cert/",crl="ca"}'
 # Two hours of metrics from a healthy holdfast cluster, in one-minute steps, starting at time 0.
 WELL = {
     "up{}": "1x120",
@@ -105,6 +106,9 @@ CASES: dict[str, tuple[dict[str, str], set[str]]] = {
         {"CertificateEnds"},
     ),
     "CA": ({"holdfast_cluster_ca_expiry_timestamp_seconds{}": f"{89 * _DAY}x120"}, {"ClusterCaEnds"}),
+    "a CRL is out of date": ({_CRL: "3600x120"}, {"LoginCrlOutdated"}),
+    "a CRL awaits its download": ({_CRL: "5100x120"}, set()),
+    "a CRL has no known time": ({_CRL: "0x120"}, set()),
     "damage remains": ({"holdfast_storage_damaged_files{}": "0x88 2x30"}, {"FilesDamaged"}),
     "a repair": ({"holdfast_storage_repairs_total{}": "0x60 1x60"}, {"FilesRepaired"}),
     "disk": ({"holdfast_storage_size_bytes{}": f"{2**29}x120"}, {"DiskFills"}),

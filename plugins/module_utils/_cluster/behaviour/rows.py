@@ -385,6 +385,21 @@ LATER_CERT_RENEWAL = Difference(
     Outcome.NONE,
     CERT_RENEWAL.releases,
 )
+CRL_DOWNLOAD = Difference(
+    "crl-download",
+    "a CRL for certificate logins that has a `url`",
+    "a download must work without a proxy or a redirect from HTTPS to HTTP, within 15 seconds and 8 MiB, or else "
+    "newly revoked certificates log in",
+    "a download uses `HTTP_PROXY` and `HTTPS_PROXY`, follows any redirect, and may have any size",
+    outward=Outcome.NONE,
+)
+CRL_URL = Difference(
+    "crl-url",
+    "a CRL for certificate logins whose `url` has a user name, a fragment or a space",
+    "the CRL is never downloaded again, so newly revoked certificates log in until it gets another URL",
+    "such a URL works",
+    outward=Outcome.NONE,
+)
 MANY_STRINGS = Difference(
     "request-limits",
     "a secret or group with more than 1,000 names and strings",

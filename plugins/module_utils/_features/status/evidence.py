@@ -64,6 +64,14 @@ class Validity:
 
 
 @dataclasses.dataclass(frozen=True)
+class LoginCrl:
+    """A CRL of a cert auth method, and the Unix time from which it is out of date. `path` includes its namespace."""
+
+    path: str
+    next_update: float
+
+
+@dataclasses.dataclass(frozen=True)
 class DeadMount:
     """A secrets engine or an auth method that is listed and serves nothing. `path` includes its namespace."""
 
@@ -92,7 +100,7 @@ class Observation:
     - `snapshots`: the record of the scheduled snapshots, which is empty if the cluster has none. If it was not read, it
       is None, and `snapshots_error` names the missing permission.
     - `failed_probes`, `not_checked`: the probes that have failed or were not possible, each as "what: reason".
-    - `validities`: of the CAs and CRLs in the PKI mounts.
+    - `validities`: of the CAs and CRLs in the PKI mounts. `login_crls`: the CRLs of the cert auth methods.
     - `plugins`: the SHA-256 of the external plugin that serves a mount, by the mount's path.
     """
 
@@ -113,6 +121,7 @@ class Observation:
     not_checked: t.Sequence[str] = ()
     failed_probes: t.Sequence[str] = ()
     validities: t.Sequence[Validity] = ()
+    login_crls: t.Sequence[LoginCrl] = ()
     dead_mounts: t.Sequence[DeadMount] = ()
     plugins: t.Mapping[str, str] = dataclasses.field(default_factory=dict)
 
@@ -135,6 +144,7 @@ class Observation:
             fields["snapshots"] = Record(**data["snapshots"])
         fields["probes"] = {url: Probe(**probe) for url, probe in data["probes"].items()}
         fields["validities"] = tuple(Validity(**row) for row in data["validities"])
+        fields["login_crls"] = tuple(LoginCrl(**row) for row in data["login_crls"])
         fields["dead_mounts"] = tuple(DeadMount(**row) for row in data["dead_mounts"])
         return cls(**fields)
 

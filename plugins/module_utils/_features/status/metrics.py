@@ -53,16 +53,19 @@ def _age(leader: Node, now: float) -> float | None:
     return max(0.0, leader_time - elected_at)
 
 
-def _gauge(client: Client, ending: str) -> float | None:
-    """Return a gauge of the last seconds by the end of its name, which has a configurable prefix."""
+def gauges(client: Client, ending: str) -> list[t.Mapping[str, t.Any]]:
+    """Return the gauges of the last seconds by the end of their name, which has a configurable prefix."""
     try:
-        gauges = client.get("sys/metrics").data.get("Gauges") or ()
+        all_gauges = client.get("sys/metrics").data.get("Gauges") or ()
     except NotFound:
         raise NotPossible(f"{client.url} offers no metrics") from None
-    for gauge in gauges:
-        if gauge["Name"].endswith(f".{ending}"):
-            return float(gauge["Value"])
-    return None
+    return [gauge for gauge in all_gauges if gauge["Name"].endswith(f".{ending}")]
+
+
+def _gauge(client: Client, ending: str) -> float | None:
+    """Return the value of the first such gauge, or None if there is none."""
+    matching = gauges(client, ending)
+    return float(matching[0]["Value"]) if matching else None
 
 
 def _retained(client: Client, ending: str) -> float | None:

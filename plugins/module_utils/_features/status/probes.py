@@ -25,7 +25,7 @@ from ..._host.probing import Probes
 from ..._http.client import Client, Settings
 from ..._http.proxy.connect import connect
 from ..._http.tls import unverified_context
-from . import file_probe, issuers, metrics, mounts, standbys
+from . import file_probe, issuers, login_crls, metrics, mounts, standbys
 from .evidence import Observation, Probe, lagging
 
 LISTENER_TIMEOUT_S = 5.0
@@ -127,7 +127,9 @@ def examine(
         if namespace and "pki" in types.values():
             probes.not_checked.append(f"the CAs and CRLs of {namespace}: only those of the root namespace are read")
     pki_mounts = sorted(path for path, mount_type in mount_types.items() if mount_type == "pki")
-    return dataclasses.replace(observed, validities=issuers.examine(client, pki_mounts, probes))
+    validities = issuers.examine(client, pki_mounts, probes)
+    crls = login_crls.examine(client, leader.product == HOLDFAST.name, mount_probe, probes)
+    return dataclasses.replace(observed, validities=validities, login_crls=crls)
 
 
 def _leader(observed: Observation, unsealed: t.Sequence[Node], settings: Settings, timeout: float) -> Node | None:

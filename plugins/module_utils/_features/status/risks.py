@@ -137,6 +137,19 @@ def crl_expiring(evidence: Evidence) -> t.Iterator[Diagnosis]:
             yield Diagnosis("", f"the CRL of {text}", f"Read {crl.mount}crl/rotate to renew it, and {prevention}")
 
 
+def login_crl_outdated(evidence: Evidence) -> t.Iterator[Diagnosis]:
+    """Find CRLs of cert auth methods that are past their next update."""
+    for crl in evidence.observed.login_crls:
+        if crl.next_update <= evidence.observed.time:
+            yield Diagnosis(
+                "",
+                f"the CRL {crl.path} has been out of date since {_date(crl.next_update)}, so certificates that its CA "
+                "has revoked since then can log in",
+                "Write the CA's current CRL there. If it has a URL, write that again: an error says why the download "
+                "fails, and otherwise the CA must publish a new CRL (docs/use/auth-methods.md)",
+            )
+
+
 def _advertised(evidence: Evidence, server: ServerFacts) -> tuple[str, bool]:
     """Return a server's advertised API address if it does not work from here, and whether it can work anywhere."""
     address = server.member.api_address.rstrip("/") if server.member and server.unsealed else ""

@@ -209,6 +209,7 @@ RULES = (
     Rule("many_leases", "warning", risks.many_leases),
     Rule("ca_expiring", "warning", risks.ca_expiring),
     Rule("crl_expiring", "warning", risks.crl_expiring),
+    Rule("login_crl_outdated", "warning", risks.login_crl_outdated),
 )
 
 

@@ -20,7 +20,15 @@ from ....module_utils._features.status.zones import lag_lines
 
 COLUMNS = ("node_id", "state", "voter", "healthy", "version", "api_address")
 # The paths that the policy holdfast-status of earlier releases lacks.
-NEWER_PERMISSIONS = ("sys/metrics", "sys/mounts", "sys/auth", "sys/namespaces", "holdfast/snapshot", "raft/verify")
+NEWER_PERMISSIONS = (
+    "sys/metrics",
+    "sys/mounts",
+    "sys/auth",
+    "sys/namespaces",
+    "holdfast/snapshot",
+    "raft/verify",
+    "/crls/",
+)
 
 
 @dataclasses.dataclass(frozen=True)

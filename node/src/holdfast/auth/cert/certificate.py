@@ -88,10 +88,13 @@ class Certificate:
 
 def from_pem(text: str) -> list[Certificate]:
     """Return the certificates in `text`. Raises one of PARSE_ERRORS if there is none, or one is unreadable."""
-    blocks = [der for label, der in encoding.pem_blocks(text, "certificate") if label in _LABELS]
-    if not blocks:
-        raise ValueError("there is no certificate")
-    return [Certificate(der) for der in blocks]
+    blocks = encoding.pem_blocks(text, "certificate")
+    certificates = [der for label, der in blocks if label in _LABELS]
+    for der in certificates or [der for _, der in blocks]:
+        encoding.refuse_pkcs7(der, "certificate")
+    if not certificates:
+        raise ApiError(400, "invalid certificate: none of its PEM blocks is a CERTIFICATE")
+    return [Certificate(der) for der in certificates]
 
 
 def _extension_count(certificate: x509.Certificate) -> int:

@@ -6,15 +6,12 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import logging
-from base64 import b64decode
+import time
 from collections.abc import Mapping
-from datetime import UTC, datetime
+from datetime import datetime
 from typing import NamedTuple
 
-from cryptography.hazmat import asn1
-
-from holdfast.auth.cert.certificate import PARSE_ERRORS
-from holdfast.engines.pki import encoding, strict_der
+from holdfast.auth.cert import crl_parsing
 from holdfast.eventloop.time_slice import TimeSlicer
 from holdfast.framework.records import Record, encode, load
 from holdfast.framework.view import View
@@ -25,45 +22,44 @@ from holdfast.remote.service import Service, is_url
 from holdfast.storage.types import EntryTooLarge, PreconditionFailed, Version
 
 PREFIX = "crls/"
-_PEM_START = b"-----BEGIN X509 CRL-----"
+_NEXT_UPDATE = "next_update"  # Only holdfast stores this Unix time, for a CRL without a URL. The others ignore it.
+_DOWNLOAD_AHEAD_S = 600  # Two runs of the periodic work, so that a CRL is replaced before it is out of date.
 _MAX_BYTES = 8_388_608  # About 150,000 certificates in PEM. Loading more could block the event loop.
 _SHORTEN = "have the CA remove expired certificates from the CRL"
 _LOG = logging.getLogger("holdfast.auth")
 
 
-class _Crl(NamedTuple):
-    """The decimal serial numbers in a CRL, and the Unix time from which it is out of date."""
+class _Summary(NamedTuple):
+    """The parts of a stored CRL that logins and metrics need."""
 
-    serials: list[str]
+    version: Version
+    serials: frozenset[str]
     next_update: float
 
 
-def _parse(der: bytes) -> _Crl:
-    """Read only the parts of a CRL that count, because the others may not be strict DER."""
-    body, _algorithm, _signature = strict_der.split(der)
-    _algorithm, _issuer, this_update, *optional = (
-        part for part in strict_der.split(body) if part[0] not in (encoding.INTEGER, strict_der.FIRST_FIELD)
-    )
-    entries = encoding.children(optional.pop()) if optional and optional[-1][0] == encoding.SEQUENCE else []
-    times = [strict_der.unix_time(part) for part in (this_update, *optional)]
-    serials = []
-    for entry in entries:
-        asn1.decode_der(asn1.TLV, entry)  # This checks its length.
-        serials.append(str(asn1.decode_der(int, encoding.children(entry)[0])))
-    return _Crl(serials, times[-1])
-
-
 def _to_record(content: bytes, url: str = "") -> bytes:
-    """Return the stored form of one CRL in DER, or of any number in PEM. Raises ApiError 400."""
-    try:
-        blocks = [b64decode(block.partition(b"-----END")[0]) for block in content.split(_PEM_START)[1:]]
-        crls = [_parse(der) for der in blocks or [content]]
-        serials: Record = {serial: {} for crl in crls for serial in crl.serials}
-        next_update = min(crl.next_update for crl in crls)
-    except PARSE_ERRORS:
-        raise ApiError(400, "failed to parse CRL: it must be an X.509 CRL in PEM, or in DER at a URL") from None
-    source = {"url": url, "valid_until": fields.format_time(next_update)} if url else None
-    return encode({"cdp": source, "serials": serials})
+    """Return the stored form of the CRLs in `content`. Raises ApiError 400."""
+    crls = crl_parsing.parse(content)
+    record: Record = {"cdp": None, "serials": {serial: {} for crl in crls for serial in crl.serials}}
+    if url:
+        next_download = time.time() + _DOWNLOAD_AHEAD_S  # A CRL without a next update is downloaded in each run.
+        valid_until = min(crl.next_update or next_download for crl in crls)
+        record["cdp"] = {"url": url, "valid_until": fields.format_time(int(valid_until))}
+    elif next_updates := [crl.next_update for crl in crls if crl.next_update]:
+        record[_NEXT_UPDATE] = int(min(next_updates))
+    return encode(record)
+
+
+def url_of(record: Record) -> str:
+    """Return the URL of a stored CRL, or "" if it has none."""
+    return str((record.get("cdp") or {}).get("url") or "")
+
+
+def _next_update(record: Record) -> float:
+    """Return the Unix time from which a stored CRL is out of date, or 0 if that is unknown."""
+    if url_of(record):  # OpenBao stores the year 1 for a CRL without a next update.
+        return max(datetime.fromisoformat(record["cdp"]["valid_until"]).timestamp(), 1)
+    return float(record.get(_NEXT_UPDATE, 0))
 
 
 class Crls:
@@ -71,29 +67,38 @@ class Crls:
 
     def __init__(self, view: View) -> None:
         self._view = view
-        self._service = Service("", "the system's CA file", _MAX_BYTES)
-        self._serials: dict[str, tuple[Version, frozenset[str]]] = {}
+        self._service = Service("", "the system's CA file", _MAX_BYTES, follows_redirects=True)
+        self._cache: dict[str, _Summary] = {}
 
     async def revoked(self) -> list[frozenset[str]]:
         """Return the decimal serial numbers in each CRL."""
+        return [summary.serials for summary in (await self._summaries()).values()]
+
+    async def next_updates(self) -> dict[str, float]:
+        """Return by name the Unix time from which each CRL is out of date, or 0 if that is unknown."""
+        return {name: summary.next_update for name, summary in (await self._summaries()).items()}
+
+    async def _summaries(self) -> dict[str, _Summary]:
         current = {}
         with TimeSlicer() as rest:
             for name in await self._view.list(PREFIX):
                 await rest()
-                cached = self._serials.get(name)
-                if cached is None or cached[0] != await self._view.version(PREFIX + name):
+                summary = self._cache.get(name)
+                if summary is None or summary.version != await self._view.version(PREFIX + name):
                     record, version = await load(self._view, PREFIX + name)
-                    cached = version, frozenset((record or {}).get("serials") or ())
-                current[name] = cached
-        self._serials = current
-        return [serials for _, serials in current.values()]
+                    if record is None:
+                        continue
+                    summary = _Summary(version, frozenset(record.get("serials") or ()), _next_update(record))
+                current[name] = summary
+        self._cache = current
+        return current
 
     async def read(self, name: str) -> Record:
-        """Return a CRL's record. Raises ApiError 400 if there is none."""
+        """Return the fields of a CRL that OpenBao shows. Raises ApiError 400 if there is none."""
         record, _ = await load(self._view, PREFIX + name)
         if record is None:
             raise ApiError(400, f"no such CRL {name}")
-        return record
+        return {field: value for field, value in record.items() if value and field != _NEXT_UPDATE}
 
     async def write(self, name: str, pem: str, url: str) -> None:
         """Store the CRL in `pem`, or else the one at `url`. Raises ApiError 400 or EntryTooLarge."""
@@ -114,21 +119,20 @@ class Crls:
         await self._view.transaction({}, {}, (PREFIX + name,))
 
     async def refresh(self) -> None:
-        """Download each CRL that has a URL and is past its next update. After a failure, the old one stays in force."""
+        """Download each CRL that has a URL and whose next update is near. After a failure, the old one stays."""
         for name in await self._view.list(PREFIX):
             await asyncio.sleep(0)
             key = PREFIX + name
             record, version = await load(self._view, key)
-            source = (record or {}).get("cdp")
-            if not source or datetime.fromisoformat(source["valid_until"]) > datetime.now(UTC):
+            if not record or not url_of(record) or _next_update(record) > time.time() + _DOWNLOAD_AHEAD_S:
                 continue
             try:
-                value = await self._download(source["url"])
+                value = await self._download(url_of(record))
                 with contextlib.suppress(PreconditionFailed):  # An operator has replaced or deleted it meanwhile.
                     await self._store({key: version}, key, value)
             except (ApiError, EntryTooLarge) as error:
                 details = {"crl": name, "reason": str(error)}
-                _LOG.warning("a CRL for certificate logins is out of date", extra={"fields": details})
+                _LOG.warning("a CRL for certificate logins is out of date, or soon will be", extra={"fields": details})
 
     async def _store(self, preconditions: Mapping[str, Version], key: str, value: bytes) -> None:
         try:

@@ -63,8 +63,12 @@ class Cert(AuthMethod):
         self._verifying = asyncio.Semaphore(2)  # Logins must not take all of the shared threads.
 
     async def periodic(self) -> None:
-        """Download the CRLs that are out of date."""
+        """Download the CRLs whose next update is near."""
         await self._crls.refresh()
+
+    async def crl_next_updates(self) -> dict[str, float]:
+        """Return by name the Unix time from which each CRL is out of date, or 0 if that is unknown."""
+        return await self._crls.next_updates()
 
     async def renewal(self, token: TokenEntry, request: AuthRequest) -> TokenLifetime:
         """Return the role's current token lifetime.
@@ -166,8 +170,7 @@ class Cert(AuthMethod):
         return await list_page(self._view, crls.PREFIX, request.data)
 
     async def _read_crl(self, request: AuthRequest) -> Response:
-        record = await self._crls.read(request.params["name"])
-        return Response({name: value for name, value in record.items() if value})
+        return Response(await self._crls.read(request.params["name"]))
 
     async def _write_crl(self, request: AuthRequest) -> None:
         data = request.data
@@ -200,7 +203,7 @@ class Cert(AuthMethod):
             {READ: _read_crl, UPDATE: _write_crl, DELETE: _delete_crl},
             "Write a CRL, read its serial numbers, or remove it.",
             parameters=(
-                Parameter("crl", help="The CRL in PEM.", longest=_MAX_CRL_CHARS),
+                Parameter("crl", help="CRLs in PEM, or one in DER with base64.", longest=_MAX_CRL_CHARS),
                 Parameter("url", help="Where to download the CRL, now and whenever it is out of date."),
             ),
             caseless=frozenset({"name"}),

@@ -18,6 +18,7 @@ from holdfast.framework.records import Record, given, texts
 from holdfast.framework.schema import Field, Schema, flag, text
 from holdfast.logical import globs
 from holdfast.logical.path_spec import MAX_PEM_CHARS, Parameter
+from holdfast.logical.response import ApiError
 
 PREFIX = "cert/"
 _NO_OCSP = "logins ask no OCSP responder; leave it out, and write the CA's CRL or its URL to crls/NAME"
@@ -86,8 +87,10 @@ def problem(role: Record) -> str:
         return "each item of required_extensions must have the form OID:PATTERN, such as 1.2.3.4:web-*"
     try:
         first = from_pem(role["Certificate"])[0]
+    except ApiError as error:
+        return f"failed to parse certificate: {error}"
     except PARSE_ERRORS:
-        return "failed to parse certificate: give 1 to 100 certificates in PEM, without malformed extensions"
+        return "failed to parse certificate: one of its extensions is malformed; have it issued again"
     if not first.is_ca and not first.is_for_clients:
         return "the certificate is no CA's, and its extended key usage does not include client authentication"
     return SCHEMA.problem(role)

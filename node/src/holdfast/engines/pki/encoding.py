@@ -18,6 +18,7 @@ _GENERALIZED_TIME = 0x18
 _PEM = re.compile(r"-----BEGIN ([A-Z0-9 ]{1,40})-----([A-Za-z0-9+/=\s]*+)-----END \1-----", re.ASCII)
 _SERIAL = re.compile(r"(?:[0-9a-f]{2}){1,32}")
 _PKCS7_SIGNED_DATA = bytes.fromhex("06092a864886f70d010702")  # The OID 1.2.840.113549.1.7.2.
+_OPENSSL_COMMANDS = {"csr": "req", "crl": "crl"}  # By field. All others hold certificates.
 _MAX_HEADER_BYTES = 6
 _MAX_BLOCKS = 400  # All issuers of a mount, each with its key.
 # For a CSR, a key or a certificate, also an issued one. Parsing a larger one could block the event loop.
@@ -77,6 +78,17 @@ def pem(label: str, der: bytes) -> str:
     return "\n".join([f"-----BEGIN {label}-----", *lines, f"-----END {label}-----"])
 
 
+def bare_der(text: str) -> bytes:
+    """Return the DER sequence that `text` holds in base64 without the lines of PEM, or b""."""
+    if "-" in text:
+        return b""
+    try:
+        der = base64.b64decode("".join(text.removeprefix("\N{BYTE ORDER MARK}").split()), validate=True)
+    except ValueError:
+        return b""
+    return der if der.startswith(bytes([SEQUENCE])) else b""
+
+
 def pem_blocks(text: str, field: str, longest: int = 0) -> list[tuple[str, bytes]]:
     """Return the label and content of each PEM block. Text between them and any white space are ignored.
 
@@ -86,6 +98,10 @@ def pem_blocks(text: str, field: str, longest: int = 0) -> list[tuple[str, bytes
         raise ApiError(400, f"invalid {field}: it has more than {_MAX_BLOCKS} PEM blocks")
     if "BEGIN ENCRYPTED" in text or "4,ENCRYPTED" in text:
         raise ApiError(400, f"invalid {field}: its key is encrypted; decrypt it with openssl pkey")
+    if der := bare_der(text):
+        refuse_pkcs7(der, field, "-inform der ")
+        command = f"openssl {_OPENSSL_COMMANDS.get(field, 'x509')} -inform der -in FILE"
+        raise ApiError(400, f"invalid {field}: expected PEM, not DER in base64; convert the DER file with {command}")
     blocks = []
     try:
         for label, body in _PEM.findall(text):
@@ -108,10 +124,10 @@ def first_public_block(text: str, field: str, longest: int = 0) -> bytes:
     raise ValueError("there is only a private key")
 
 
-def refuse_pkcs7(der: bytes, field: str) -> None:
+def refuse_pkcs7(der: bytes, field: str, options: str = "") -> None:
     """Raise ApiError 400 for a PKCS #7 chain. Its PEM label does not tell, because some CAs write CERTIFICATE."""
     if _PKCS7_SIGNED_DATA in der[: _MAX_HEADER_BYTES + len(_PKCS7_SIGNED_DATA)]:
-        command = "openssl pkcs7 -print_certs -in FILE"
+        command = f"openssl pkcs7 {options}-print_certs -in FILE"
         raise ApiError(400, f"invalid {field}: it is a PKCS #7 chain; convert it with {command}")
 
 

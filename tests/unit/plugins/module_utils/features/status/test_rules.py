@@ -15,6 +15,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup.reco
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import Server
 from ansible_collections.holdfast.raft.plugins.module_utils._features.status.evidence import (
     DeadMount,
+    LoginCrl,
     Observation,
     Probe,
     Validity,
@@ -91,6 +92,10 @@ def autopilot(**state: object) -> dict[str, object]:
 def valid(**days: tuple[float, float]) -> dict[str, object]:
     found = (Validity(kind, "pki/", "root", NOW + start * DAY, NOW + end * DAY) for kind, (start, end) in days.items())
     return {"observed": {"validities": tuple(found)}}
+
+
+def login_crl(next_update: float) -> dict[str, object]:
+    return {"observed": {"login_crls": (LoginCrl("auth/cert/crls/ca", next_update),)}}
 
 
 def hindered(kind: str, *commands: str, pid: int = 7, **report: object) -> dict[str, object]:
@@ -725,6 +730,8 @@ CASES = {
     ),
     "a CA expires": (valid(ca=(-300, 29), crl=(-1, 2)), ["ca_expiring "], []),
     "a short-lived CA is new, and its CRL is about to be rebuilt": (valid(ca=(-3, 20), crl=(-2.51, 0.49)), [], []),
+    "a login CRL is out of date": (login_crl(NOW - 1), ["login_crl_outdated "], []),
+    "a login CRL is current": (login_crl(NOW + 1), [], []),
     "a CRL expires": (valid(ca=(-300, 31), crl=(-2.8, 0.2)), ["crl_expiring "], []),
     "a CA and its CRL have expired": (valid(ca=(-300, -9), crl=(-9, -6)), ["ca_expiring "], []),
     "no snapshot job has run": (scheduled(Record()), ["snapshot_overdue "], ["snapshot_schedule"]),

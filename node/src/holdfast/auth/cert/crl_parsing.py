@@ -1,0 +1,77 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The parsing of CRLs in PEM, DER and base64, either whole or not at all. This module does no I/O."""
+
+from __future__ import annotations
+
+import re
+import string
+from typing import NamedTuple
+
+from cryptography.hazmat import asn1
+
+from holdfast.auth.cert.certificate import PARSE_ERRORS
+from holdfast.engines.pki import encoding, strict_der
+from holdfast.logical.response import ApiError
+
+_FIELD = "crl"
+_BEGIN = b"-----BEGIN X509 CRL-----"
+_END = b"-----END X509 CRL-----"
+_NOT_BASE64 = bytes(set(range(256)) - set(f"{string.ascii_letters}{string.digits}+/=".encode()))
+_MAY_HOLD_A_CRL = re.compile(r"(?:BEGIN|END)\s+(?:X509\s+CRL|CRL|PKCS7)")
+_NO_CRL = "failed to parse CRL: it must be an X.509 CRL in PEM, in DER with base64, or in DER at a URL"
+
+
+class Crl(NamedTuple):
+    """The decimal serial numbers in a CRL, and the Unix time of its next update, if it names one."""
+
+    serials: list[str]
+    next_update: float | None
+
+
+def parse(content: bytes) -> list[Crl]:
+    """Return the one CRL in DER or base64, or all that are in PEM. Raises ApiError 400."""
+    if b"-----BEGIN" in content or b"-----END" in content:
+        blocks = _pem_blocks(content)
+    else:
+        blocks = [encoding.bare_der(content.decode(errors="replace")) or content]
+        encoding.refuse_pkcs7(blocks[0], _FIELD, "-inform der ")
+    try:
+        return [_parse_der(der) for der in blocks]
+    except PARSE_ERRORS:
+        raise ApiError(400, _NO_CRL) from None
+
+
+def _pem_blocks(content: bytes) -> list[bytes]:
+    """Return each CRL in DER. Raises ApiError 400 if the text around them may hold another one.
+
+    Damage that hides no CRL is tolerated, such as an email's quotation marks or a broken certificate beside them.
+    """
+    preamble, *sections = content.split(_BEGIN)
+    blocks = []
+    other_parts = [preamble]
+    for section in sections:
+        body, _, trailer = section.partition(b"-----END")
+        pem = _BEGIN + body.translate(None, _NOT_BASE64) + _END
+        blocks += [der for _, der in encoding.pem_blocks(pem.decode(), _FIELD)]
+        other_parts.append(trailer)
+    other_text = b"\n".join(other_parts).decode(errors="replace")
+    if not blocks or _MAY_HOLD_A_CRL.search(other_text):
+        for _, der in encoding.pem_blocks(other_text, _FIELD):
+            encoding.refuse_pkcs7(der, _FIELD)
+        raise ApiError(400, _NO_CRL)
+    return blocks
+
+
+def _parse_der(der: bytes) -> Crl:
+    """Read only the parts of a CRL that count, because the others may not be strict DER."""
+    body, _algorithm, _signature = strict_der.split(der)
+    _algorithm, _issuer, this_update, *optional = (
+        part for part in strict_der.split(body) if part[0] not in (encoding.INTEGER, strict_der.FIRST_FIELD)
+    )
+    entries = encoding.children(optional.pop()) if optional and optional[-1][0] == encoding.SEQUENCE else []
+    times = [strict_der.unix_time(part) for part in (this_update, *optional)]
+    serials = []
+    for entry in entries:
+        asn1.decode_der(asn1.TLV, entry)  # This checks its length.
+        serials.append(str(asn1.decode_der(int, encoding.children(entry)[0])))
+    return Crl(serials, times[-1] if optional else None)
