@@ -249,7 +249,7 @@ class FakeCluster:
         others = [cluster for cluster in self.world.candidates() if cluster is not self]
         self.world.elect(others[0] if others else None)
 
-    reads = format = 6
+    reads = format = 7
 
     async def finish_upgrade(self) -> None:
         assert self.is_leader()

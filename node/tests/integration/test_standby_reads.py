@@ -44,6 +44,17 @@ def test_standbys_answer_what_was_acknowledged_a_moment_before(make_cluster: Cal
         assert others[number % 2].post("auth/token/revoke-self", {}, token=token).status == 204
         assert [here(server, "kv0/a", token) for server in others] == [403, 403]
 
+    assert leader.post("sys/policies/acl/a", {"policy": 'path "kv0/*" { capabilities = ["read"] }'}).status == 204
+    parent = leader.post("auth/token/create", body).json["auth"]["client_token"]
+    batch_tokens = []
+    for _ in range(2):
+        created = others[0].post("auth/token/create", {"type": "batch", "policies": ["a"]}, token=parent)
+        batch_tokens.append(created.json["auth"]["client_token"])
+        assert {here(server, "kv0/a", token) for server in others for token in batch_tokens} == {200}
+        assert leader.post("sys/rotate").status == 204
+    assert leader.post("auth/token/revoke", {"token": parent}).status == 204
+    assert {here(server, "kv0/a", token) for server in others for token in batch_tokens} == {403}
+
 
 def test_an_earlier_version_in_the_same_cluster(make_cluster: Callable[[int], ServerGroup]) -> None:
     """A standby of this version serves reads only if the leader's version supports them."""

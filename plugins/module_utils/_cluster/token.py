@@ -15,6 +15,7 @@ import typing as t
 
 from .._base import overrides
 from .._base.errors import ApiError, Forbidden, NotFound, Refused, Unreachable
+from .._base.products import HOLDFAST, kind_of
 from .._http.client import Client
 
 
@@ -44,8 +45,8 @@ def check_survives_restore(client: Client, path: str, made: int) -> None:
     snapshot, or would have expired without the renewals since then.
     """
     token_info = _lookup_self(client) if made else {}
-    if token_info.get("type") == "batch":
-        return  # batch tokens are not stored
+    if token_info.get("type") == "batch" and kind_of(client.get("sys/seal-status").body) != HOLDFAST:
+        return  # Batch tokens are not stored. On holdfast, they need a record that the snapshot may lack.
     created = _number(token_info, "creation_time")
     period = _period(token_info)
     if created > made:

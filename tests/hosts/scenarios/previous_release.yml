@@ -21,6 +21,10 @@ steps:
   - shell: &is_next grep -c 'the next release' /opt/holdfast/current/lib/*/site-packages/holdfast/cli/server.py || true
     host: all
     prints: ^1$
+  - play: configure
+    variables: &batch_tokens
+      holdfast_config: [{path: auth/token/roles/jobs, data: {token_type: default-batch}}]
+    fails: until the upgrade is finished
   - snapshots: 1
     kept: 99
   - release: previous
@@ -36,6 +40,8 @@ steps:
   - play: upgrade
     variables: {holdfast_finish_upgrade: true}
     away: 1
+  - play: configure
+    variables: *batch_tokens
   - play: build
   - play: build
     changed: 0

@@ -52,7 +52,7 @@ async def _write(core: HoldfastCore, request: Request) -> Response | None:
     state.mounts.running.begin(writer)
     try:
         # A concurrent revocation either sees this write as in progress or has already deleted the token.
-        if own and client is not None and not await state.tokens.stored(client):
+        if own and client is not None and not client.entry.batch and not await state.tokens.stored(client):
             raise ApiError(403, "permission denied")
         if client is None and isinstance(mount.engine, AuthMethod) and isinstance(asked, AuthRequest):
             request.login = await state.logins.login(mount, mount.engine, asked)

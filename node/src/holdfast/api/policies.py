@@ -92,7 +92,7 @@ async def _capabilities_self(core: HoldfastCore, request: Request) -> Response:
 
 
 async def _capabilities(core: HoldfastCore, request: Request) -> Response:
-    entry = await core.unsealed().tokens.find(core.unsealed().tokens.salted(fields.string(request.data, "token")))
+    entry = await core.unsealed().tokens.look_up(fields.string(request.data, "token"))
     if entry is None:
         raise ApiError(400, wrapped("invalid token"))
     return await _capabilities_response(core, (await core.unsealed().access.of(entry))[0], request.data)

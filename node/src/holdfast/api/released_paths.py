@@ -92,6 +92,8 @@ _RELEASED = {
         random/:source=u random/:source/:urlbytes=u config/keys=ru wrapping_key=rudl keys/:name/import=rudl
         keys/:name/import_version=rudl byok-export/*path=rudl cache-config=rudl
     """,
+    (6, "cert"): "config=ru certs=l certs/:name=rud crls=l crls/:name=rud",
+    (6, "pki"): "root/sign-self-issued=u issuer/:issuer_ref/sign-self-issued=u certs/detailed=l",
 }
 _FORMATS = {
     (kind, path, letter): number

@@ -10,6 +10,7 @@ from typing import Any
 
 from holdfast.auth import lockout
 from holdfast.auth.registry import AUTH
+from holdfast.auth.token.entry import BATCH_TYPES
 from holdfast.core.core import HoldfastCore
 from holdfast.core.lifecycle.unsealed import UnsealedState
 from holdfast.core.mounts.entry import AUTH_PATH, PROTECTED, MountEntry
@@ -91,6 +92,7 @@ async def _tune(core: HoldfastCore, request: Request) -> Response | None:
             return replace(entry, next_options=merged)
         return replace(entry, options=merged)
 
+    await check_token_type(state, entry, data)
     await state.mounts.change(entry, change)
     return await _upgrade(state, entry.accessor) if upgrades else None
 
@@ -158,12 +160,16 @@ def config_of(entry: MountEntry, data: dict[str, Any], limits: TtlLimits | None 
     return config
 
 
+async def check_token_type(state: UnsealedState, entry: MountEntry, data: dict[str, Any]) -> None:
+    """Raise ApiError 400 if an auth method's new settings ask for batch tokens before the upgrade is finished."""
+    if entry.table == "auth" and "token_type" in data and config_of(entry, data)["token_type"] in BATCH_TYPES:
+        await state.tokens.batch.use_format()
+
+
 def _token_type(entry: MountEntry, name: str) -> str:
     if entry.type == "token":
         raise ApiError(400, "'token_type' cannot be set for 'token' or 'ns_token' auth mounts")
-    if name in ("batch", "default-batch"):
-        raise ApiError(400, "batch tokens are not supported; leave token_type out, or make it service")
-    if name not in ("", "service", "default-service"):
+    if name not in ("", "service", "default-service", *BATCH_TYPES):
         raise ApiError(400, "invalid value for 'token_type'")
     return name or "default-service"
 
@@ -176,7 +182,7 @@ _TUNE = (
     *(Parameter(name, "[]string", text) for name, text in _LISTS.items()),
     Parameter("force_no_cache", "bool", "Stored and shown, but has no effect."),
     Parameter("options", "map", "Options of the engine; version 2 upgrades a kv mount."),
-    Parameter("token_type", help="For auth methods: service or default-service."),
+    Parameter("token_type", help="For auth methods: service, batch, default-service or default-batch."),
     Parameter(
         lockout.LOCKOUT_CONFIG_FIELD,
         "map",

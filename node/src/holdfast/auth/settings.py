@@ -12,6 +12,7 @@ from dataclasses import replace
 from typing import Any
 
 from holdfast.auth import networks
+from holdfast.auth.token.entry import TOKEN_TYPES
 from holdfast.auth.types import Authentication, TokenLifetime
 from holdfast.framework.records import Record, given, nanoseconds, seconds, texts
 from holdfast.logical import fields
@@ -31,13 +32,13 @@ PARAMETERS = (
     Parameter("token_num_uses", "int", "How often a token may be used, or 0 for no limit."),
     Parameter("token_period", "duration", "Make the tokens periodic: each renewal resets their TTL to this."),
     Parameter("token_policies", "[]string", "Policies of the tokens.", normalize=str.lower),
-    Parameter("token_type", help="service or default.", normalize=lambda text: text or "default"),
+    Parameter("token_type", help="service, batch or default.", normalize=lambda text: text or "default"),
     Parameter("token_ttl", "duration", "Time to live of a token, or 0 for the mount's."),
     Parameter("token_strictly_bind_ip", "bool", "A token can be used only from the address of its login."),
 )
 TTL_ABOVE_MAX = "'token_ttl' cannot be greater than 'token_max_ttl'"
 _KINDS = {item.name: item.kind for item in PARAMETERS}
-_TYPES = ("default", "service", "batch")  # Indexed by the stored number.
+_NOT_FOR_BATCH = {"token_period": "periodic tokens", "token_num_uses": "tokens with limited use count"}
 _EMPTY = {"[]string": None, "bool": False, "duration": 0, "int": 0, "string": 0}
 
 
@@ -82,6 +83,12 @@ class TokenSettings:
             raise ApiError(400, TTL_ABOVE_MAX)
         if record.get("token_strictly_bind_ip") and self._value(record, "token_bound_cidrs"):
             raise ApiError(400, "'token_strictly_bind_ip' conflicts with 'token_bound_cidrs'; set only one")
+        if self._value(record, "token_type") == "batch":
+            for name, tokens in _NOT_FOR_BATCH.items():
+                if self._value(record, name):
+                    raise ApiError(
+                        400, f"'token_type' cannot be 'batch' or 'default_batch' when set to generate {tokens}"
+                    )
 
     def _value(self, record: Record, name: str) -> Any:
         """Return one token setting of a role or user as the API shows it.
@@ -93,7 +100,7 @@ class TokenSettings:
         if kind == "duration":
             return seconds(record, key)
         if name == "token_type":
-            return _TYPES[record.get(name) or 0]
+            return TOKEN_TYPES[record.get(name) or 0]
         return record.get(key) or ([] if kind == "[]string" else _EMPTY[kind])
 
     def shown(self, record: Record) -> dict[str, Any]:
@@ -132,6 +139,7 @@ class TokenSettings:
             bound_cidrs=tuple(bound),
             metadata=metadata,
             alias=alias or name,
+            token_type=shown["token_type"],
         )
 
 
@@ -159,8 +167,6 @@ def read(data: Mapping[str, Any], name: str, kind: str) -> Any:
     if kind == "[]string":
         return texts(data, name)
     text = fields.string(data, name) or "default"
-    if text in ("batch", "default-batch"):
-        raise ApiError(400, "batch tokens are not supported; leave token_type out, or make it service")
-    if text not in _TYPES:
+    if text not in ("default", "service", "batch"):
         raise ApiError(400, f"invalid 'token_type' value \"{text}\"")
-    return _TYPES.index(text)
+    return TOKEN_TYPES.index(text)

@@ -7,11 +7,12 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Collection, Mapp
 from dataclasses import dataclass, field
 from typing import ClassVar
 
-from holdfast.auth.token.entry import Client, TokenEntry
+from holdfast.auth.token.entry import BATCH_TYPES, Client, TokenEntry
 from holdfast.eventloop.time_slice import TimeSlicer
-from holdfast.framework.backend import BackendType
+from holdfast.framework.backend import BATCH_TOKENS_FORMAT, BackendType
 from holdfast.framework.records import load
-from holdfast.framework.routes import MountRequest
+from holdfast.framework.routes import UPDATE, MountRequest
+from holdfast.logical import fields
 from holdfast.logical.response import ApiError, Response
 from holdfast.storage.types import Version
 
@@ -59,7 +60,7 @@ class Authentication:
     The token's display name is the mount's path followed by `name`. `alias` is the client's name in this auth method,
     which decides its entity, or "" for none. `groups` has the alias names of its external groups. The alias gets
     `alias_metadata`, or the token's `metadata` if that is None. `internal_meta` is stored with the token for its
-    renewals, and never shown.
+    renewals, and never shown. `token_type` is that of the role or user, which the mount's may override.
     """
 
     policies: tuple[str, ...]
@@ -74,6 +75,7 @@ class Authentication:
     alias_metadata: Mapping[str, str] | None = None
     groups: tuple[str, ...] = ()
     internal_meta: Mapping[str, str] = field(default_factory=dict)
+    token_type: str = "default"  # noqa: S105
 
 
 @dataclass(slots=True, kw_only=True)
@@ -111,6 +113,14 @@ class AuthMethod(BackendType):
 
     since = 3
     holders: ClassVar[str] = ""
+
+    async def handle(self, request: MountRequest) -> Response | None:
+        """Dispatch a request. A role or user cannot ask for batch tokens until the upgrade is finished."""
+        route, data = request.route, request.data
+        if "token_type" in data and request.operation is UPDATE and route and "token_type" in route.parameter_names:
+            if fields.string(data, "token_type") in BATCH_TYPES:
+                await self.use_format(BATCH_TOKENS_FORMAT, "the use of batch tokens")
+        return await super().handle(request)
 
     async def policy_sets(self) -> AsyncIterator[list[str]]:
         """Yield the policies that the tokens of each user or role get."""

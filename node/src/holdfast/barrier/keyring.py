@@ -83,6 +83,14 @@ def decrypt_value(ciphers: Mapping[int, AESGCM], key: str, value: bytes) -> byte
         raise BarrierError("cipher: message authentication failed") from None
 
 
+def authenticated_term(value: bytes) -> int | None:
+    """Return the term that an encrypted value names, or None unless its format authenticates additional data."""
+    if len(value) < _MIN_VALUE_BYTES:
+        return None
+    term, version = _HEADER.unpack_from(value)
+    return int(term) if version == VERSION else None
+
+
 def decrypt_secret(ciphers: Mapping[int, AESGCM], key: str, value: bytes) -> Key:
     """Decrypt like `decrypt_value`, but into a wipeable `Key` so that no copy stays on the heap."""
     plaintext = Key(max(0, len(value) - _MIN_VALUE_BYTES))

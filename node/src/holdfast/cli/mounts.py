@@ -58,7 +58,7 @@ _SETTINGS = (
     ),
 )
 _TOKEN_TYPE = click.option(
-    "--token-type", metavar="TYPE", help="The type of the tokens that it issues, such as service."
+    "--token-type", metavar="TYPE", help="The type of its tokens: service, batch, default-service or default-batch."
 )
 
 

@@ -46,7 +46,7 @@ def _given(text: str) -> str:
     "--use-limit", "num_uses", type=click.IntRange(min=0), help="The number of requests that the token allows."
 )
 @click.option("--role", default="", metavar="NAME", help="The token role that sets its policies and limits.")
-@click.option("--type", type=click.Choice(["service", "batch"]), help="The token's type. holdfast has no batch tokens.")
+@click.option("--type", type=click.Choice(["service", "batch"]), help="The token's type; service by default.")
 @click.option("--metadata", "meta", multiple=True, metavar="KEY=VALUE", help="A metadata entry; repeatable.")
 @click.option("--policy", "policies", multiple=True, metavar="NAME", help="A policy for the token; repeatable.")
 @client_command

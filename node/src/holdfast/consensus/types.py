@@ -15,7 +15,7 @@ import msgpack
 
 # One format number covers all wire and disk formats (docs/decisions/0014). BASE is the oldest supported one.
 BASE = 2
-FORMAT = 6  # the highest format that this version can read; a new cluster writes it
+FORMAT = 7  # the highest format that this version can read; a new cluster writes it
 
 
 class ConsensusError(Exception):

@@ -14,6 +14,7 @@ from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any
 
+from holdfast.auth.token.entry import TOKEN_TYPES
 from holdfast.convert import (
     cert_logins,
     differences,
@@ -31,7 +32,7 @@ from holdfast.convert.behaviour import rows
 from holdfast.convert.move import Move
 from holdfast.convert.products import PRODUCTS, VAULT, Product
 from holdfast.convert.report import listed
-from holdfast.core.mounts.entry import TOKEN_TYPES, UNMOUNTED_PREFIX, MountEntry, built_in
+from holdfast.core.mounts.entry import UNMOUNTED_PREFIX, MountEntry, built_in
 from holdfast.core.upgrade_guard import MOVING_PREFIX
 from holdfast.identity.records import RESERVED_POLICIES
 

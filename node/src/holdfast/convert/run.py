@@ -116,7 +116,7 @@ def _add_notes(move: Move) -> None:
     report = move.report
     if move.inward:
         report.notes += (
-            "Batch tokens and wrapping tokens in JWT format stop working. A snapshot does not show who holds them.",
+            "Existing batch tokens and JWT wrapping tokens stop working. A snapshot does not show who holds them.",
             "holdfast does not encrypt the names of KV version 2 secrets, so anyone with a snapshot can read them.",
         )
     valid_names = {name.strip("/") for name in (*report.left_behind, *rows.NAMES, AGENT_REGISTRY)}

@@ -12,6 +12,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
 
 from holdfast.auth.token import records
+from holdfast.auth.token.batch import LONGEST_TTL_PREFIX
 from holdfast.auth.token.entry import WRAPPING, TokenEntry
 from holdfast.auth.token.records import ACCESSOR_PREFIX, ID_PREFIX, PARENT_PREFIX, SALT_KEY, salted_id
 from holdfast.auth.token.signed import SIGNING_KEY, token_id
@@ -54,7 +55,7 @@ def convert(move: Move) -> None:
             else:
                 _carry(move, salt, token)
         _convert_leases(move)
-    for prefix in (ID_PREFIX, ACCESSOR_PREFIX, PARENT_PREFIX, move.mounts["cubbyhole/"].data):
+    for prefix in (ID_PREFIX, ACCESSOR_PREFIX, PARENT_PREFIX, LONGEST_TTL_PREFIX, move.mounts["cubbyhole/"].data):
         stores.drop_below(prefix)
 
 

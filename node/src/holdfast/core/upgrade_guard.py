@@ -10,7 +10,7 @@ from typing import Final
 
 from holdfast.auth.token.records import ROLE_PREFIX
 from holdfast.barrier.barrier import Barrier
-from holdfast.framework.backend import CERTIFICATES_FORMAT
+from holdfast.framework.backend import BATCH_TOKENS_FORMAT, CERTIFICATES_FORMAT
 from holdfast.identity import records as identity
 from holdfast.logical.response import ApiError
 from holdfast.storage.types import ABSENT, RaftMembership
@@ -28,6 +28,7 @@ FORMAT_MARKERS = {
     IDENTITY_FORMAT: "core/format-4",
     TEMPLATE_SLASHES_FORMAT: "core/format-5",
     CERTIFICATES_FORMAT: "core/format-6",
+    BATCH_TOKENS_FORMAT: "core/format-7",
 }
 MOVING_PREFIX = "core/moving/"  # Followed by the ID of a move of a mount whose old tokens are still being revoked.
 # For each format, the prefixes of the storage keys that exist only if its features are in use.
@@ -36,6 +37,7 @@ _PREFIXES = {
     IDENTITY_FORMAT: (ROLE_PREFIX, MOVING_PREFIX, identity.PREFIX, FORMAT_MARKERS[IDENTITY_FORMAT]),
     TEMPLATE_SLASHES_FORMAT: (FORMAT_MARKERS[TEMPLATE_SLASHES_FORMAT],),
     CERTIFICATES_FORMAT: (FORMAT_MARKERS[CERTIFICATES_FORMAT],),
+    BATCH_TOKENS_FORMAT: (FORMAT_MARKERS[BATCH_TOKENS_FORMAT],),
 }
 
 
@@ -57,12 +59,17 @@ async def logins_get_entities(cluster: RaftMembership | None, barrier: Barrier) 
     return any([await barrier.version(key) != ABSENT for key in signs])
 
 
+def writes_format(cluster: RaftMembership | None, wanted: int) -> bool:
+    """Return whether the features of the data format `wanted` may be used."""
+    return cluster is None or cluster.format >= wanted
+
+
 def require_format(cluster: RaftMembership | None, wanted: int, what: str) -> None:
     """Raise ApiError 400 if the cluster's data format is still older than `wanted`.
 
     `what` names the blocked feature and is the subject of the error message.
     """
-    if cluster is not None and cluster.format < wanted:
+    if not writes_format(cluster, wanted):
         raise ApiError(
             400,
             f"{what} has to wait until the upgrade is finished, because earlier versions do not support it: when "

@@ -8,7 +8,7 @@ from dataclasses import replace
 from holdfast.engines.kv1 import Kv1
 from holdfast.framework.backend import BackendType
 from holdfast.framework.routes import MountRequest, Routes
-from holdfast.logical.response import Response
+from holdfast.logical.response import ApiError, Response
 
 (_SECRET,) = Kv1.routes.rows
 
@@ -26,6 +26,8 @@ class Cubbyhole(BackendType):
         return await self._view.get(f"{request.owner}/{request.path}") is not None
 
     async def _own(self, request: MountRequest) -> Response | None:
+        if not request.owner:
+            raise ApiError(400, "cubbyhole operations are only supported by 'service' type tokens")
         handler = _SECRET.handlers[request.operation]
         backend = Kv1(self._view.view(request.owner + "/"))
         response = await handler(backend, request)

@@ -13,6 +13,7 @@ from holdfast.logical.ttl import TtlLimits
 
 # The first data format with certificate logins, OCSP, and CAs that are not in strict DER.
 CERTIFICATES_FORMAT: Final = 6
+BATCH_TOKENS_FORMAT: Final = 7  # The first data format with batch tokens, and the settings that ask for them.
 
 
 async def _allow_any_format(_number: int, _what: str) -> None:

@@ -105,3 +105,6 @@ async def test_the_engines_of_format_5_gain_only_their_later_paths(leader: Any) 
         "pki/issuer/:issuer_ref/sign-self-issued",
         "pki/root/sign-self-issued",
     }
+    leader.cluster.format = 6
+    await leader.done("POST", "sys/auth/cert", {"type": "cert"})
+    assert await report(leader, 6) == {}

@@ -257,7 +257,7 @@ async def test_retiring_an_old_mount_keeps_the_tokens_of_its_successor(node: Any
 @pytest.mark.parametrize(
     ("path", "body", "text"),
     [
-        ("", {"token_ttl": 5, "token_type": "batch"}, "batch tokens are not supported"),
+        ("", {"token_ttl": 5, "token_type": "batch", "period": 5}, "periodic tokens"),
         ("", {"token_ttl": 5, "token_policies": {"a": 1}}, "expected a list of strings"),
         ("", {"token_bound_cidrs": "10.0.0.0/255.0.0.0"}, "invalid CIDR address"),
         ("", {"token_bound_cidrs": ["10.0.0.1"] * 257}, "more than 256 networks"),

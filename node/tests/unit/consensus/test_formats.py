@@ -124,7 +124,7 @@ def test_data_of_a_later_version_prevents_startup_and_is_left_unchanged(record: 
     assert contents(disk) == before
 
 
-@pytest.mark.parametrize(("number", "text"), [(7, "in format 7"), (1, "before the first release")])
+@pytest.mark.parametrize(("number", "text"), [(LATER, f"in format {LATER}"), (1, "before the first release")])
 def test_the_format_of_a_segment(number: int, text: str, monkeypatch: pytest.MonkeyPatch) -> None:
     disk = SimDisk(random.Random(1))
     with monkeypatch.context() as patch:

@@ -174,7 +174,8 @@ CASES = [
     Case("secret-id-networks", approle(NETWORKS, secret_id_bound_cidrs=NETWORKS), ROLE, "", ""),
     Case("alias-metadata", alias_metadata, ROLE, "consent", "consent", VAULT),
     Case("alias-metadata", jwt(KEYS, alias_metadata={"team": "a"}), ROLE, "", "", VAULT),
-    Case("batch-tokens", approle(token_type=2), ROLE, "consent", ""),
+    Case("batch-tokens", approle(token_type=2), ROLE, "note", "note"),
+    Case("batch-tokens", token_role(token_type=4), TOKEN_ROLE, "note", "note"),
     Case("no-default-policy", token_role(token_no_default_policy=True), TOKEN_ROLE, "store", "drop"),
     Case("no-default-policy", token_role(token_no_default_policy=True, allowed_policies=["a"]), TOKEN_ROLE, "", ""),
     Case("root-role-networks", token_role(bound_cidrs=NETWORKS), TOKEN_ROLE, "consent", "consent"),
@@ -337,6 +338,15 @@ async def test_the_report_names_every_object_and_consent_moves_them_unchanged() 
     assert len(set(re.findall(r"auth/token/roles/r\d+", text))) == len(keys)
     new = await old.converted(HOLDFAST, ["root-role-networks"])
     assert all(new.get(key)["token_bound_cidrs"] == NETWORKS for key in keys)
+
+
+@pytest.mark.parametrize(("token_type", "needs_format"), [(1, False), (2, True)])
+async def test_a_batch_role_moves_as_format_7(token_type: int, *, needs_format: bool) -> None:
+    old = await Snapshot.of(OPENBAO)
+    token_role(token_type=token_type)(old)
+    new = await old.converted(HOLDFAST)
+    assert new.get(records.ROLE_PREFIX + "r")["token_type"] == token_type
+    assert (FORMAT_MARKERS[7] in new.values) == needs_format
 
 
 async def test_a_role_that_does_not_move_needs_no_consent() -> None:

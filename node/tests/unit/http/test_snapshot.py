@@ -303,6 +303,7 @@ async def test_a_state_of_a_foreign_layout_is_refused(setup: Any, key: str, monk
         ("core/format-4", 4),
         ("core/format-5", 5),
         ("core/format-6", 6),
+        ("core/format-7", 7),
     ],
 )
 async def test_safeguards_are_not_restored_before_the_upgrade_is_finished(

@@ -105,9 +105,10 @@ ALIAS_METADATA = Difference(
 BATCH_TOKENS = Difference(
     "batch-tokens",
     "a mount, user or role with the `token_type` `batch` or `default-batch`",
-    "it issues service tokens, and existing batch tokens stop working",
-    "it issues batch tokens",
-    outward=Outcome.NONE,
+    "the setting applies, but batch tokens from OpenBao or Vault do not work",
+    "the setting applies, but batch tokens from holdfast do not work",
+    Outcome.NOTE,
+    Outcome.NOTE,
 )
 NO_DEFAULT_POLICY = Difference(
     "no-default-policy",

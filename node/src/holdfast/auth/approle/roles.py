@@ -100,9 +100,10 @@ def changed(role: Record, data: Mapping[str, Any], limits: TtlLimits) -> tuple[R
     Raises ApiError 400 for invalid values.
     """
     role, warnings = dict(role), []
-    if data.get("token_type") == "default-service":
-        data = {**data, "token_type": "service"}
-        warnings.append("default-service has no useful meaning; adjusting to service")
+    for kind in ("service", "batch"):
+        if data.get("token_type") == f"default-{kind}":
+            data = {**data, "token_type": kind}
+            warnings.append(f"default-{kind} has no useful meaning; adjusting to {kind}")
     SETTINGS.apply(role, data)
     if "local_secret_ids" in data and fields.boolean(data, "local_secret_ids") != is_local(role):
         raise ApiError(400, "local_secret_ids can only be modified during role creation")

@@ -18,7 +18,10 @@ _FORMAT = 2  # The format version of stored entries (docs/decisions/0014).
 # The format of entries with bound CIDRs. A version that would not enforce them rejects the token instead.
 _BOUND_CIDRS_FORMAT = 3
 _ROLE_FORMAT = 4  # The format of entries with a role or an entity, whose limits an earlier version would not apply.
-_OPTIONAL = ("bound_cidrs", "internal_meta", "role", "entity_id")
+_OPTIONAL = ("bound_cidrs", "internal_meta", "role", "entity_id", "batch")
+# The values of the setting `token_type`, indexed by the number under which it is stored.
+TOKEN_TYPES = ("default", "service", "batch", "default-service", "default-batch")
+BATCH_TYPES = ("batch", "default-batch")
 
 
 def random_text(length: int = 24) -> str:
@@ -36,6 +39,7 @@ class TokenEntry:
       An auth method may add what it checks at a renewal.
     - `role`: the token role that the token was created with, or "".
     - `entity_id`: the entity whose policies the token also has, or "".
+    - `batch`: whether the token itself carries this entry, which is then never stored. It has no accessor or cubbyhole.
     """
 
     accessor: str
@@ -57,6 +61,7 @@ class TokenEntry:
     internal_meta: dict[str, str] | None = None
     role: str = ""
     entity_id: str = ""
+    batch: bool = False
     # Unknown fields written by a later version. They are preserved.
     more: dict[str, Any] = field(default_factory=dict, repr=False)
 
@@ -88,6 +93,11 @@ class TokenEntry:
         """Return whether the token has the root policy."""
         return "root" in self.policies
 
+    @property
+    def type(self) -> str:
+        """Return the token's type as the API shows it."""
+        return "batch" if self.batch else "service"
+
     def issued_by(self, accessor: str) -> bool:
         """Return whether the mount with `accessor` issued the token.
 
@@ -109,7 +119,7 @@ _FIELDS = frozenset(item.name for item in fields(TokenEntry)) - {"more"}
 
 @dataclass(slots=True)
 class Client:
-    """An authenticated caller: its token's entry and salted ID.
+    """An authenticated caller: its token's entry and salted ID. A batch token has "" as that ID.
 
     `spent` says whether this request is the token's last use. `identity_policies` is set when its permissions are
     checked.
@@ -133,7 +143,7 @@ def auth_body(token: str, entry: TokenEntry, identity_policies: Sequence[str] = 
         "lease_duration": entry.remaining(),
         "renewable": entry.renewable,
         "entity_id": entry.entity_id,
-        "token_type": "service",
+        "token_type": entry.type,
         "orphan": not entry.parent,
         "mfa_requirement": None,
         "num_uses": entry.num_uses,

@@ -7,8 +7,8 @@ import time
 from collections.abc import Awaitable, Callable
 from typing import Any
 
-from holdfast.auth.token import roles
-from holdfast.auth.token.entry import ROOT_TOKEN_PATH, WRAPPING, Client, TokenEntry, auth_body, random_text
+from holdfast.auth.token import batch, roles
+from holdfast.auth.token.entry import BATCH_TYPES, ROOT_TOKEN_PATH, WRAPPING, Client, TokenEntry, auth_body, random_text
 from holdfast.auth.token.store import TokenStore
 from holdfast.auth.types import AuthRequest, TokenLifetime
 from holdfast.eventloop.keyed_lock import KeyedLock
@@ -29,6 +29,8 @@ _UNUSED = Parameter("token", help="Ignored.")
 _ACCESSOR = Parameter("accessor", help="The accessor of the token.")
 _INCREMENT = Parameter("increment", "duration", "How long the token is to live from now on.")
 _LIMITS_ADVICE = "use a token role, which has fields such as token_bound_cidrs and allowed_policies"
+_CUSTOM_ID = "Supplying a custom ID for the token is less secure than having one generated."
+_IGNORED_ID = "A batch token cannot have a custom ID, so the field id has no effect."
 _CREATE = (
     Parameter("id", help="A custom value for the token; needs sudo."),
     Parameter(
@@ -49,7 +51,7 @@ _CREATE = (
     Parameter("display_name", help="A human-readable name."),
     Parameter("meta", "map", "String metadata that is shown with the token."),
     Parameter("metadata", "map", "An alias of meta.", same_as="meta"),
-    Parameter("type", help="The token type. Only service is supported."),
+    Parameter("type", help="The token type: service, the default, or batch."),
     Parameter("entity_alias", help="With a role that allows it, the alias of the token's entity.", normalize=str.lower),
 )
 
@@ -113,6 +115,8 @@ class TokenPaths(BackendType):
             request.check_exists(role is not None)
             role = role or roles.new(name)
             warnings = roles.apply(role, request.data, self.limits)
+            if fields.string(request.data, "token_type") in BATCH_TYPES:
+                await self._tokens.batch.use_format()
             await self._view.transaction({name: version}, {name: encode(role)})
             return Response(warnings=warnings) if warnings else None
 
@@ -138,8 +142,11 @@ class TokenPaths(BackendType):
 
     async def _make(self, request: AuthRequest, *, orphan: bool, role: Record | None = None) -> Response:
         data, caller = request.data, _caller(request)
+        if caller.entry.batch:
+            raise ApiError(400, "batch tokens cannot create more tokens")
         if caller.entry.num_uses:  # A child token would let it exceed its use limit.
             raise ApiError(400, "restricted use token cannot generate child tokens")
+        is_batch = self._is_batch(data, role)
         _check_request(request, role)
         token, period = fields.string(data, "id"), _positive(data, "period")
         orphan = orphan or (role is None and fields.boolean(data, "no_parent"))
@@ -157,11 +164,17 @@ class TokenPaths(BackendType):
             meta=fields.pairs(data, "meta") or fields.pairs(data, "metadata"),
             bound_cidrs=None if orphan else caller.entry.bound_cidrs,
             entity_id="" if orphan else caller.entry.entity_id,
+            batch=is_batch,
         )
+        if is_batch and entry.root:
+            raise ApiError(400, "batch tokens cannot be root tokens")
         explicit_max, warnings = entry.explicit_max_ttl, list[str]()
         if role is not None:
             roles.restrict(role, entry)
-            period, explicit_max, warnings = roles.lifetime(role, period, explicit_max)
+            if is_batch:
+                explicit_max = roles.longest_batch_ttl(role)
+            else:
+                period, explicit_max, warnings = roles.lifetime(role, period, explicit_max)
         ttl = _positive(data, "ttl") or _positive(data, "lease")
         if period or ttl or not entry.root:
             ttl, capped = time_to_live(self.limits, wanted=ttl, period=period, explicit_max=explicit_max)
@@ -174,15 +187,45 @@ class TokenPaths(BackendType):
         else:
             entry.renewable = False
         if token:
-            warnings.append("Supplying a custom ID for the token is less secure than having one generated.")
-        token = token or "s." + random_text()
+            warnings.append(_IGNORED_ID if is_batch else _CUSTOM_ID)
+        if is_batch:
+            await self._tokens.batch.use_format()
         if alias := fields.string(data, "entity_alias"):
             entry.entity_id = await self._identities.log_in(self._accessor, alias, None, ())
-        await self._tokens.create(token, entry)
+        if is_batch:
+            entry, lost_limits = batch.without_stored_state(entry)
+            warnings += lost_limits
+            entry.accessor = ""
+            entry.internal_meta = None if orphan else {"parent_accessor": caller.entry.accessor}
+            token = await self._tokens.batch.issue(entry)
+        else:
+            token = token or "s." + random_text()
+            await self._tokens.create(token, entry)
         for name in entry.policies:
             if not await self._has_policy(name):
                 warnings.append(f'Policy "{name}" does not exist')
         return Response(auth=await self._auth(token, entry), warnings=warnings or None, display_name=entry.display_name)
+
+    def _is_batch(self, data: dict[str, Any], role: Record | None) -> bool:
+        """Return whether a request creates a batch token. Raises ApiError 400 if its fields do not fit its type."""
+        kind = fields.string(data, "type")
+        role_type = "default-service" if role is None else roles.token_type(role)
+        # An earlier version may have stored a batch type in a move, and does not apply it.
+        if role_type not in BATCH_TYPES or self._tokens.batch.available():
+            kind = role_type if role_type in ("service", "batch") else kind or role_type.removeprefix("default-")
+        if kind not in ("", "service", "batch"):
+            raise ApiError(400, "invalid 'token_type' value")
+        if kind != "batch":
+            return False
+        limits = {
+            "explicit_max_ttl": _positive(data, "explicit_max_ttl"),
+            "num_uses": fields.integer(data, "num_uses"),
+            "period": _positive(data, "period"),
+        }
+        for name, value in limits.items():
+            if value:
+                raise ApiError(400, f'batch tokens cannot have "{name}" set')
+        return True
 
     async def _auth(self, token: str, entry: TokenEntry) -> dict[str, Any]:
         return auth_body(token, entry, await self._identities.policies(entry.entity_id))
@@ -198,7 +241,7 @@ class TokenPaths(BackendType):
 
     async def _lookup(self, request: AuthRequest) -> Response:
         token = fields.string(request.data, "token") or request.token
-        entry = await self._tokens.find(self._tokens.salted(token))
+        entry = await self._tokens.look_up(token)
         if entry is None:
             raise ApiError(403, "bad token")
         return await self._described(token, entry)
@@ -220,16 +263,18 @@ class TokenPaths(BackendType):
         return listing(await self._tokens.accessors(*page_bounds(request.data)))
 
     async def _renew_self(self, request: AuthRequest) -> Response:
+        _refuse_batch(_caller(request).entry, "renewed")
         return await self._extend(request, request.token, _caller(request).salted)
 
     async def _renew(self, request: AuthRequest) -> Response:
         token = fields.string(request.data, "token")
         if not token:
             raise ApiError(400, "missing token ID")
-        salted = self._tokens.salted(token)
-        if await self._tokens.find(salted) is None:
+        entry = await self._tokens.look_up(token)
+        if entry is None:
             raise ApiError(400, "token not found")
-        return await self._extend(request, token, salted)
+        _refuse_batch(entry, "renewed")
+        return await self._extend(request, token, self._tokens.salted(token))
 
     async def _renew_accessor(self, request: AuthRequest) -> Response:
         salted, _ = await self._by_accessor(request)
@@ -278,16 +323,21 @@ class TokenPaths(BackendType):
         return Response(auth=await self._auth(token, entry), warnings=warnings or None)
 
     async def _revoke_self(self, request: AuthRequest) -> None:
+        _refuse_batch(_caller(request).entry, "revoked")
         await self._tokens.revoke(_caller(request).salted)
 
     async def _revoke(self, request: AuthRequest) -> None:
-        await self._tokens.revoke(self._tokens.salted(_token_field(request)))
+        token = _token_field(request)
+        _refuse_batch(await self._tokens.look_up(token), "revoked")
+        await self._tokens.revoke(self._tokens.salted(token))
 
     async def _revoke_orphan(self, request: AuthRequest) -> None:
-        salted = self._tokens.salted(_token_field(request))
-        if await self._tokens.find(salted) is None:
+        token = _token_field(request)
+        entry = await self._tokens.look_up(token)
+        if entry is None:
             raise ApiError(400, "token to revoke not found")
-        await self._tokens.revoke(salted, orphan_children=True)
+        _refuse_batch(entry, "revoked")
+        await self._tokens.revoke(self._tokens.salted(token), orphan_children=True)
 
     async def _revoke_accessor(self, request: AuthRequest) -> Response | None:
         accessor = fields.string(request.data, "accessor")
@@ -382,12 +432,14 @@ def _caller(request: AuthRequest) -> Client:
     return request.client
 
 
+def _refuse_batch(entry: TokenEntry | None, action: str) -> None:
+    if entry is not None and entry.batch:
+        raise ApiError(400, f"batch tokens cannot be {action}")
+
+
 def _check_request(request: AuthRequest, role: Record | None) -> None:
-    """Raise ApiError 400 if a token request uses an unsupported feature, or one that needs sudo without it."""
+    """Raise ApiError 400 if a token request has an invalid field, or one that needs sudo without it."""
     data, sudo = request.data, request.sudo
-    kind = "service" if role is not None and roles.forces_service(role) else fields.string(data, "type")
-    if kind not in ("", "service"):
-        raise ApiError(400, "batch tokens are not supported" if kind == "batch" else "invalid 'token_type' value")
     if fields.integer(data, "num_uses") < 0:
         raise ApiError(400, "number of uses cannot be negative")
     if alias := fields.string(data, "entity_alias"):
@@ -494,7 +546,7 @@ def _about(token: str, entry: TokenEntry) -> dict[str, Any]:
         "path": entry.path,
         "policies": entry.policies,
         "ttl": entry.remaining(),
-        "type": "service",
+        "type": entry.type,
     }
     if entry.path != ROOT_TOKEN_PATH:
         data["issue_time"] = fields.format_time(entry.creation_time)

@@ -13,7 +13,7 @@ from typing import Any
 
 from holdfast.auth import networks, settings
 from holdfast.auth.settings import policy_names
-from holdfast.auth.token.entry import TokenEntry
+from holdfast.auth.token.entry import TOKEN_TYPES, TokenEntry
 from holdfast.eventloop.time_slice import TimeSlicer
 from holdfast.framework.records import Record, given, nanoseconds, seconds, texts
 from holdfast.logical import fields, globs
@@ -21,8 +21,7 @@ from holdfast.logical.path_spec import Parameter
 from holdfast.logical.response import ApiError
 from holdfast.logical.ttl import TtlLimits
 
-_SERVICE, _DEFAULT_SERVICE = 1, 3  # The numbers under which OpenBao stores these token types.
-_TYPES = {"service": _SERVICE, "default-service": _DEFAULT_SERVICE}
+_DEFAULT_SERVICE = TOKEN_TYPES.index("default-service")
 _SUFFIX = re.compile(r"\w[\w.-]+\w", re.ASCII)
 _ALLOWED = ("allowed_policies", "allowed_policies_glob")
 _DISALLOWED = ("disallowed_policies", "disallowed_policies_glob")
@@ -47,7 +46,7 @@ PARAMETERS = (
     Parameter(
         "allowed_entity_aliases", "[]string", "Patterns for the entity_alias of new tokens.", normalize=str.lower
     ),
-    Parameter("token_type", help="service or default-service."),
+    Parameter("token_type", help="service or batch. With default-service or default-batch, a request may choose."),
     *(_SHARED["token_" + name] for name in ("no_default_policy", "num_uses", *_LEGACY)),
     *(
         replace(_SHARED["token_" + name], name=name, help=f"A legacy alias of token_{name}.", same_as="token_" + name)
@@ -89,8 +88,10 @@ def apply(role: Record, data: Mapping[str, Any], limits: TtlLimits) -> list[str]
     if "token_num_uses" in data:
         role["token_num_uses"] = settings.read(data, "token_num_uses", "int")
     if "token_type" in data:
-        role["token_type"] = _token_type(fields.string(data, "token_type"))
+        role["token_type"] = _type_number(fields.string(data, "token_type"))
     warnings = [warning for name in _LEGACY if (warning := _apply_with_alias(role, data, name))]
+    if token_type(role) == "batch":
+        _check_batch(role)
     if (longest := seconds(role, "token_explicit_max_ttl")) > limits.longest:
         warnings.append(
             f"Given explicit max TTL of {longest} is greater than system/mount allowed value of "
@@ -124,12 +125,23 @@ def _path_suffix(text: str) -> str:
     return text
 
 
-def _token_type(name: str) -> int:
-    if name in ("batch", "default-batch"):
-        raise ApiError(400, "batch tokens are not supported; leave token_type out, or make it service")
-    if name not in _TYPES:
+def _check_batch(role: Record) -> None:
+    """Raise ApiError 400 if a role that creates only batch tokens has a setting that they cannot have."""
+    conflicts = {
+        "non-orphan tokens": not role["orphan"],
+        "periodic tokens": role["token_period"],
+        "renewable tokens": role["renewable"],
+        "tokens with an explicit max TTL": role["token_explicit_max_ttl"],
+    }
+    for tokens, applies in conflicts.items():
+        if applies:
+            raise ApiError(400, f"'token_type' cannot be 'batch' when role is set to generate {tokens}")
+
+
+def _type_number(name: str) -> int:
+    if name == "default" or name not in TOKEN_TYPES:
         raise ApiError(400, f"invalid 'token_type' value \"{name}\"")
-    return _TYPES[name]
+    return TOKEN_TYPES.index(name)
 
 
 def allows_alias(role: Record, alias: str) -> bool:
@@ -137,9 +149,10 @@ def allows_alias(role: Record, alias: str) -> bool:
     return _matches_any(role["allowed_entity_aliases"] or (), alias.lower())
 
 
-def forces_service(role: Record) -> bool:
-    """Return whether the role creates service tokens regardless of the type that a request asks for."""
-    return bool(role["token_type"] == _SERVICE)
+def token_type(role: Record) -> str:
+    """Return the name of the role's token type."""
+    number: int = role["token_type"] or _DEFAULT_SERVICE
+    return TOKEN_TYPES[number]
 
 
 def shown(role: Record) -> dict[str, Any]:
@@ -150,7 +163,7 @@ def shown(role: Record) -> dict[str, Any]:
         **{name: role[name] for name in plain},
         **{name: seconds(role, name) for name in durations},
         **{name: role[name] for name in ("token_bound_cidrs", "bound_cidrs", "token_num_uses") if role[name]},
-        "token_type": "service" if forces_service(role) else "default-service",
+        "token_type": token_type(role),
     }
 
 
@@ -181,6 +194,11 @@ def lifetime(role: Record, period: float, explicit_max: float) -> tuple[float, f
                 f"using the lesser value of {int(found[-1])} seconds"
             )
     return found[1], found[0], warnings
+
+
+def longest_batch_ttl(role: Record) -> float:
+    """Return the role's limit for the TTL of a batch token, or 0 for none. Such a token ends after one period."""
+    return _lesser(seconds(role, "token_period"), seconds(role, "token_explicit_max_ttl"))
 
 
 def lists_policies(role: Record) -> bool:

@@ -11,6 +11,7 @@ from collections import OrderedDict
 from collections.abc import Awaitable, Callable, Collection, Mapping
 
 from holdfast.auth.networks import holds
+from holdfast.auth.token import batch
 from holdfast.auth.token.entry import Client, TokenEntry
 from holdfast.auth.token.records import ACCESSOR_PREFIX, CACHE_SIZE, ID_PREFIX, RELEASING, SPENT, TokenRecords
 from holdfast.auth.token.revocation import Mounts, Revocations
@@ -27,9 +28,10 @@ _ANCESTORS_PER_STEP = 200  # Number of ancestors that are checked before yieldin
 
 
 class TokenStore:
-    """The store of all tokens, which are kept in the barrier."""
+    """The store of service tokens, which are kept in the barrier. It also validates batch tokens."""
 
-    def __init__(self, barrier: Barrier, mounts: Mounts) -> None:
+    def __init__(self, barrier: Barrier, mounts: Mounts, batch_tokens: batch.BatchTokens) -> None:
+        self.batch = batch_tokens
         self._barrier = barrier
         self._mounts = mounts
         self._records = TokenRecords(barrier)
@@ -52,6 +54,7 @@ class TokenStore:
         free_in_slices(self._known)
         self._known = OrderedDict()
         self.revocations.forget()
+        self.batch.forget()
 
     async def find(self, salted: str) -> TokenEntry | None:
         """Return a token's entry, or None if it or an ancestor expired, was revoked, or is from a disabled mount."""
@@ -61,6 +64,24 @@ class TokenStore:
         return (
             entry if not (entry.parent or entry.internal_meta) or await self._ancestors_valid(salted, entry) else None
         )
+
+    async def look_up(self, token: str) -> TokenEntry | None:
+        """Return the entry of a service or batch token, or None if the token is invalid."""
+        if token.startswith(batch.PREFIX) and len(token) in batch.LENGTHS:
+            return await self._find_batch(token)
+        return await self.find(self.salted(token))
+
+    async def _find_batch(self, token: str) -> TokenEntry | None:
+        """Return a batch token's entry, or None if it has expired, or if its parent or auth method is gone."""
+        entry = await self.batch.open(token)
+        if entry is None or entry.expired():
+            return None
+        origin = entry.internal_meta or {}
+        if entry.parent:
+            parent = await self.find(entry.parent)
+            # A revoked parent's custom ID may have been given to another token.
+            return entry if parent is not None and parent.accessor == origin["parent_accessor"] else None
+        return entry if not origin or await self._mounts.exists(origin["mount_accessor"]) else None
 
     async def _ancestors_valid(self, salted: str, entry: TokenEntry) -> bool:
         """Return whether all ancestors of a token are valid, and the mount that issued the topmost one still exists."""
@@ -84,9 +105,10 @@ class TokenStore:
     async def still_valid(self, client: Client) -> bool:
         """Return whether the token of an already authenticated `client` is still valid and unchanged.
 
-        This is cheaper than authenticating it again with `use`. It works only for tokens without a use limit.
+        This is cheaper than authenticating it again with `use`. It works only for service tokens without a use
+        limit.
         """
-        return await self.find(client.salted) is client.entry
+        return not client.entry.batch and await self.find(client.salted) is client.entry
 
     async def stored(self, client: Client) -> bool:
         """Return whether the token still exists in storage, even if it is no longer valid."""
@@ -132,6 +154,11 @@ class TokenStore:
         """
         if not token:
             return None
+        if token[:2] == batch.PREFIX and len(token) in batch.LENGTHS:  # Without a call, which would slow other tokens.
+            entry = await self._find_batch(token)
+            if entry is None or (entry.bound_cidrs and not holds(entry.bound_cidrs, address)):
+                return None
+            return Client(entry, "")
         digest = hmac.digest(self._hash_key, token.encode(), "sha256")
         salt, known = self._records.salt, self._known.get(digest)
         salted = known or self.salted(token)
@@ -209,10 +236,14 @@ class TokenStore:
         puts: Mapping[str, bytes],
         deletes: Collection[str],
     ) -> None:
-        """Store a new token that has no parent.
+        """Store a new token that has no parent, unless it is a batch token.
 
         The same transaction includes the caller's own `conditions`, `puts` and `deletes`.
         """
+        if entry.batch:
+            if puts or deletes:
+                await self._barrier.transaction(conditions, puts, deletes)
+            return
         salted = self.salted(token)
         await self._barrier.transaction(conditions, {**puts, **self._records.values(salted, entry)}, deletes)
         self.revocations.watch(salted, entry)

@@ -214,7 +214,7 @@ class EntryFormatter:
             policy_results=judged and {"allowed": allowed or request.acl is not None},
             metadata=caller.meta,
             remaining_uses=max(caller.num_uses, 0) + counted,  # Includes the current use.
-            token_type="service",  # noqa: S106
+            token_type=caller.type,
             token_ttl=int(caller.ttl),
             token_issue_time=datetime.fromtimestamp(int(caller.creation_time), UTC),
         )

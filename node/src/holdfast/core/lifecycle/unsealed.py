@@ -12,6 +12,7 @@ from dataclasses import dataclass, field, replace
 from functools import partial
 
 from holdfast.auth.lockout import LockoutConfig
+from holdfast.auth.token.batch import BatchTokens
 from holdfast.auth.token.paths import TokenPaths
 from holdfast.auth.token.records import ROLE_PREFIX, SALT_KEY
 from holdfast.auth.token.signed import SIGNING_KEY
@@ -43,8 +44,15 @@ from holdfast.core.seal.key_holders import KeyHolders
 from holdfast.core.seal.migration import SealMigration
 from holdfast.core.seal.rekey import Rekey
 from holdfast.core.seal.rotation import KeyRotation
-from holdfast.core.upgrade_guard import IDENTITY_FORMAT, ROLES_AND_MOVES_FORMAT, logins_get_entities, require_format
+from holdfast.core.upgrade_guard import (
+    IDENTITY_FORMAT,
+    ROLES_AND_MOVES_FORMAT,
+    logins_get_entities,
+    require_format,
+    writes_format,
+)
 from holdfast.core.wrapping import Wrapping
+from holdfast.framework.backend import BATCH_TOKENS_FORMAT
 from holdfast.identity import records as identity
 from holdfast.identity.paths import IdentityPaths
 from holdfast.identity.store import IdentityStore
@@ -151,7 +159,12 @@ class UnsealedState:
             built_in,
             require_format=partial(require_format, cluster),
         )
-        self.tokens = TokenStore(self.barrier, self.mounts)
+        batch_tokens = BatchTokens(
+            self.barrier,
+            partial(writes_format, cluster, BATCH_TOKENS_FORMAT),
+            partial(self.mounts.use_format, BATCH_TOKENS_FORMAT, "the use of batch tokens"),
+        )
+        self.tokens = TokenStore(self.barrier, self.mounts, batch_tokens)
         self.identities = IdentityStore(self.barrier.view(identity.PREFIX), self.tokens.salted)
         self.access = Access(self.policies, self.identities, paths)
         self.moves = MountMoves(self.barrier, self.mounts, self.tokens.revocations.revoke_below, self._interrupted)

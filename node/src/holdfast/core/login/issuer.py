@@ -10,7 +10,8 @@ import asyncio
 import time
 from collections.abc import Awaitable, Callable, Collection, Mapping
 
-from holdfast.auth.token.entry import WRAPPING, TokenEntry, auth_body, random_text
+from holdfast.auth.token import batch
+from holdfast.auth.token.entry import BATCH_TYPES, WRAPPING, TokenEntry, auth_body, random_text
 from holdfast.auth.token.store import TokenStore
 from holdfast.auth.types import Authentication, AuthMethod, AuthRequest, LoginResponse, TokenLifetime, WrongCredentials
 from holdfast.core.login.lockout import LockedUsers, identifier
@@ -92,12 +93,14 @@ class TokenIssuer:
         if not isinstance(answer, LoginResponse):
             return answer
         who = answer.who
-        entry, warnings = _token_for(who, mount, request.path)
+        # An earlier version may have stored a batch type in a move, and does not apply it.
+        is_batch = _asks_for_batch(who, mount) and self._tokens.batch.available()
+        entry, warnings = _token_for(who, mount, request.path, is_batch=is_batch)
         if who.alias and await self._with_entities():
             metadata = who.metadata if who.alias_metadata is None else who.alias_metadata
             entry.entity_id = await self._identities.log_in(mount.entry.accessor, who.alias, metadata, who.groups)
         identity_policies = await self._identities.policies(entry.entity_id)
-        token = "s." + random_text()
+        token = await self._tokens.batch.issue(entry) if is_batch else "s." + random_text()
         below = mount.entry.data
 
         async def commit(expected: Mapping[str, Version], puts: Mapping[str, bytes], deletes: Collection[str]) -> None:
@@ -134,7 +137,15 @@ class TokenIssuer:
         return mount.limits, await mount.engine.renewal(token, request)
 
 
-def _token_for(who: Authentication, mount: Mount, path: str) -> tuple[TokenEntry, list[str]]:
+def _asks_for_batch(who: Authentication, mount: Mount) -> bool:
+    """Return whether a login gets a batch token. The mount's type wins, unless it is only a default."""
+    mount_type: str = mount.entry.config.get("token_type", "default")
+    if mount_type in ("service", "batch"):
+        return mount_type == "batch"
+    return (mount_type if who.token_type == "default" else who.token_type) in BATCH_TYPES  # noqa: S105
+
+
+def _token_for(who: Authentication, mount: Mount, path: str, *, is_batch: bool) -> tuple[TokenEntry, list[str]]:
     """Return the entry of the orphan token for a login, and warnings about capped TTLs.
 
     Raises ApiError 400 for forbidden policies.
@@ -151,7 +162,8 @@ def _token_for(who: Authentication, mount: Mount, path: str) -> tuple[TokenEntry
         mount.limits, wanted=life.ttl, period=life.period, max_ttl=life.max_ttl, explicit_max=who.explicit_max_ttl
     )
     entry = TokenEntry(
-        accessor=random_text(),
+        accessor="" if is_batch else random_text(),
+        cubbyhole_id="" if is_batch else random_text(),
         parent="",
         policies=sorted(names),
         path=mount.entry.prefix + path,
@@ -165,6 +177,10 @@ def _token_for(who: Authentication, mount: Mount, path: str) -> tuple[TokenEntry
         meta=dict(who.metadata) or None,
         expires=now + ttl,
         bound_cidrs=list(who.bound_cidrs) or None,
-        internal_meta={**who.internal_meta, "mount_accessor": mount.entry.accessor},
+        internal_meta={**({} if is_batch else who.internal_meta), "mount_accessor": mount.entry.accessor},
+        batch=is_batch,
     )
+    if is_batch:
+        entry, lost_limits = batch.without_stored_state(entry)
+        warnings += lost_limits
     return entry, warnings

@@ -13,6 +13,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from holdfast.auth import lockout
+from holdfast.auth.token.entry import TOKEN_TYPES
 from holdfast.barrier.barrier import Barrier
 from holdfast.eventloop.time_slice import TimeSlicer
 from holdfast.logical.response import ApiError
@@ -32,8 +33,6 @@ BUILT_IN = ("cubbyhole", "identity", "system", "token")  # Types of the mounts t
 PROTECTED = ("audit/", "auth/", "sys/", "cubbyhole/", "identity/")
 _PATH = re.compile(r"[^\s/][^/\x00-\x1f\x7f]*(?:/[^/\x00-\x1f\x7f]+)*/")
 PLUGIN_VERSION = "v0+builtin.holdfast"
-# Indexed by the number that OpenBao stores.
-TOKEN_TYPES = ("default", "service", "batch", "default-service", "default-batch")
 _KNOWN_FIELDS = frozenset(
     (
         "table",

@@ -190,7 +190,7 @@ class MountTable:
             mount.engine = Upgrading(view, mount.limits)
         elif (kind := (AUTH if entry.table == "auth" else ENGINES).get(entry.type)) is not None:
             mount.engine = kind.open(entry.options or {}, view, mount.limits)
-            mount.engine.use_format = self._use_format
+            mount.engine.use_format = self.use_format
         return mount
 
     def renew_leases(self) -> None:
@@ -351,7 +351,8 @@ class MountTable:
             return {}
         return await self._store_marker(since)
 
-    async def _use_format(self, number: int, what: str) -> None:
+    async def use_format(self, number: int, what: str) -> None:
+        """Mark the data as having a format. Raises ApiError 400, naming `what`, until the upgrade to it is finished."""
         self._require_format(number, what)
         await self._store_marker(number)
 

@@ -383,7 +383,7 @@ async def test_token_ids_that_cannot_be_chosen(dev: Any, token: str, text: str) 
         ({"ttl": "rubbish"}, 'time: invalid duration "rubbish"'),
         ({"ttl": "-1h"}, "ttl must be positive"),
         ({"num_uses": -1}, "number of uses cannot be negative"),
-        ({"type": "batch"}, "batch tokens are not supported"),
+        ({"type": "batch", "num_uses": 1}, 'batch tokens cannot have "num_uses" set'),
     ],
 )
 async def test_limits_on_token_creation_without_sudo(dev: Any, body: dict[str, Any], text: str) -> None:

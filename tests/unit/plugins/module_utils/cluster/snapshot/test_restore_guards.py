@@ -215,7 +215,6 @@ def test_a_seal_key_is_tried_without_a_server(secrets, seal, key_file, force, pa
         ({"creation_time": 100}, 100, ""),
         ({"creation_time": 101}, 100, "after this snapshot"),
         ({"creation_time": 101}, 0, ""),
-        ({"creation_time": 101, "type": "batch"}, 100, ""),
         ({"period": 10**10}, 100, ""),
         ({"period": 10**10, "creation_ttl": 60}, 100, "had to be renewed"),
         ({}, 100, ""),
@@ -226,6 +225,22 @@ def test_which_token_survives_a_restore(lookup, snapshot_time, error):
     client.get.return_value.data = lookup
     with expecting(error):
         token.check_survives_restore(client, "a.snap", snapshot_time)
+
+
+@pytest.mark.parametrize(
+    ("seal", "created", "error"),
+    [
+        ({}, 101, ""),
+        ({"removed_from_cluster": False}, 100, ""),
+        ({"removed_from_cluster": False}, 101, "after this snapshot"),
+    ],
+)
+def test_only_holdfast_needs_a_batch_token_to_be_older_than_the_snapshot(seal, created, error):
+    client = mock.Mock()
+    client.get.return_value.data = {"creation_time": created, "type": "batch"}
+    client.get.return_value.body = {"sealed": False, "commit_date": "", **seal}
+    with expecting(error):
+        token.check_survives_restore(client, "a.snap", 100)
 
 
 def test_an_unknown_product_gets_no_snapshot(secrets):
