@@ -45,7 +45,8 @@ def test_the_other_product_passes_the_table(tmp_path):
             response = Api(other.url, token).request(method, path, body)
             return response.status_code, response.text and response.json()
 
-        assert asyncio.run(differences(call, other.token)) == []
+        wrong = asyncio.run(differences(call, other.token))
+    assert not wrong, "\n".join(wrong)
 
 
 @pytest.mark.live
