@@ -6,28 +6,26 @@ Each hash deliberately takes tens of milliseconds, so it runs in a dedicated thr
 
 from __future__ import annotations
 
-import asyncio
-import os
 import re
 from collections.abc import Callable
-from concurrent.futures import ThreadPoolExecutor
 
 import bcrypt
 
+from holdfast.eventloop.compute import ComputePool
 from holdfast.logical.response import ApiError, client_gone
 
 _COST = 10  # The same bcrypt cost as OpenBao uses.
 _MIN_COST, _MAX_COST = 5, 12  # The range of costs accepted for imported hashes.
 _MAX_PASSWORD_BYTES = 72  # bcrypt ignores the bytes beyond this length.
 _HASH = re.compile(r"\$2[aby]\$(\d\d)\$[./A-Za-z0-9]{21}[.Oeu][./A-Za-z0-9]{31}", re.ASCII)
-_THREADS = ThreadPoolExecutor(max(1, (os.cpu_count() or 1) // 2), "passwords")  # Leave half of the cores free.
+_THREADS = ComputePool("passwords")
 
 
 async def hashed(password: str) -> bytes:
     """Return the bcrypt hash of a password. Raises ApiError 400 if the password is too long."""
     if len(password.encode()) > _MAX_PASSWORD_BYTES:
         raise ApiError(400, f"bcrypt: password length exceeds {_MAX_PASSWORD_BYTES} bytes")
-    return await asyncio.wrap_future(_THREADS.submit(_hash, password.encode()))
+    return await _THREADS.run(lambda: _hash(password.encode()))
 
 
 def imported(text: str) -> bytes:
@@ -58,7 +56,7 @@ async def matches(password: str, stored: bytes, gone: Callable[[], bool]) -> boo
             raise client_gone()
         return _check(password.encode()[:_MAX_PASSWORD_BYTES], stored)
 
-    return await asyncio.wrap_future(_THREADS.submit(check))
+    return await _THREADS.run(check)
 
 
 def _hash(password: bytes) -> bytes:

@@ -3,11 +3,8 @@
 
 from __future__ import annotations
 
-import asyncio
 import contextlib
-import os
 from collections.abc import Callable, Iterator
-from concurrent.futures import ThreadPoolExecutor
 from typing import TypeVar
 
 from cryptography import x509
@@ -16,6 +13,7 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec, ed25519, padding, rsa
 from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat, PublicFormat
 
+from holdfast.eventloop.compute import ComputePool
 from holdfast.logical.response import ApiError, client_gone
 
 PrivateKey = rsa.RSAPrivateKey | ec.EllipticCurvePrivateKey | ed25519.Ed25519PrivateKey
@@ -42,10 +40,10 @@ T = TypeVar("T")
 
 
 class Workers:
-    """A pool of threads with a bounded queue. It leaves half of the cores free."""
+    """A pool of threads with a bounded queue."""
 
     def __init__(self, name: str) -> None:
-        self._threads = ThreadPoolExecutor(max(1, (os.cpu_count() or 1) // 2), name)
+        self._threads = ComputePool(name)
         self._waiting = 0
 
     async def run(self, work: Callable[[], T], gone: Callable[[], bool] = bool) -> T:
@@ -63,7 +61,7 @@ class Workers:
             raise ApiError(429, "too many requests are waiting for an RSA key; try again, or use an EC key")
         self._waiting += 1
         try:
-            return await asyncio.wrap_future(self._threads.submit(unless_gone))
+            return await self._threads.run(unless_gone)
         finally:
             self._waiting -= 1
 
