@@ -105,11 +105,11 @@ def serving(issued: Issued) -> ssl.SSLContext:
     return context
 
 
-def shake_hands(client: ssl.SSLContext, server: ssl.SSLContext) -> ssl.SSLObject:
+def shake_hands(client: ssl.SSLContext, server: ssl.SSLContext, session: ssl.SSLSession | None = None) -> ssl.SSLObject:
     """Perform a handshake in memory and return the client side. Raise the error if either side rejects it."""
     there, back = ssl.MemoryBIO(), ssl.MemoryBIO()
     sides = (
-        client.wrap_bio(back, there, server_hostname="127.0.0.1"),
+        client.wrap_bio(back, there, server_hostname="127.0.0.1", session=session),
         server.wrap_bio(there, back, server_side=True),
     )
     for _ in range(4):

@@ -194,7 +194,8 @@ class Acceptor:
             await self._connect(connection, release)
             return
         async with asyncio.timeout(_HANDSHAKE_TIMEOUT_S):
-            await readable(connection)  # TLS buffers take 300 KiB, so wait until the client sends something.
+            if not _has_data(connection):
+                await readable(connection)  # TLS buffers take 300 KiB, so wait until the client sends something.
             await self._scheduler.turn(address)
             task = asyncio.current_task()
             assert task is not None
@@ -270,6 +271,14 @@ class Acceptor:
     def _resume(self) -> None:
         self._spare = _open_spare_descriptor()
         self._loop.add_reader(self.sock, self._accept)
+
+
+def _has_data(connection: socket.socket) -> bool:
+    """Return whether a client has sent something. This costs less than to wait for it in the event loop."""
+    try:
+        return bool(connection.recv(1, socket.MSG_PEEK))
+    except OSError:
+        return False
 
 
 def _open_spare_descriptor() -> int | None:

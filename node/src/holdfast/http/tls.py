@@ -78,6 +78,7 @@ def server_context(listener: Listener) -> ssl.SSLContext:
     if listener.tls_cipher_suites:
         context.set_ciphers(listener.tls_cipher_suites)
     context.set_alpn_protocols(["http/1.1"])
+    context.num_tickets = 1  # As in Go. OpenSSL makes two, and few clients use any.
     _load_chain(context, listener)
     if listener.tls_client_ca_file and not listener.tls_disable_client_certs:
         try:

@@ -63,6 +63,21 @@ def test_the_dev_certificate_passes_strict_verification(tmp_path: Path) -> None:
     assert shake_hands(client, server_context(Listener(tls_cert_file=certificate, tls_key_file=key))).version()
 
 
+def test_a_client_can_resume_its_session_repeatedly(tmp_path: Path) -> None:
+    certificate, key = dev.certificate(tmp_path, "127.0.0.1")
+    client = ssl.create_default_context(cafile=certificate)
+    server = server_context(Listener(tls_cert_file=certificate, tls_key_file=key))
+    session = None
+    resumed = []
+    for _ in range(3):
+        connection = shake_hands(client, server, session)
+        with pytest.raises(ssl.SSLWantReadError):
+            connection.read()  # This takes the ticket.
+        session = connection.session
+        resumed.append(connection.session_reused)
+    assert resumed == [False, True, True]
+
+
 def _exchange(port: int, context: ssl.SSLContext | None, request: bytes) -> bytes:
     """Send `request` and return the bytes that the client receives."""
     with contextlib.ExitStack() as stack:

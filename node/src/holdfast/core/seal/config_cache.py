@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import functools
 import logging
 from collections.abc import Callable
 
@@ -13,6 +14,7 @@ from holdfast.seals.types import RECOVERY_CONFIG_KEY, SEAL_CONFIG_KEY, SealConfi
 from holdfast.storage.types import Item, Storage, StorageError
 
 _POLL_INTERVAL_S = 0.1  # Seconds between reads while the state has not arrived yet or the storage is failing.
+_parse = functools.lru_cache(maxsize=2)(SealConfig.from_bytes)  # Each status request reads both configurations again.
 
 
 class SealConfigCache:
@@ -53,7 +55,7 @@ class SealConfigCache:
         if item is None:
             return None
         try:
-            return SealConfig.from_bytes(item.value, least)
+            return _parse(item.value, least)
         except SealError as error:
             if item.value != self._unreadable:
                 self._unreadable = item.value
