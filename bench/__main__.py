@@ -3,8 +3,10 @@
 
 As in production, the servers run from the installed wheel on the system's Python. `wrk -t1` generates the load on the
 same machine, so compare ratios within one run. If BAO_BIN is the path of an OpenBao or Vault binary, the measurements
-alternate between holdfast and that product. Each part's results are stored as JSON when it ends, and a part that fails
-does not stop the others. The tables and charts come from the stored results, including those of parts that did not run.
+alternate between holdfast and that product. VAULT_BENCHMARK may name HashiCorp's vault-benchmark program, which opens
+port 2112 on all addresses unless it is built otherwise. Each part's results are stored as JSON when it ends, and a part
+that fails does not stop the others. The tables and charts come from the stored results, including those of parts that
+did not run.
 """
 
 from __future__ import annotations
@@ -55,9 +57,9 @@ def _options() -> argparse.Namespace:
         parser.error(f"there is no part {min(unknown)!r}; choose from {', '.join(PARTS)}")
     if not options.report and shutil.which("wrk") is None:
         parser.error("wrk is missing: apt-get install wrk")
-    for program in (options.program, os.environ.get("BAO_BIN")):
+    for program in (options.program, os.environ.get("BAO_BIN"), os.environ.get("VAULT_BENCHMARK")):
         if program and not options.report and shutil.which(program) is None:
-            parser.error(f"{program} is not an executable file; correct --program or BAO_BIN")
+            parser.error(f"{program} is not an executable file; correct --program, BAO_BIN or VAULT_BENCHMARK")
     return options
 
 

@@ -13,11 +13,11 @@ from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from bench import snapshots
+from bench import clients, snapshots
 from bench.bench import KEYS, Server, accepted, certificate, load, memory, processor_time, secret, wait_for
 from bench.outages import outage
 from bench.programs import ProgramCluster
-from bench.results import AUDITED, LEASED, LOAD, OURS, Part, Workload
+from bench.results import AUDITED, LEASED, LOAD, OURS, VAULT_BENCHMARK, Part, Workload
 
 _KV1, _KV2 = "kv1/", "secret/data/"
 
@@ -35,6 +35,7 @@ class Run:
         self.secrets = secrets
         self.sizes = sizes
         self._tls = certificate(folder)
+        self.authority = self._tls[0]  # The certificate is self-signed.
         self._clusters: dict[str, ProgramCluster] = {}
         self._stack = contextlib.ExitStack()
 
@@ -150,6 +151,39 @@ def throughput(run: Run, part: Part) -> None:
         _workloads(run, part, [LEASED], {**run.clusters(), OURS: leased})
 
 
+def connections(run: Run, part: Part) -> None:
+    """Measure clients that open a connection for one secret."""
+    clusters = run.clusters()
+    for cluster in clusters.values():
+        _fill(cluster)
+    visits = {side: clients.visits(cluster) for side, cluster in clusters.items()}
+    for name in visits[OURS]:
+        for side in run.turns():
+            _settle(list(clusters.values()))
+            rate, used = clients.reconnecting(clusters[side], run.authority, visits[side][name], run.seconds)
+            part.add(name, side, rate)
+            part.add(f"{name}, µs", side, used)
+
+
+def vault_benchmark(run: Run, part: Part) -> None:
+    """Measure the workloads of HashiCorp's vault-benchmark, if VAULT_BENCHMARK names that program."""
+    program = shutil.which(os.environ.get("VAULT_BENCHMARK", ""))
+    if not program:
+        print("vault-benchmark is skipped, because VAULT_BENCHMARK is not set", flush=True)
+        return
+    clusters = run.clusters()
+    for workload in VAULT_BENCHMARK:
+        for side in run.turns():
+            _settle(list(clusters.values()))
+            try:
+                rate = clients.vault_benchmark(program, clusters[side], run.authority, workload, run.seconds)
+            except RuntimeError as error:
+                part.errors.append(f"one round of {workload} is left out for {side}: {error}")
+                continue
+            part.add(workload, side, rate)
+    run.close()  # Its mounts and tokens would slow the later parts.
+
+
 def audit(run: Run, part: Part) -> None:
     """Measure reads and writes with a file audit device."""
     clusters = run.clusters().values()
@@ -223,6 +257,8 @@ PARTS: dict[str, Callable[[Run, Part], None]] = {
     "idle": idle,
     "load": throughput,
     "audit": audit,
+    "connections": connections,
+    "vault-benchmark": vault_benchmark,
     "failover": failover,
     "snapshot": snapshot,
     "scale": scale,

@@ -5,7 +5,18 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from bench.results import AUDITED, LEASED, LOAD, OTHER, OURS, SCALE, Results, Workload
+from bench.results import (
+    AUDITED,
+    LEASED,
+    LOAD,
+    LOGIN_AND_READ,
+    NEW_CONNECTION,
+    OTHER,
+    OURS,
+    SCALE,
+    VAULT_BENCHMARK,
+    Results,
+)
 
 _MISSING = "-"
 
@@ -22,13 +33,12 @@ def _table(heading: Sequence[str], rows: Sequence[Sequence[str]]) -> list[str]:
     return [lines[0], "|---" * len(heading) + "|", *lines[1:], ""]
 
 
-def _rates(results: Results, workloads: Sequence[Workload]) -> list[str]:
-    heading = ["Requests per second", OURS, results.other, "Ratio", "Ratio of processor time"]
+def _rates(results: Results, title: str, names: Sequence[str]) -> list[str]:
+    heading = [title, OURS, results.other, "Ratio", "Ratio of processor time"]
     rows = []
-    for work in workloads:
-        ratio = results.ratio(work.name)
-        rates = [figure(results.median(work.name, side)) for side in (OURS, OTHER)]
-        rows.append([work.name, *rates, figure(ratio), figure(results.ratio(f"{work.name}, µs"))])
+    for name in names:
+        rates = [figure(results.median(name, side)) for side in (OURS, OTHER)]
+        rows.append([name, *rates, figure(results.ratio(name)), figure(results.ratio(f"{name}, µs"))])
     return _table(heading, rows)
 
 
@@ -76,8 +86,10 @@ def _scale(results: Results) -> list[str]:
 
 def markdown(results: Results) -> str:
     """Return all tables, followed by where each part's figures come from and what failed."""
-    lines = [*_rates(results, [LEASED, *LOAD, *AUDITED]), *_operations(results), *_snapshots(results)]
-    lines += _scale(results)
+    lines = _rates(results, "Requests per second", [work.name for work in (LEASED, *LOAD, *AUDITED)])
+    lines += _rates(results, "New connections per second", [NEW_CONNECTION, LOGIN_AND_READ])
+    lines += _rates(results, "Requests per second of vault-benchmark", VAULT_BENCHMARK)
+    lines += [*_operations(results), *_snapshots(results), *_scale(results)]
     for about in dict.fromkeys(part.about for part in results.parts.values()):
         lines.append(f"{', '.join(name for name, part in results.parts.items() if part.about == about)}: {about}")
     lines += [f"FAILED {name}: {error}" for name, part in results.parts.items() for error in part.errors]

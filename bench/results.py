@@ -50,6 +50,18 @@ LOAD = (
 )
 AUDITED = tuple(dataclasses.replace(work, condition=", audited") for work in (LOAD[1], LOAD[-1]))
 LEASED = dataclasses.replace(LOAD[0], condition=", `lease_reads`")
+NEW_CONNECTION = "Connect, read one secret"
+LOGIN_AND_READ = "Connect, log in with AppRole, read one secret"
+VAULT_BENCHMARK = (
+    "kvv2_read",
+    "kvv1_read",
+    "cubbyhole_read",
+    "transit_encrypt",
+    "kvv2_write",
+    "userpass_auth",
+    "approle_auth",
+    "approle_auth with batch tokens",
+)
 # The measures of the part `scale`, with their titles and units. Their samples have a number of secrets as the side.
 SCALE = {
     "read": ("Processor time per read", "µs"),
