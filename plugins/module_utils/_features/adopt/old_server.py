@@ -32,6 +32,7 @@ SYSTEMD_PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 # The flags that override the setting of the same name.
 FLAGS = ("log-file", "log-format", "log-level", "log-rotate-bytes", "log-rotate-duration", "log-rotate-max-files")
 CLOCK_TOLERANCE_S = 1.0
+LONGEST_DIRECTIVE = 40
 RESTART_FIRST = "Run the playbook rolling_restart with the old inventory first"
 SYSTEMD_PROGRAMS = ("/usr/lib/systemd/systemd", "/lib/systemd/systemd")
 
@@ -112,8 +113,11 @@ class OldServer:
         """
         notes = [*self.configuration.notes, *self.join_notes]
         # Many units have lines that systemd ignores, and for which ours has its own.
-        if names := [name for name in self.ignored_directives if name not in unit.HARMLESS_IF_IGNORED]:
+        ignored = [name for name in self.ignored_directives if name not in unit.HARMLESS_IF_IGNORED]
+        if names := [name for name in ignored if name.isalpha() and len(name) <= LONGEST_DIRECTIVE]:
             notes.append(f"systemd ignores the lines {', '.join(names)} of its unit, so they were left out")
+        if names != ignored:  # Such a line may be the end of a wrapped secret, so it is not shown.
+            notes.append("systemd ignores damaged lines of its unit, so they were left out")
         names = [name for name in self.environment if SAVED_KEYS.search(name.lower())]
         if not names:
             return notes

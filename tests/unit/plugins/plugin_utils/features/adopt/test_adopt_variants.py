@@ -66,10 +66,12 @@ def test_a_directive_that_systemd_lacks_is_named_and_left_out(host):
     listing = text_of(host.layout.unit_file)  # systemd lists its directives in the form of a unit.
     host.write(host.root / "directives", listing)
     host.write(host.root / "systemd", f"#!/bin/sh\ncat {host.root}/directives\n", 0o755)
-    host.edit(host.layout.unit_file, r"\[Install\]", "Colour=red\n[Install]")
+    host.edit(host.layout.unit_file, r"\[Install\]", "Colour=red\nc2VjcmV0IGtleQ==\n[Install]")
     exported = host.export()
     assert (exported["obstacles"], exported["differences"]) == ([], [])
-    assert "ignores the lines Colour" in exported["notes"][0]
+    assert "ignores the lines Colour of" in exported["notes"][0]
+    assert "damaged lines" in exported["notes"][1]
+    assert "c2VjcmV0" not in str(exported)
     os.unlink(host.root / "systemd")
     assert "its unit has Colour" in host.export()["obstacles"][0]
 
