@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 from cryptography.hazmat.primitives.serialization import Encoding, pkcs7
 
-from holdfast.engines.pki.encoding import element
+from holdfast.engines.pki.encoding import element, pem
 from holdfast.remote.client import RemoteClient
 from holdfast.remote.service import Service
 from holdfast.storage.types import EntryTooLarge
@@ -253,6 +253,8 @@ BEGIN, END = "-----BEGIN X509 CRL-----\n", "-----END X509 CRL-----\n"
 SECOND_IN_BASE64 = SECOND.removeprefix(BEGIN).removesuffix(END)
 PKCS7 = pkcs7.serialize_certificates([ROOT.certificate], Encoding.PEM).decode()
 PKCS7_IN_BASE64 = encodebytes(pkcs7.serialize_certificates([ROOT.certificate], Encoding.DER)).decode()
+SIGNED_DATA = element(0x30, element(0x02, b"\1") + element(0xA1, b64decode(SECOND_IN_BASE64)))
+PKCS7_WITH_CRL = pem("PKCS7", element(0x30, bytes.fromhex("06092a864886f70d010702") + element(0xA0, SIGNED_DATA)))
 # The text of a CRL that names WEB, and the words of its error, if it has one.
 CRL_FORMS = {
     "base64": (SECOND_IN_BASE64, ""),
@@ -267,6 +269,8 @@ CRL_FORMS = {
     "other dashes": (FIRST + SECOND.replace("-----", "\u2014"), "complete PEM blocks"),
     "another label": (FIRST + SECOND.replace("X509 CRL", "CRL"), "failed to parse CRL"),
     "PKCS #7": (PKCS7, "openssl pkcs7 -print_certs"),
+    "beside a PKCS #7 chain": (PKCS7 + SECOND, ""),
+    "inside PKCS #7, beside another": (FIRST + PKCS7_WITH_CRL, "openssl pkcs7"),
     "PKCS #7 in base64": (PKCS7_IN_BASE64, "openssl pkcs7 -inform der"),
 }
 

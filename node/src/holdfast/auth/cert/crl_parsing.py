@@ -18,6 +18,8 @@ _BEGIN = b"-----BEGIN X509 CRL-----"
 _END = b"-----END X509 CRL-----"
 _NOT_BASE64 = bytes(set(range(256)) - set(f"{string.ascii_letters}{string.digits}+/=".encode()))
 _MAY_HOLD_A_CRL = re.compile(r"(?:BEGIN|END)\s+(?:X509\s+CRL|CRL|PKCS7)")
+_PKCS7 = re.compile(r"-----BEGIN PKCS7-----([A-Za-z0-9+/=\s]*+)-----END PKCS7-----", re.ASCII)
+_CRLS_IN_PKCS7 = 0xA1  # The tag of that field in SignedData.
 _NO_CRL = "failed to parse CRL: it must be an X.509 CRL in PEM, in DER with base64, or in DER at a URL"
 
 
@@ -55,11 +57,23 @@ def _pem_blocks(content: bytes) -> list[bytes]:
         blocks += [der for _, der in encoding.pem_blocks(pem.decode(), _FIELD)]
         other_parts.append(trailer)
     other_text = b"\n".join(other_parts).decode(errors="replace")
-    if not blocks or _MAY_HOLD_A_CRL.search(other_text):
+    if not blocks or _MAY_HOLD_A_CRL.search(_PKCS7.sub(_unless_only_certificates, other_text)):
         for _, der in encoding.pem_blocks(other_text, _FIELD):
             encoding.refuse_pkcs7(der, _FIELD)
         raise ApiError(400, _NO_CRL)
     return blocks
+
+
+def _unless_only_certificates(block: re.Match[str]) -> str:
+    """Return a PKCS #7 block that may hold a CRL, or "" for one that has none."""
+    try:
+        _content_type, content = strict_der.split(encoding.bare_der(block[1]))
+        (signed_data,) = strict_der.split(content, strict_der.FIRST_FIELD)
+        crl_fields = [part for part in strict_der.split(signed_data) if part[0] == _CRLS_IN_PKCS7]
+        has_crl = any(strict_der.split(field, _CRLS_IN_PKCS7) for field in crl_fields)
+    except PARSE_ERRORS:
+        return block[0]
+    return block[0] if has_crl else ""
 
 
 def _parse_der(der: bytes) -> Crl:
