@@ -20,6 +20,7 @@ breaking_changes:
 bugfixes:
   - server - a client certificate with a common name such as ``user.name`` can log in below a CA with name constraints.
   - modules - whitespace around a single value, such as the line break that YAML's ``>`` leaves, is ignored. Secrets,
-    commands, policies and the contents of files stay as they are.
+    commands, policies, the contents of files, the names of certificates, clusters, instances and tables, and the
+    spaces in a ``node_id`` stay as they are.
   - An encrypted key file with a byte order mark, or from ``ansible-vault encrypt_string``, is decrypted. One with
     conflict markers gets an error that says so. They were read as plain keys.

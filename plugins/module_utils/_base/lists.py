@@ -20,6 +20,8 @@ COMMAND_SUFFIX = "_command"  # the suffix of options that hold a command, where 
 ALLOW_EMPTY_ELEMENTS = ("shares", "extras", "url")
 # the suffixes of options that hold the text of a file or a policy, which is stored as it is
 CONTENT_SUFFIXES = ("_content", "hcl", "policy")
+# the suffixes of options that name something that may already exist under exactly that name
+NAME_SUFFIXES = ("common_name", "cluster_name", "instance", "table")
 
 
 def tidy(params: t.MutableMapping[str, t.Any], spec: t.Mapping[str, t.Mapping[str, t.Any]]) -> None:
@@ -42,7 +44,9 @@ def tidy(params: t.MutableMapping[str, t.Any], spec: t.Mapping[str, t.Mapping[st
 
 def _is_verbatim(name: str, value: str, option: t.Mapping[str, t.Any]) -> bool:
     """Return whether the whitespace around a single value may matter."""
-    if option.get("no_log") or name.endswith(CONTENT_SUFFIXES):
+    if option.get("no_log") or name.endswith(CONTENT_SUFFIXES + NAME_SUFFIXES):
+        return True
+    if name == "node_id" and value.isprintable():  # A member's ID may have spaces, but no line break.
         return True
     if len(value.strip().splitlines()) != 1:  # A blank value must not become an absent one.
         return True

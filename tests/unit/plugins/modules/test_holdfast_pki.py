@@ -47,6 +47,15 @@ def test_only_outdated_certificates_are_reissued(tmp_path: pathlib.Path) -> None
     assert (tmp_path / "n2.pem").read_bytes() != other
 
 
+def test_a_ca_whose_name_ends_with_a_line_break_is_kept(tmp_path: pathlib.Path) -> None:
+    name = "Our CA\n"
+    paths = certificate.CertificatePaths(str(tmp_path / "ca.pem"), str(tmp_path / "ca.key"), "", "")
+    certificate.issue(paths, certificate.CertificateSpec("ca", name, (), 3650, 30), at(0))
+    ca = (tmp_path / "ca.pem").read_bytes()
+    run(tmp_path, ca_common_name=name)
+    assert (tmp_path / "ca.pem").read_bytes() == ca
+
+
 def test_a_server_without_names_is_refused_before_anything_is_made(tmp_path: pathlib.Path) -> None:
     with pytest.raises(ModuleFailed, match="each entry of the option servers needs host"):
         run(tmp_path / "pki", servers=[{"host": "n1"}])
