@@ -32,11 +32,15 @@ VARIABLES = """<!-- SPDX-License-Identifier: GPL-3.0-or-later -->
 # Playbook variables
 
 Set these variables in the inventory or with `-e`.
-A first cluster needs none of them, and most clusters need only these:
+A first cluster needs none of them.
+
+## The ten most common
 
 {common}
 
 ## All variables
+
+The tables below group the variables by task: {tasks}.
 
 The playbooks reject a wrong type, or a name that is one typing error away from a known one,
 before they change anything.
@@ -49,21 +53,48 @@ The `holdfast_node_*` and `holdfast_pki_*` variables configure the servers and t
 They are documented with the roles
 [holdfast_node](../roles/holdfast_node/README.md) and [holdfast_pki](../roles/holdfast_pki/README.md). A host with
 `holdfast_node_non_voter: true` joins as a non-voter, whichever join method it uses.
-
 """
 COMMON = {
     "holdfast_cluster_name": "Name the cluster. Its keys are in `~/.holdfast/NAME` on the controller.",
     "holdfast_release": "Install OpenBao or Vault, such as `openbao 2.6.2`, instead of holdfast.",
     "holdfast_config": "Declare [mounts, policies, auth methods, roles and users](use/configure.md).",
     "holdfast_seal": "Unseal the servers automatically, for example with `{static: {}}`.",
-    "holdfast_audit": "Write an audit log.",
+    "holdfast_snapshot_schedule": "Store [snapshots on a schedule](operate/scheduled-snapshots.md).",
+    "holdfast_audit": "Write an [audit log](use/audit.md).",
     "holdfast_node_api_addr": "Set a server's API address, if it is not `https://ANSIBLE_HOST:8200`.",
     "holdfast_node_settings": "Add settings to the server's configuration, such as `{ui: true}` for the web UI.",
     "holdfast_node_log_level": "Set the servers' log level.",
-    "holdfast_token_file": "Use another token than the stored root token.",
     "holdfast_service": "Manage servers that you installed yourself, by naming their systemd unit.",
-    "holdfast_local_dir": "Run a [test cluster](use/molecule.md) on this machine.",
 }
+# The page's sections, each with its variables. The names omit the prefix holdfast_.
+TASKS = {
+    "Describe the cluster": "cluster_name group service data_dir zone active_zone local_dir proxy",
+    "Choose the software": "release release_mirror release_key release_checksum extras",
+    "Configure the servers": "audit environment firewall",
+    "Declare mounts and policies": "config config_prune config_resend config_resend_only export_file",
+    "Seal and unseal": "seal secret_shares secret_threshold pgp_keys leave_sealed partial rotate_seal_key",
+    "Store the keys": "home secrets_dir shares_file shares_command old_keys_dir",
+    "Give a token": "token token_file token_command",
+    "Manage TLS certificates": "pki ca_cert tls_server_name tls_cert tls_key pki_new_ca rotate",
+    "Add and remove servers": (
+        "remove wipe auto_join auto_join_scheme auto_join_port leader_tls_servername retry_join"
+    ),
+    "Restart and upgrade": "restart reboot reboot_timeout before_host after_host finish_upgrade accept_policies",
+    "Diagnose": "status_fail status_hosts certificate_days",
+    "Save and test snapshots": "snapshot_file snapshot_dir snapshot_keep snapshot_schedule drill_host drill_from",
+    "Restore a cluster": ("restore_from restore_shares_file take_over restore_timeout backup recover_despite_quorum"),
+    "Recover single secrets": "items items_overwrite items_to items_before items_max_snapshots",
+    "Adopt or migrate a cluster": "accept_differences undo_adoption migrate_from back convert leave_behind",
+    "Store the data in PostgreSQL": "storage postgresql_url postgresql_controller_url postgresql_table",
+    "Run in AWX": "allow_ephemeral persistent_paths adopt_home",
+    "Control a run": "confirm clean override force wait_timeout",
+}
+TASK = """
+### {title}
+
+| Variable | Type | Default | Playbooks | Meaning |
+|---|---|---|---|---|
+"""
 OVERRIDES = """
 ## Checks that you can override
 
@@ -206,13 +237,13 @@ def variables() -> str:
         "ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.declarations"
     )
     playbooks = sorted(declarations.PLAYBOOKS.values(), key=lambda playbook: playbook.name)
-    rows = ["| Variable | Type | Default | Playbooks | Meaning |", "|---|---|---|---|---|"]
+    rows = {}
     for name, setting in known.SETTINGS.items():
         text = setting.about + (
             f" One of {', '.join(f'`{choice}`' for choice in setting.choices)}." if setting.choices else ""
         )
         readers = ", ".join(playbook.name for playbook in playbooks if name in playbook.own_variables) or "all"
-        rows.append(f"| `{name}` | {setting.kind} | {setting.default} | {readers} | {text} |")
+        rows[name] = f"| `{name}` | {setting.kind} | {setting.default} | {readers} | {text} |"
     taken = [
         "| `{}` | {} |".format(name, re.sub(r"holdfast_[a-z_]+", r"`\g<0>`", other))
         for name, other in known.ROLE_ONLY.items()
@@ -223,8 +254,21 @@ def variables() -> str:
         if parts := ", ".join(part.name for part in playbook.includes):
             inclusions.append(f"`{playbook.name}` ({parts})")
     included = ", ".join(inclusions)
-    lines = [VARIABLES.format(common=common, included=included) + "\n".join(rows), overrides(playbooks)]
+    tasks = ", ".join(f"[{title}](#{title.lower().replace(' ', '-')})" for title in TASKS)
+    introduction = VARIABLES.format(common=common, included=included, tasks=tasks)
+    lines = [introduction + task_tables(rows), overrides(playbooks)]
     return "\n".join([*lines, TAKEN + "\n".join(taken), ""])
+
+
+def task_tables(rows: t.Mapping[str, str]) -> str:
+    """Render a table for each task, from the row of each variable. Raise ValueError unless each has one task."""
+    grouped = {title: [f"holdfast_{name}" for name in names.split()] for title, names in TASKS.items()}
+    listed = [name for names in grouped.values() for name in names]
+    misplaced = sorted(name for name in {*rows, *listed} if name not in rows or listed.count(name) != 1)
+    if misplaced:
+        raise ValueError(f"TASKS in {__name__} must list each variable once, and no others: {', '.join(misplaced)}")
+    tables = [TASK.format(title=title) + "\n".join(rows[name] for name in names) for title, names in grouped.items()]
+    return "\n".join(tables)
 
 
 def overrides(playbooks: t.Sequence[t.Any]) -> str:

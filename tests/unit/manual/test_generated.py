@@ -31,3 +31,9 @@ def test_a_command_links_to_an_earlier_table_only_if_that_has_all_of_its_options
     assert sections.options("holdfast same", rows[:4]) == "It takes the options of [`first`](#holdfast-first)."
     assert sections.options("holdfast fewer", rows[:3]).endswith("(#holdfast-first), except `-d`.")
     assert rows[4] in sections.options("holdfast more", rows)
+
+
+def test_a_variable_without_a_task_stops_the_generator() -> None:
+    generator = importlib.import_module("tools.generate.role_docs")
+    with pytest.raises(ValueError, match=r"must list each variable once.*holdfast_without_a_task"):
+        generator.task_tables({"holdfast_without_a_task": "| a row |"})
