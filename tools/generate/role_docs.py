@@ -41,11 +41,11 @@ A first cluster needs none of them.
 ## All variables
 
 The tables below group the variables by task: {tasks}.
+Another table has their [types and playbooks](#types-and-playbooks).
 
 The playbooks reject a wrong type, or a name that is one typing error away from a known one,
 before they change anything.
 Any other unknown name that starts with `holdfast_` causes a warning, so give your own variables another prefix.
-A playbook also reads the variables of those that it includes: {included}.
 For the order in which token sources apply, see
 [Tokens and policies](operate/tokens-and-policies.md#where-the-playbooks-find-the-token).
 
@@ -92,7 +92,17 @@ TASKS = {
 TASK = """
 ### {title}
 
-| Variable | Type | Default | Playbooks | Meaning |
+| Name | Default | Meaning |
+|---|---|---|
+"""
+# The check of released interfaces reads the first table whose first heading is "Variable".
+SUMMARY = """
+## Types and playbooks
+
+This table gives each variable's type, and the playbooks that read it.
+A playbook also reads the variables of those that it includes: {included}.
+
+| Variable | Type | Default | Playbooks | Values |
 |---|---|---|---|---|
 """
 OVERRIDES = """
@@ -238,12 +248,13 @@ def variables() -> str:
     )
     playbooks = sorted(declarations.PLAYBOOKS.values(), key=lambda playbook: playbook.name)
     rows = {}
+    summary = []
     for name, setting in known.SETTINGS.items():
-        text = setting.about + (
-            f" One of {', '.join(f'`{choice}`' for choice in setting.choices)}." if setting.choices else ""
-        )
+        choices = f"One of {', '.join(f'`{choice}`' for choice in setting.choices)}." if setting.choices else ""
+        meaning = f"{setting.about} {choices}".rstrip()
+        rows[name] = f"| `{name}` | {setting.default} | {meaning} |"
         readers = ", ".join(playbook.name for playbook in playbooks if name in playbook.own_variables) or "all"
-        rows[name] = f"| `{name}` | {setting.kind} | {setting.default} | {readers} | {text} |"
+        summary.append(f"| `{name}` | {setting.kind} | {setting.default} | {readers} | {choices} |")
     taken = [
         "| `{}` | {} |".format(name, re.sub(r"holdfast_[a-z_]+", r"`\g<0>`", other))
         for name, other in known.ROLE_ONLY.items()
@@ -255,8 +266,9 @@ def variables() -> str:
             inclusions.append(f"`{playbook.name}` ({parts})")
     included = ", ".join(inclusions)
     tasks = ", ".join(f"[{title}](#{title.lower().replace(' ', '-')})" for title in TASKS)
-    introduction = VARIABLES.format(common=common, included=included, tasks=tasks)
-    lines = [introduction + task_tables(rows), overrides(playbooks)]
+    introduction = VARIABLES.format(common=common, tasks=tasks)
+    summary_table = SUMMARY.format(included=included) + "\n".join(sorted(summary))
+    lines = [introduction + task_tables(rows), overrides(playbooks), summary_table]
     return "\n".join([*lines, TAKEN + "\n".join(taken), ""])
 
 

@@ -11,7 +11,11 @@ import typing as t
 import pytest
 from framework import ROOT
 
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.variables import known, variable_errors
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.variables import (
+    SETTINGS,
+    known,
+    variable_errors,
+)
 from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.declarations import PLAYBOOKS
 
 PAGES = sorted(
@@ -73,3 +77,10 @@ def test_the_table_of_variables_names_the_playbooks_that_read_them(playbook: str
 def test_every_playbook_is_in_the_table_of_tokens() -> None:
     rows = "".join(re.findall(r"(?m)^\| `.*? \|", (ROOT / "docs/operate/tokens-and-policies.md").read_text()))
     assert [path.stem for path in (ROOT / "playbooks").glob("*.yml") if f"`{path.stem}`" not in rows] == []
+
+
+def test_one_table_has_all_variables() -> None:
+    """The check of released interfaces reads only the first table with this heading."""
+    page = (ROOT / "docs" / "variables.md").read_text()
+    table = page.partition("\n| Variable |")[2].partition("\n\n")[0]
+    assert set(re.findall(r"(?m)^\| `(\w+)`", table)) == set(SETTINGS)
