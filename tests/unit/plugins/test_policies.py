@@ -134,6 +134,8 @@ def test_each_policy_is_sufficient_and_minimal(lab: Lab, tmp_path: pathlib.Path,
     optional = {("sys/capabilities-self", "update")} if work.cluster.asked_for_capabilities else set()
     if job == "status":  # The fake has no quota. tests/playbooks/test_health_probes.py tries this permission.
         optional.add(("sys/quotas/rate-limit/*", "read"))
+        # Nor has it a cert auth method. tests/servers/test_cert_logins.py runs status with and without these.
+        optional |= {("auth/+/crls/*", "read"), ("auth/+/crls/*", "list")}
     needless = NEEDLESS if job in ("status", "upgrade") else NEEDLESS | MOUNTS
     assert (asked(work.cluster) - needless) | (OF_THE_JOB if job == "snapshot" else set()) == rights(job) - optional
 
