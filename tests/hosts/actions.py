@@ -171,7 +171,7 @@ class Actions:
 
         - `this`: the checkout
         - `previous`: the last released version, with its own playbooks
-        - `previous_format`: likewise, the last one before data format 6
+        - `previous_format`: likewise, the one before that, which has an older data format
         - `next` or `broken`: a modified copy of the checkout
         - `live`: an OpenBao or Vault release file
         - `older`: an earlier version of that product

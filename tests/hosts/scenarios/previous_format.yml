@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-about: a cluster with the previous data format can be rolled back, and refuses new features, until its upgrade is
-  finished
+about: a cluster of 0.4.0 skips a release and a data format. It can be rolled back, and refuses new features, until its
+  upgrade is finished
 outage: 1
 steps:
   - release: previous_format
