@@ -114,7 +114,7 @@ class TokenSettings:
 
     def check_address(self, role: Record, address: str) -> None:
         """Raise ApiError 403 if the role's tokens could not be used from `address`."""
-        bound = self.shown(role)["token_bound_cidrs"]
+        bound = self._value(role, "token_bound_cidrs")
         if bound and not networks.holds(bound, address):
             raise denied()
 

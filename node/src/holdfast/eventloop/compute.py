@@ -53,7 +53,14 @@ class Cores:
         self._shared.release()
 
 
-_CORES = Cores(os.cpu_count() or 1)
+def usable_cores() -> int:
+    """Return the number of cores on which this process may run."""
+    if hasattr(os, "sched_getaffinity"):  # macOS does not have it.
+        return len(os.sched_getaffinity(0))
+    return os.cpu_count() or 1
+
+
+_CORES = Cores(usable_cores())
 
 
 class ComputePool:

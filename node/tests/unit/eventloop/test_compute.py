@@ -59,3 +59,11 @@ async def test_all_cores_are_used_again_after_load_and_after_an_error(clock):
     assert await most_at_once([pool], 1) == 1
     clock.now = 2.0
     assert await most_at_once([pool], 2) == 2
+
+
+def test_only_the_cores_of_the_process_count(monkeypatch):
+    monkeypatch.setattr(compute.os, "cpu_count", lambda: 64)
+    monkeypatch.setattr(compute.os, "sched_getaffinity", lambda _process: {2, 3})
+    assert compute.usable_cores() == 2
+    monkeypatch.delattr(compute.os, "sched_getaffinity")
+    assert compute.usable_cores() == 64

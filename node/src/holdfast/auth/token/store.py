@@ -4,7 +4,7 @@
 from __future__ import annotations
 
 import asyncio
-import hmac
+import hashlib
 import json
 import secrets
 from collections import OrderedDict
@@ -38,8 +38,8 @@ class TokenStore:
         self.salted = self._records.salted
         self.revocations = Revocations(self._records, mounts)
         self.revoke = self.revocations.revoke
-        # A cache of the salted IDs of valid tokens, keyed by a fast hash under a per-process key. HMAC is five times
-        # slower.
+        # A cache of the salted IDs of valid tokens, keyed by a fast hash under a per-process key. HMAC is four times
+        # slower, and a Python in FIPS mode has no BLAKE2.
         self._known: OrderedDict[bytes, str] = OrderedDict()
         self._hash_key = secrets.token_bytes(32)
         self._queues = KeyedLock()  # Serialises the changes to each entry, by salted ID.
@@ -159,7 +159,7 @@ class TokenStore:
             if entry is None or (entry.bound_cidrs and not holds(entry.bound_cidrs, address)):
                 return None
             return Client(entry, "")
-        digest = hmac.digest(self._hash_key, token.encode(), "sha256")
+        digest = hashlib.sha256(self._hash_key + token.encode()).digest()
         salt, known = self._records.salt, self._known.get(digest)
         salted = known or self.salted(token)
         entry = await self.find(salted)
