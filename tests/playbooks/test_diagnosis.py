@@ -343,7 +343,9 @@ def test_a_token_with_an_older_policy_raises_no_alarm(victim: Victim, tmp_path: 
     report = victim.operator.status("-e", f"holdfast_token_file={tmp_path}/token")
     assert report.healthy, report.text
     assert "may not read sys/metrics" in report.text
-    assert report.text.count("not checked") == 1
+    unchecked = [line for line in report.text.splitlines() if "not checked" in line]
+    assert all(": the token may not " in line for line in unchecked), report.text
+    assert report.text.count("The playbook policies updates holdfast-status") == 1
     assert "the unseal keys: the token may not read a snapshot" in report.text
     assert "WARNING: the token of this run expires" in report.text
 

@@ -11,7 +11,7 @@ import shlex
 import typing as t
 
 from ....module_utils._base.results import ClusterInfo
-from ....module_utils._base.text import aligned
+from ....module_utils._base.text import aligned, grouped
 from ....module_utils._features.status.evidence import Evidence
 from ....module_utils._features.status.finding import Finding, Shell
 from ....module_utils._features.status.rules import SPLIT_BRAIN
@@ -144,22 +144,25 @@ def lines(info: ClusterInfo, run: Run, evidence: Evidence, findings: t.Sequence[
         summary += [f"{label}: {finding.cause}", f"  remedy: {finding.remedy}"]
     if run.waiting:
         summary.append(f"to be restarted, with the playbook rolling_restart: {', '.join(run.waiting)}")
-    if run.not_checked:
-        summary.append(_not_checked_line(run.not_checked))
+    summary += _not_checked_lines(run.not_checked)
     return [*summary, *run.keys]
 
 
-def _not_checked_line(checks: t.Sequence[str]) -> str:
-    """Return one line for the checks that were not possible. Each reason stands once."""
-    subjects_by_reason: dict[str, list[str]] = {}
-    for check in dict.fromkeys(checks):
-        subject, _separator, reason = check.partition(": ")
-        subjects_by_reason.setdefault(reason, []).append(subject)
-    parts = [f"{', '.join(subjects)}: {reason}" for reason, subjects in subjects_by_reason.items()]
-    line = f"not checked: {'; '.join(parts)}"
+def _not_checked_lines(checks: t.Sequence[str]) -> list[str]:
+    """Return a line for each reason why checks were not possible. Each check is "subject: reason"."""
+    parts = [check.partition(": ") for check in dict.fromkeys(checks)]
+    subjects_by_reason = grouped((subject, reason) for subject, _separator, reason in parts)
+    summary = [f"not checked: {_merged(subjects)}: {reason}" for reason, subjects in subjects_by_reason.items()]
     if any(check.endswith(NEWER_PERMISSIONS) and "/: " not in check for check in checks):  # not in a namespace
-        line += ". The playbook policies updates holdfast-status"
-    return line
+        summary.append("  The playbook policies updates holdfast-status")
+    return summary
+
+
+def _merged(subjects: t.Sequence[str]) -> str:
+    """List the subjects, and merge those such as `the log of n1` and `the log of n2` into `the log of n1, n2`."""
+    parts = [subject.rpartition(" of ") for subject in subjects]
+    owners_by_prefix = grouped((owner, item + separator) for item, separator, owner in parts)
+    return "; ".join(prefix + ", ".join(owners) for prefix, owners in owners_by_prefix.items())
 
 
 def next_steps(info: ClusterInfo, run: Run, findings: t.Sequence[Finding], shell: Shell) -> list[str]:

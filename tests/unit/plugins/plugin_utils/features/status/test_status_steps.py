@@ -94,6 +94,6 @@ def test_keys_and_a_snapshot_that_were_not_tried_are_listed(lab, cluster, tmp_pa
     (tmp_path / "token").write_text(cluster.token)
     cluster.denied.add("sys/storage/raft/snapshot")
     lines = shown(lab, tmp_path, holdfast_token_file=str(tmp_path / "token"), **variables)["said"]
-    (unchecked,) = [line for line in lines if line.startswith("not checked: ")]
+    unchecked = "\n".join(line for line in lines if line.startswith("not checked: "))
     assert reason in unchecked
     assert "saving a snapshot: the token may not read" in unchecked

@@ -105,7 +105,13 @@ ROWS: dict[str, tuple[dict[str, t.Any], dict[str, t.Any], list[str], list[str]]]
     "several checks were left out": (
         {},
         {"not_checked": ["a: no login", "b: the token may not read sys/auth", "c: no login"]},
-        ["not checked: a, c: no login; b: the token may not read sys/auth. The playbook policies"],
+        ["not checked: a, c: no login\nnot checked: b: the token may not read sys/auth\n  The playbook policies"],
+        [],
+    ),
+    "servers have the same reason": (
+        {},
+        {"not_checked": ["the log of n1: a", "the ports of n1: b", "the log of n2: a", "the disk of n2: a"]},
+        ["not checked: the log of n1, n2; the disk of n2: a\nnot checked: the ports of n1: b"],
         [],
     ),
     "a restore left stale standbys": ({}, {"has_stale_standbys": True}, ["cluster prod, failure tolerance"], []),
