@@ -64,9 +64,12 @@ def find_conflict(options: t.Mapping[str, t.Any], paths: InstancePaths, pid: int
         holder = holder_of(listen, pid, configuration)
         if not holder:
             continue
+        advice = f"choose another port with holdfast_node_{name}, or use another host"
+        if variable := (options["_given"] or {}).get("port_variable"):
+            advice = f"or move all ports of the local cluster with the environment variable {variable}"
         message = (
             f"port {endpoint(listen)[1]}, the {purpose} port of the node, is held by {holder}: stop that process, "
-            f"choose another port with holdfast_node_{name}, or use another host"
+            f"{advice}"
         )
         if holder.split()[0] in SERVERS:
             message += ". To manage existing OpenBao and Vault servers, see docs/start/existing-cluster.md"

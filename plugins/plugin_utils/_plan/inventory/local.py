@@ -24,6 +24,7 @@ VARIABLE = "holdfast_local_dir"
 SUBDIRECTORIES = {"prefix": "opt", "config_dir": "etc", "data_dir": "lib", "run_dir": "run", "log_dir": "log"}
 # Even ports, below those that Linux gives to outgoing connections. The cluster port is the next one.
 API_PORTS = range(12000, 20000, 2)
+BASE_PORT = "HOLDFAST_BASE_PORT"  # The inventories of the make targets read this environment variable.
 WILDCARDS = ("", "0.0.0.0", "::")
 
 
@@ -76,6 +77,12 @@ def loopback_endpoint(directory: str, host: str) -> tuple[str, int]:
     digest = hashlib.sha256(os.fsencode(f"{os.path.realpath(directory)}\0{host}")).digest()
     address = f"127.{1 + digest[0] % 254}.{digest[1]}.{1 + digest[2] % 254}"
     return address, API_PORTS[int.from_bytes(digest[3:7], "big") % len(API_PORTS)]
+
+
+def port_variable(task_variables: Variables) -> str:
+    """Return the environment variable that moves a host's ports, or "" if no untemplated variable reads it."""
+    templates = [value for value in task_variables.values() if isinstance(value, str)]
+    return BASE_PORT if any(BASE_PORT in template for template in templates) else ""
 
 
 def without_role_defaults(task_variables: Variables) -> dict[str, t.Any]:

@@ -26,6 +26,7 @@ from ...._actions.release import download
 from ...._actions.release.package import INSTALLER, SUPERVISOR, Package
 from ...._plan.inventory.cache import prepare_cache
 from ...._plan.inventory.extra_vars import cut_value_errors
+from ...._plan.inventory.local import port_variable
 from ...._plan.inventory.overrides import overridden_checks, override_error
 from ...._plan.inventory.templates import check_templates
 from ...._plan.inventory.unknown import ignored_variable_warnings
@@ -166,6 +167,7 @@ class NodeTask:
             check_certificate(options, contents)
         controller_inputs: Values = {**_description(package), "path": "", "looks": self._only_inspects(options)}
         controller_inputs["adoption"] = self._adoption
+        controller_inputs["port_variable"] = port_variable(self.task_vars)
         controller_inputs["ca"] = bool(options["tls_ca_src"] or contents["tls_ca"])
         controller_inputs["tls"] = bool(options["tls_cert_src"] or contents["tls_cert"])
         arguments.update(

@@ -4,9 +4,11 @@
 from __future__ import annotations
 
 import json
+import pathlib
 from unittest import mock
 
 import pytest
+import yaml
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._host.installation.release import Release
@@ -68,6 +70,15 @@ def test_only_a_real_run_copies_and_installs(response, arguments, real_run, dry_
         task = new_task(response, check_mode)
         run(task, **arguments)
         assert calls(task) == expected
+
+
+def test_only_the_local_inventory_moves_its_ports_with_the_environment():
+    inventory = pathlib.Path(node.__file__).parents[5] / "inventories" / "local.yml"
+    local_variables = yaml.safe_load(inventory.read_text())["all"]["vars"]
+    for variables, expected in ((local_variables, "HOLDFAST_BASE_PORT"), ({"holdfast_local_dir": "/tmp/test"}, "")):
+        task = new_task(**variables)
+        run(task)
+        assert task.host.execute.call_args.args[0]["_given"]["port_variable"] == expected
 
 
 @pytest.mark.parametrize(
