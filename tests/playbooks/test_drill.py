@@ -154,8 +154,7 @@ def test_a_rebuilt_cluster_does_not_pass_for_the_lost_one(
     with SingleServer(HOLDFAST, tmp_path / "rebuilt") as rebuilt:
         empty = store(rebuilt, tmp_path, schedule)
         assert (
-            f"rebuilt, empty cluster, because {lost.name}"
-            in Drill(rebuilt, tmp_path, **given).report("failed")["reason"]
+            f"new, empty cluster, because {lost.name}" in Drill(rebuilt, tmp_path, **given).report("failed")["reason"]
         )
     reason = Drill(rebuilt, tmp_path, **given).report("failed")["reason"]
     assert [word for word in (lost.name, empty.name, "holdfast_drill_from") if word not in reason] == []

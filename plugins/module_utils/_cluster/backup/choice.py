@@ -4,9 +4,9 @@
 
 """The choice of one snapshot among the files at a target. No I/O.
 
-A rebuilt cluster stores snapshots under the same name as the lost one, and they are newer but empty. Only the cluster
-ID tells them apart, so the newest snapshot is never chosen across IDs. The snapshots of an empty cluster that a
-migration has replaced do not count.
+A new cluster that replaces a lost one stores snapshots under the same name. Until the restore, they are newer but
+empty. Only the cluster ID tells them apart, so the newest snapshot is never chosen across IDs. The snapshots of an
+empty cluster that a migration has replaced do not count.
 
 Among the histories of one cluster, time decides nothing either, because the old side of a recovery may go on storing
 snapshots. The descendant is chosen.
@@ -108,8 +108,8 @@ def _of_only_cluster(
     candidates = [name for name in candidates if name.cluster_id in current_ids]
     if len(current_ids) > 1:
         raise Refused(
-            f"`latest` is ambiguous, because several clusters named {cluster} have stored snapshots, and a rebuilt one "
-            "is empty"
+            f"`latest` is ambiguous, because several clusters named {cluster} have stored snapshots, and a new one "
+            "may be empty"
         )
     return candidates
 

@@ -108,7 +108,7 @@ class Drill:
                 omitted += " and the upgrade was not rehearsed"
             report.reason = order.hidden(f"it is complete and undamaged, but {omitted}, because {exc}")
         if selection and self._schedule and order.inside == DRILL:
-            selection.check_not_rebuilt(report.counts.get("secrets"))
+            selection.check_not_empty(report.counts.get("secrets"))
             selection.check_schedule(self._schedule.every, begun, now)
 
     def _download(self, schedule: Schedule) -> Selection:

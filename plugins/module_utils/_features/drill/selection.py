@@ -79,8 +79,8 @@ class Selection(t.NamedTuple):
     def warnings(self) -> list[str]:
         return [f"{file} is from another cluster with the same name, and was not tried" for file in self.others]
 
-    def check_not_rebuilt(self, secrets: int | None) -> None:
-        """Raise RaftError if the snapshot seems to be of a rebuilt cluster that still lacks the lost one's data.
+    def check_not_empty(self, secrets: int | None) -> None:
+        """Raise RaftError if the snapshot seems to be of a new cluster that still lacks the lost one's data.
 
         `secrets` is the number of its KV secrets, if that is known.
         """
@@ -88,7 +88,7 @@ class Selection(t.NamedTuple):
         for file, size in self.others.items():
             if size > size_limit:
                 raise RaftError(
-                    f"{self.name.file} seems to be from a rebuilt, empty cluster, because {file} of another cluster "
+                    f"{self.name.file} seems to be from a new, empty cluster, because {file} of another cluster "
                     "with this name has more data. Restore that one. If the running cluster is the right one, set "
                     f"{VARIABLE} to {self.name.cluster_id}"
                 )

@@ -83,4 +83,4 @@ def _drill(options: Values, host: SandboxHost, report: Report, variables: RunVar
     if selection:
         report.warnings += selection.warnings
     if selection and report.is_good:
-        selection.check_not_rebuilt(report.counts.get("secrets"))
+        selection.check_not_empty(report.counts.get("secrets"))

@@ -63,14 +63,14 @@ def selected(wanted: str = "", running: str = REBUILT.cluster_id, lost_size: int
 
 @pytest.mark.parametrize(("lost_size", "secrets"), [(150, 0), (201, 3), (201, None)])
 def test_a_rebuilt_cluster_is_noticed(lost_size: int, secrets: int | None) -> None:
-    with pytest.raises(RaftError, match="rebuilt, empty cluster"):
-        selected(lost_size=lost_size).check_not_rebuilt(secrets)
-    selected(REBUILT.cluster_id, lost_size=lost_size).check_not_rebuilt(secrets)
+    with pytest.raises(RaftError, match="new, empty cluster"):
+        selected(lost_size=lost_size).check_not_empty(secrets)
+    selected(REBUILT.cluster_id, lost_size=lost_size).check_not_empty(secrets)
 
 
 def test_after_the_restore_the_empty_cluster_is_only_a_warning() -> None:
     selection = selected(running=LOST.cluster_id)
-    selection.check_not_rebuilt(0)
+    selection.check_not_empty(0)
     assert selection.name == LOST
     assert REBUILT.file in selection.warnings[0]
 

@@ -153,7 +153,7 @@ def test_the_sandbox_gets_the_files_and_its_findings_are_reported(drill):
         (600, 600, 3, ""),
         (7300, 7300, 3, "overdue"),
         (600, 4200, 3, "older than its name says"),
-        (600, 600, 0, "rebuilt, empty cluster"),
+        (600, 600, 0, "new, empty cluster"),
     ],
 )
 def test_a_scheduled_snapshot_must_be_the_backup_that_the_operator_needs(drill, age, data_age, secrets, reason):

@@ -110,7 +110,7 @@ def test_the_verdict_of_a_drill(host, response, verdict, failed):
 
 
 def test_a_drill_fails_on_the_snapshot_of_a_rebuilt_cluster(host, monkeypatch):
-    selection = mock.Mock(warnings=["old"], check_not_rebuilt=mock.Mock(side_effect=RaftError("rebuilt")))
+    selection = mock.Mock(warnings=["old"], check_not_empty=mock.Mock(side_effect=RaftError("rebuilt")))
     monkeypatch.setattr(inputs, "local_snapshot", lambda options: ("/saved/a.snap", selection))
     monkeypatch.setattr(drill, "as_saved", contextlib.nullcontext)
     host.run.return_value = {"verdict": "passed", "source": ""}
