@@ -144,7 +144,7 @@ options:
     type: path
     default: /etc/holdfast
   data_dir:
-    description: The data directory.
+    description: The data directory. If it changes, the data is not moved.
     type: path
     default: /var/lib/holdfast
   storage_path:
@@ -513,6 +513,12 @@ has_data:
   returned: success
   type: bool
   sample: true
+data_dir_error:
+  description: Private. The error for a playbook that cannot let the server start with an empty data directory.
+  returned: if O(data_dir) has changed, and the data is still in the old directory only
+  type: str
+  sample: "holdfast_node_data_dir has changed: this server has its data in /var/lib/holdfast/default, …"
+  version_added: 0.6.0
 storage:
   description: The storage backend in the configuration that the host had. It is V(unknown) if that file has a syntax
     error and no legible storage block.

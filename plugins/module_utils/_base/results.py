@@ -161,6 +161,7 @@ class Inspection(TaskResult, total=False):
     configuration: str
     running: bool
     has_data: bool
+    data_dir_error: str
     lost_members: list[str]
     storage: str
     api_addr: str

@@ -31,7 +31,7 @@ from ..installation.install_binary import Program
 from ..installation.install_holdfast import Holdfast
 from ..installation.installer import Server
 from ..service import logrotate
-from . import host_setup, report, request, tls_files
+from . import data_move, host_setup, report, request, tls_files
 from .instance import Instance
 from .switch import Switch
 from .version import Version
@@ -63,6 +63,7 @@ class Node:
         instance = self.instance
         inspection = instance.inspect()
         request.check_request(instance, inspection, self._conflict)
+        data_move.check(instance, inspection, restarts=switch or always)
         wanted = Wanted.of(instance, self.version.home)
         start = wanted.start
         texts = wanted.texts

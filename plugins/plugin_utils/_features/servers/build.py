@@ -31,6 +31,8 @@ from .options import ca_key, new_cluster, pki_options, preflight_hosts, prefligh
 
 def build(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResult:
     """Plan build, grow, upgrade or rotate_certificates. Raise RaftError if the run could not be finished."""
+    may_restart = plan.variables.flag("holdfast_restart", True)
+    _check_data_directories(plan, may_restart)
     _check_addresses(plan, issues=True)
     pki = pki_options(plan) if plan.paths.certificates.issued_by_us else {}
     hosts = preflight_hosts(plan)
@@ -39,7 +41,7 @@ def build(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResult
     preflight = raft_preflight(
         run_module,
         hosts=hosts,
-        restart=plan.variables.flag("holdfast_restart", True),
+        restart=may_restart,
         pki=pki or None,
         ca_key=ca_key(plan),
         audit=bool(plan.variables.value("holdfast_audit")),
@@ -88,6 +90,26 @@ def grow(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
             "No server of the inventory is initialised; build the cluster first, with the playbook holdfast.raft.build."
         )
     return build_plan
+
+
+def _check_data_directories(plan: Plan, may_restart: bool) -> None:
+    """Raise RaftError if a server would start with a new, empty data directory, and could not get the data back.
+
+    A stopped server joins again if a quorum keeps its data. Without stored keys, the run builds a new cluster.
+    """
+    inspections = {host: plan.registered(host).inspection for host in plan.play_hosts}
+    changed = [host for host, inspection in inspections.items() if inspection.get("data_dir_error")]
+    stopped = [host for host in changed if not inspections[host]["running"]]
+    refused = [host for host in changed if host not in stopped and may_restart]
+
+    voters = {host for host, member in plan.members.items() if not member.non_voter}
+    loses_quorum = len(voters.intersection(stopped)) >= len(voters) / 2
+    has_keys = plan.paths.keys.shares_command or os.path.isfile(plan.paths.keys.shares_file)
+    if loses_quorum and has_keys:
+        refused += stopped
+    if refused:
+        others = f" The same applies to {', '.join(refused[1:])}." if refused[1:] else ""
+        raise RaftError(f"{refused[0]}: {inspections[refused[0]]['data_dir_error']}.{others} Nothing was changed")
 
 
 def _check_addresses(plan: Plan, issues: bool) -> None:
@@ -218,6 +240,7 @@ def rolling_restart(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> 
     hosts = [{**host, "restart": True} for host in preflight_hosts(plan)]
     installs = not (service or reboots)
     if installs:
+        _check_data_directories(plan, may_restart=True)
         _check_addresses(plan, issues=False)
     audit = installs and bool(plan.variables.value("holdfast_audit"))
     preflight = raft_preflight(

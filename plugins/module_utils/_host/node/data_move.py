@@ -1,0 +1,53 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""The check of a new data directory for a server that has data. The collection never moves data."""
+
+from __future__ import annotations
+
+import json
+import os
+
+from ..._base.errors import Refused
+from ..._base.results import Inspection
+from .. import facts
+from .instance import Instance
+
+MANUAL = "docs/operate/larger-disk.md"
+
+
+def check(instance: Instance, inspection: Inspection, restarts: bool) -> None:
+    """Raise Refused if the server would get another's data, or if this task would restart it without its own.
+
+    A running server with retry_join gets the data back by itself. A playbook can join a stopped one again, and only the
+    playbook knows whether a cluster is left for that. So `inspection` gets the error for it.
+    """
+    old = instance.installed_configuration().data_dir
+    new = instance.paths.data
+    if instance.only_inspects or not old or os.path.realpath(old) == os.path.realpath(new) or not facts.has_state(old):
+        return
+    cause = f"holdfast_node_data_dir has changed: this server has its data in {old}, and would start with {new}"
+    advice = f"Set holdfast_node_data_dir back to {os.path.dirname(old)}, or move the data as {MANUAL} describes"
+    if not inspection["has_data"]:
+        error = f"{cause}, which has no data. {advice}"
+        joins_by_itself = inspection["running"] and instance.options["retry_join"]
+        if not joins_by_itself:
+            if inspection["running"] and restarts:
+                raise Refused(f"{error}. Nothing was changed")
+            inspection["data_dir_error"] = error
+        if instance.module.params["state"] != "planned":
+            instance.module.warn(f"{cause}, which has no data. It must then join its cluster again; see {MANUAL}")
+    elif _owner(old) and _owner(old) != _owner(new):
+        raise Refused(f"{cause}, whose data is not this server's. {advice}. Nothing was changed")
+    elif inspection["running"]:
+        instance.module.warn(f"{cause}. That copy lacks the writes since it was made; see {MANUAL}")
+
+
+def _owner(directory: str) -> tuple[str, str] | None:
+    """Return the cluster ID and the node ID in holdfast's identity file, or None. OpenBao and Vault have none."""
+    try:
+        identity = json.loads(facts.text_of(f"{directory}/identity/identity.json"))
+        return str(identity["cluster_id"]), str(identity["node_id"])
+    except (ValueError, KeyError, TypeError):
+        return None
