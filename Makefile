@@ -9,10 +9,12 @@ PYTHON ?= python3
 VENV := .venv
 BIN := $(VENV)/bin
 COLLECTION := build/ansible_collections/holdfast/raft
-INVENTORY ?= inventories/local.yml
+# Without an inventory, the local cluster's targets use the one for its current size.
+INVENTORY ?=
+OTHER_INVENTORY = $(filter-out inventories/local.yml,$(INVENTORY))
 # The local cluster's state directory, and an inventory that lists every server it can have.
 STATE = $(or $(HOLDFAST_STATE_DIR),.state/local)
-CLEAN_INVENTORY = $(if $(filter inventories/local.yml,$(INVENTORY)),inventories/local-grow.yml,$(INVENTORY))
+CLEAN_INVENTORY = $(or $(OTHER_INVENTORY),inventories/local-grow.yml)
 # The directory with the interfaces and stored data of released versions, and the scripts that check them.
 RELEASED ?= tests/released
 # The number of paired measurements for `make bench BASE=<commit>`.
@@ -25,11 +27,14 @@ TARGETS ?= $(foreach p,311 312 313 314,$(foreach m,x86_64 aarch64,cp$(p)-$(m)-gl
 # The optional dependencies that `make dist` includes, such as "aws postgresql"; see the extras in node/pyproject.toml.
 EXTRAS ?=
 
+PLAYBOOK_TARGETS := cluster status grow shrink snapshot restore
+RUN_PLAYBOOK = $(BIN)/python -m tools.local_make $@ $(INVENTORY)
+
 # The local cluster's token is in its state directory. A token in the environment may belong to another cluster.
-ifeq ($(INVENTORY),inventories/local.yml)
+ifeq ($(OTHER_INVENTORY),)
 unexport VAULT_TOKEN BAO_TOKEN VAULT_CACERT BAO_CACERT
 # The playbooks then name make targets as the next steps.
-cluster status grow snapshot: export HOLDFAST_LOCAL_MAKE := 1
+$(PLAYBOOK_TARGETS): export HOLDFAST_LOCAL_MAKE := 1
 endif
 
 export PATH := $(CURDIR)/$(BIN):$(PATH)
@@ -40,7 +45,7 @@ export RUFF_CACHE_DIR := $(CURDIR)/.state/ruff
 export MYPY_CACHE_DIR := $(CURDIR)/.state/mypy
 export PYTEST_ADDOPTS := -p no:cacheprovider
 
-LOCAL_TARGETS := cluster status grow snapshot stop demo clean distclean
+LOCAL_TARGETS := $(PLAYBOOK_TARGETS) stop demo clean distclean
 BUILD_TARGETS := collection dist docs help
 CHANGE_TARGETS := quick test lint check generate tables lock bench release
 DESCRIBED_TARGETS = $(sort $(shell awk -F: '/^[a-z-]+:.*\043\043 /{print $$1}' Makefile))
@@ -87,24 +92,35 @@ plays: $(BIN)/.plays $(COLLECTION)
 
 # These targets print only the main steps and the result. VERBOSE=1 prints every task.
 ifndef VERBOSE
-cluster status grow snapshot clean: export ANSIBLE_STDOUT_CALLBACK ?= holdfast.raft.brief
+$(PLAYBOOK_TARGETS) clean: export ANSIBLE_STDOUT_CALLBACK ?= holdfast.raft.brief
 endif
 
 .PHONY: cluster
-cluster: plays $(BIN)/.server ## Build or update a local three-server cluster
-	@ansible-playbook -i $(INVENTORY) playbooks/build.yml
+cluster: plays $(BIN)/.server ## Build a local three-server cluster, or start and update the one that exists
+	@$(RUN_PLAYBOOK)
 
 .PHONY: status
 status: plays ## Show the local cluster's status
-	@ansible-playbook -i $(INVENTORY) playbooks/status.yml
+	@$(RUN_PLAYBOOK)
 
 .PHONY: grow
 grow: plays ## Grow the local cluster from three servers to five
-	@ansible-playbook -i inventories/local-grow.yml playbooks/grow.yml
+	@$(RUN_PLAYBOOK)
+
+.PHONY: shrink
+shrink: plays ## Shrink the local cluster from five servers to three
+	@$(RUN_PLAYBOOK)
 
 .PHONY: snapshot
 snapshot: plays ## Save a snapshot of the local cluster in snapshots/
-	@ansible-playbook -i $(INVENTORY) playbooks/snapshot.yml
+	@$(RUN_PLAYBOOK)
+
+# A `$` in the file's name is not a variable.
+restore: override export FILE := $(value FILE)
+
+.PHONY: restore
+restore: plays ## Restore the local cluster's newest snapshot, or FILE=path
+	@$(RUN_PLAYBOOK)
 
 .PHONY: stop
 stop: plays ## Stop one local server, such as NODE=n2; `make cluster` restarts and unseals it
@@ -115,12 +131,12 @@ stop: plays ## Stop one local server, such as NODE=n2; `make cluster` restarts a
 .PHONY: clean
 clean: ## Stop the local servers and delete their data and all build output; snapshots are kept
 	@if [ -x $(BIN)/ansible-playbook ]; then \
-	  if [ -d $(STATE) ]; then \
+	  if [ -d "$(STATE)" ]; then \
 	    $(MAKE) --no-print-directory $(COLLECTION) && ansible-playbook -i $(CLEAN_INVENTORY) playbooks/clean.yml; \
 	  fi; \
 	fi
-	@for state in $(sort $(STATE) $(wildcard .state/* .state/*/*/cluster)); do \
-	  if ls $$state/run/*/state.json >/dev/null 2>&1; then \
+	@for state in "$(STATE)" $(wildcard .state/* .state/*/*/cluster); do \
+	  if ls "$$state"/run/*/state.json >/dev/null 2>&1; then \
 	    echo "Nodes may run below $$state: stop them with 'make venv' and 'make clean HOLDFAST_STATE_DIR=$$state' before their data goes"; \
 	    exit 1; \
 	  fi; \

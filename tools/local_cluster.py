@@ -9,7 +9,6 @@ import os
 import pathlib
 import random
 import re
-import signal
 import socket
 import subprocess
 import sys
@@ -165,17 +164,14 @@ class LocalCluster:
 def stop(state: pathlib.Path, name: str) -> None:
     """Stop a server in `state` and its supervisor. It stays stopped until a playbook starts it.
 
-    Raise PlayFailed if the server is not running or does not stop within a minute.
+    Raise PlayFailed if the server is not running or does not stop.
     """
-    running = state / "run" / name / "state.json"
-    if not running.exists():
+    command = [sys.executable, "-I", str(SUPERVISOR), "stop", "--run", str(state / "run" / name)]
+    done = subprocess.run(command, capture_output=True, text=True, check=False)
+    if done.returncode:
+        raise PlayFailed(f"{name} does not stop: {done.stderr.strip()}")
+    if not json.loads(done.stdout)["changed"]:
         raise PlayFailed(f"No node '{name}' runs below {state}. Name one that does, such as n2")
-    os.kill(json.loads(running.read_text())["supervisor"], signal.SIGTERM)
-    deadline = time.monotonic() + 60
-    while running.exists():
-        if time.monotonic() > deadline:
-            raise PlayFailed(f"{name} does not stop")
-        time.sleep(0.1)
 
 
 def controller_environment(ansible_home: pathlib.Path) -> dict[str, str]:

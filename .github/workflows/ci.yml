@@ -31,6 +31,8 @@ jobs:
           cache: pip
           cache-dependency-path: requirements/dev.txt
       - run: make test KEEP_GOING=1
+      - name: Follow the README's tour
+        run: .venv/bin/python -m pytest -q tests/playbooks/test_tour.py -k readme
   controller:
     name: controller with ${{ matrix.system }} and Python ${{ matrix.python }}
     runs-on: ${{ matrix.system }}

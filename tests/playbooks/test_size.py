@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Tests that build one cluster with interruptions, grow it and shrink it.
 
-The tests depend on each other and run in order.
+The tests depend on each other and run in order. CI grows and shrinks a cluster in test_tour.py.
 """
 
 from __future__ import annotations
@@ -43,6 +43,7 @@ def test_build_resumes_after_being_killed_at_each_point(cluster: LocalCluster) -
     assert cluster.play("build").changed == 0
 
 
+@pytest.mark.gate
 @pytest.mark.usefixtures("filled")
 def test_grow_adds_two_voters(cluster: LocalCluster) -> None:
     assert cluster.play("grow", "--check", nodes=5).changed > 0
@@ -53,6 +54,7 @@ def test_grow_adds_two_voters(cluster: LocalCluster) -> None:
     assert cluster.play("grow", nodes=5).changed == 0
 
 
+@pytest.mark.gate
 @pytest.mark.usefixtures("filled")
 def test_shrink_can_remove_the_leader(cluster: LocalCluster) -> None:
     leader = cluster.leader()

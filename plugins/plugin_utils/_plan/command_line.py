@@ -26,9 +26,19 @@ from .inventory.variables import LAUNCH_VARIABLES, LOCATION_VARIABLES
 
 # The Makefile sets this variable when its targets work on the local cluster. Another Makefile has other targets.
 LOCAL_MAKE = "HOLDFAST_LOCAL_MAKE"
+# `make restore` sets this variable to the command that runs it again, without FILE.
+MAKE_RESTORE = "HOLDFAST_MAKE_RESTORE"
 OUTSIDE_AWX = "outside AWX, with a copy of holdfast_home: "
 OVERRIDE_IN_AWX = "To override this in AWX"
-BY_MAKE = {"status": "status", "grow": "grow", "snapshot": "snapshot", "build": "cluster", "unseal": "cluster"}
+BY_MAKE = {
+    "build": "cluster",
+    "unseal": "cluster",
+    "status": "status",
+    "grow": "grow",
+    "shrink": "shrink",
+    "snapshot": "snapshot",
+    "restore": "restore",
+}
 
 
 def is_imported_dry_run() -> bool:
@@ -51,6 +61,14 @@ def command(words: str, playbooks: str, sources: t.Sequence[str]) -> str:
         playbook_argument = shlex.quote(os.path.relpath(os.path.join(playbooks, f"{name}.yml")))
     sources = [min(source, os.path.relpath(source), key=len) for source in sources]
     return f"{program('ansible-playbook')}{options(sources)} {playbook_argument}{space}{extra_options}"
+
+
+def restore_by_make(path: str) -> str:
+    """Return the command that restores the file `path`, or an empty string if `make restore` did not start this run."""
+    make_command = os.environ.get(MAKE_RESTORE)
+    if not make_command:
+        return ""
+    return f"{make_command} FILE={shlex.quote(min(path, os.path.relpath(path), key=len))}"
 
 
 def for_this_inventory(words: str, variables: RunVariables) -> str:

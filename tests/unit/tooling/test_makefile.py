@@ -65,6 +65,13 @@ def test_the_state_directory_and_the_inventory_are_those_of_make_cluster(tmp_pat
     assert not (tmp_path / ".state").exists()
 
 
+def test_the_state_directory_may_contain_a_space(tmp_path: pathlib.Path) -> None:
+    called = tools(tmp_path)
+    running(tmp_path / "my state")
+    assert clean(tmp_path, HOLDFAST_STATE_DIR="my state").returncode == 0
+    assert called.exists()
+
+
 def test_nothing_to_stop_needs_no_tools(tmp_path: pathlib.Path) -> None:
     (tmp_path / ".state" / "cache").mkdir(parents=True)
     assert clean(tmp_path).returncode == 0

@@ -19,6 +19,7 @@ from ....module_utils._base.secret_files import same_content
 from ....module_utils._cluster.backup.choice import LATEST
 from ....module_utils._cluster.backup.names import BEFORE_RESTORE, TIME_FORMAT
 from ....module_utils._cluster.models import NON_VOTER, VOTER
+from ..._plan import command_line
 from ..._plan.inventory.registered import Registered
 from ..._plan.modules import RunModule, cluster_id_of, raft_info
 from ..._plan.plan import Plan
@@ -179,6 +180,8 @@ def report_restore(plan: Plan, _run_module: RunModule, earlier: PlanResult) -> M
     summary = f"the state before the restore is in {backup_file}"
     if is_repeated and own_backup:
         summary += f" (saved by an earlier run), and the state before this run is in {own_backup}"
+    if backup_file and (undo_command := command_line.restore_by_make(backup_file)):
+        summary += f"\nto undo the restore: {undo_command}"
     # The backup of a resumed restore already holds the snapshot's data, so the replaced keys do not open it.
     stem = time.strftime(f"{BEFORE_RESTORE}-{TIME_FORMAT}", time.gmtime())
     if is_repeated and _may_save_keys(plan, os.path.basename(first_backup)):

@@ -86,3 +86,12 @@ def test_only_a_program_that_exists_is_named_by_its_path(monkeypatch, tmp_path, 
         (tmp_path / directory).mkdir()
         (tmp_path / directory / "ansible").touch()
     assert command_line.program("ansible") == (str(tmp_path / expected / "ansible") if expected else "ansible")
+
+
+def test_only_make_restore_is_given_a_command_to_undo_it(monkeypatch, tmp_path):
+    monkeypatch.chdir(tmp_path)
+    backup = str(tmp_path / "my snapshots" / "a.snap")
+    monkeypatch.delenv(command_line.MAKE_RESTORE, raising=False)
+    assert command_line.restore_by_make(backup) == ""
+    monkeypatch.setenv(command_line.MAKE_RESTORE, "make restore")
+    assert command_line.restore_by_make(backup) == "make restore FILE='my snapshots/a.snap'"
