@@ -32,6 +32,7 @@
     - name: Manage the CA and the certificates on the controller
       holdfast.raft.on_controller:
         pki: "{{ holdfast_plan.pki }}"
+      register: _hf_issued
       run_once: true
       when: holdfast_plan.certificates_due
 
@@ -123,6 +124,7 @@
             recovery_keys: "{{ holdfast_plan.leaves_a_seal }}"
             ignore: "{{ holdfast_plan.unseal_ignores }}"
             wait_timeout: "{{ _hf_wait_timeout }}"
+          register: _hf_unsealed
           run_once: true
           when: not holdfast_plan.leave_sealed
 
@@ -228,7 +230,7 @@
       ansible.builtin.import_tasks: tasks/schedule.yml
       when: holdfast_plan.serves
 
-    - name: Show the cluster
+    - name: Read the cluster's state
       ansible.builtin.import_tasks: tasks/show.yml
 
 - name: Check the result

@@ -39,6 +39,7 @@
         shares_file: "{{ holdfast_plan.shares_file or omit }}"
         shares_command: "{{ holdfast_plan.api.shares_command }}"
         state: absent
+      register: _hf_dropped
       run_once: true
       when: holdfast_plan.in_database
 
@@ -111,6 +112,7 @@
               path: "{{ holdfast_plan.certificate_dir }}"
               servers: "{{ _hf_controller_files.certified }}"
               state: absent
+          register: _hf_uncertified
           when: _hf_controller_files.certified | length > 0
 
         - name: Remove the keys
@@ -126,3 +128,16 @@
               argv: "{{ ['rmdir', '--'] + _hf_controller_files.directories }}"
           changed_when: false
           failed_when: false
+
+    - name: Read the outcome
+      holdfast.raft.cluster_plan:
+        playbook: clean
+        step: report_clean
+        result: "{{ _hf_controller_files }}"
+      register: _hf_report
+      run_once: true
+
+    - name: Show the result
+      ansible.builtin.debug:
+        msg: "{{ _hf_report.summary }}"
+      run_once: true

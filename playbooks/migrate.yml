@@ -233,7 +233,7 @@
         _hf_snapshot_now: true
       when: inventory_hostname in holdfast_plan.scheduled
 
-    - name: Show the cluster, and prove its stored keys
+    - name: Read the cluster's state, and prove its stored keys
       ansible.builtin.import_tasks: tasks/show.yml
 
 - name: Check the result

@@ -35,12 +35,5 @@
           {{ _hf_jobs | map('regex_replace', '(.+)', 'policies/\1.hcl') | list }}
         _hf_policy_texts: "{{ query('ansible.builtin.file', *_hf_policy_files) }}"
 
-    - name: Show the result
-      ansible.builtin.debug:
-        msg: "{{ _hf_changes if _hf_policies.written else 'The policies are up to date' }}"
-      run_once: true
-      vars:
-        _hf_changes: "{{ 'To write' if ansible_check_mode else 'Written' }}: {{ _hf_policies.written | join(', ') }}"
-
 - name: Check the result
   ansible.builtin.import_playbook: steps/check_result.yml

@@ -268,7 +268,7 @@
         - inventory_hostname in holdfast_plan.starting
         - not (ansible_check_mode or holdfast_plan.leave_sealed)
 
-    - name: Show the recovered cluster
+    - name: Read the recovered cluster's state
       ansible.builtin.import_tasks: tasks/show.yml
       when: not ansible_check_mode
 

@@ -236,7 +236,7 @@
 - name: Load the restored data on the standbys
   ansible.builtin.import_playbook: steps/reload_standbys.yml
 
-- name: Show the restored cluster
+- name: Inspect the restored cluster
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='wanted') }}"
   strategy: linear
   gather_facts: false

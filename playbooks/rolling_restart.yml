@@ -85,14 +85,14 @@
 - name: Roll back a configuration with which no server can lead
   ansible.builtin.import_playbook: steps/roll_back.yml
 
-- name: Show the cluster
+- name: Inspect the cluster
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='wanted') }}"
   strategy: linear
   gather_facts: false
   any_errors_fatal: true
   vars_files: [vars/plan.yml]
   tasks:
-    - name: Show the cluster
+    - name: Read the cluster's state
       ansible.builtin.import_tasks: tasks/show.yml
 
 - name: Check the result

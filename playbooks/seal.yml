@@ -22,4 +22,18 @@
     - name: Seal the servers through the API
       holdfast.raft.raft_seal:
         url: "{{ holdfast_plan.play_urls }}"
+      register: _hf_sealed
+      run_once: true
+
+    - name: Read the outcome
+      holdfast.raft.cluster_plan:
+        step: report_seal
+        result:
+          sealed: "{{ _hf_sealed.sealed }}"
+      register: _hf_report
+      run_once: true
+
+    - name: Show the result
+      ansible.builtin.debug:
+        msg: "{{ _hf_report.summary }}"
       run_once: true

@@ -121,14 +121,14 @@
     - name: Prune the firewall rules
       ansible.builtin.import_tasks: tasks/prune_rules.yml
 
-- name: Show the remaining cluster
+- name: Inspect the remaining cluster
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='wanted') }}"
   strategy: linear
   gather_facts: false
   any_errors_fatal: true
   vars_files: [vars/plan.yml]
   tasks:
-    - name: Show the cluster
+    - name: Read the cluster's state
       ansible.builtin.import_tasks: tasks/show.yml
 
     - name: Warn about hosts that --limit left out

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
 # Ends each playbook that changes a cluster, and decides its result: see _features/status/verdict.py. It comes
-# last, so that its failure skips no work. A playbook that imports another one and then goes on sets _hf_nested.
+# last, so that its failure skips no work, and it prints what the run has changed and the cluster's state.
+# A playbook that imports another one and then goes on sets _hf_nested.
 - name: Check the result
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='closing') }}"
   strategy: linear
@@ -15,7 +16,29 @@
         - name: Wait until the leader and the changed servers serve requests
           holdfast.raft.cluster_plan:
             step: check_result
+          register: _hf_report
           run_once: true
       rescue:
+        - name: Show the cluster, and what to do next
+          ansible.builtin.debug:
+            msg: "{{ _hf_summary.said }}"
+          run_once: true
+          when: _hf_summary.made | default(0) >= holdfast_plan.made
+
         - name: Fail with the errors in the logs
           ansible.builtin.import_tasks: ../tasks/fail.yml
+
+    - name: Report the result
+      when: _hf_nested is undefined
+      run_once: true
+      block:
+        - name: Show the changes, the cluster, and what to do next
+          ansible.builtin.debug:
+            msg: "{{ _hf_report.summary }}"
+
+        - name: Record the reminders that were shown
+          holdfast.raft.cluster_plan:
+            step: record_reminders
+            result:
+              fingerprints: "{{ _hf_report.fingerprints }}"
+          when: _hf_report.fingerprints | length > 0

@@ -6,6 +6,7 @@
     cluster_name: "{{ holdfast_plan.name }}"
     node_id: "{{ holdfast_plan.firewall.node_ids[inventory_hostname] }}"
     state: absent
+  register: _hf_closed
   become: "{{ _hf_become }}"
   when:
     - inventory_hostname in holdfast_plan.firewall.node_ids

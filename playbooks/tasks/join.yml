@@ -20,6 +20,7 @@
     shares_command: "{{ holdfast_plan.join_keys.shares_command }}"
     wait_for: member
     wait_timeout: "{{ _hf_wait_timeout }}"
+  register: _hf_joined
   throttle: "{{ 0 if holdfast_plan.joins_at_once | default(false) else 1 }}"
   when: inventory_hostname in holdfast_plan.joining
 

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
+# Reads the cluster's state and proves the stored keys. steps/check_result.yml prints them, if the run gets there.
 - name: Confirm that the cluster serves requests
   block:
     - name: Read the state of the cluster
@@ -39,7 +40,7 @@
   run_once: true
   when:
     - _hf_replaced is undefined  # During a rebuild, it would name the temporary keys.
-    - _hf_shown is undefined or _hf_summary.findings | length > 0  # A rebuild has just shown the cluster.
+    - _hf_summary.ends_run
 
 - name: Fail when the stored keys are not the cluster's
   ansible.builtin.fail:

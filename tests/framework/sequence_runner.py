@@ -2,7 +2,7 @@
 """Runs a random sequence of playbooks on a real cluster, and compares every server with the oracle after each one.
 
 The checks do not use the collection. Keys are judged by the servers: a snapshot is opened in a separate server that has
-nothing but the files which the last summary said to back up.
+nothing but the files which the summaries said to back up.
 """
 
 from __future__ import annotations
@@ -69,7 +69,7 @@ class Sequence:
         self.kill_after = 0
         self.snapshots: dict[pathlib.Path, State] = {}
         self.opened: dict[pathlib.Path, bytes] = {}
-        self.named: list[pathlib.Path] = []
+        self.backed_up: dict[pathlib.Path, bytes] = {}  # each file's content when a run last said to back it up
         self.history: list[str] = []
         self.numbers = itertools.count()
 
@@ -216,8 +216,8 @@ class Sequence:
         members = leader.request("GET", "sys/storage/raft/configuration").json()["data"]["config"]["servers"]
         assert {member["node_id"]: member["voter"] for member in members} == dict.fromkeys(self.hosts, True)
         assert leader.makes_a_root_token(shares_in(self.cluster.shares_file))
-        assert self.cluster.shares_file in self.named
-        assert self.seal != "static" or self.seal_key in self.named
+        assert self.cluster.shares_file in self.backed_up_files()
+        assert self.seal != "static" or self.seal_key in self.backed_up_files()
         if self.history[-1].split()[0] not in ("build", "snapshot"):  # These have just saved the present state.
             self.open(leader.request("GET", "sys/storage/raft/snapshot").content, state)
         for path, saved in self.snapshots.items():
@@ -226,9 +226,13 @@ class Sequence:
                 self.open(path.read_bytes(), saved)
                 self.opened[path] = path.read_bytes()
 
+    def backed_up_files(self) -> list[pathlib.Path]:
+        """Return the files that have not changed since a run said to back them up."""
+        return [file for file, content in self.backed_up.items() if file.is_file() and file.read_bytes() == content]
+
     def keys_of(self, state: State) -> tuple[pathlib.Path, str]:
-        """Return the file of shares and the seal key for a state, from the files that the last summary has named."""
-        files = [file for path in self.named for file in (sorted(path.iterdir()) if path.is_dir() else [path])]
+        """Return the file of shares and the seal key for a state, from the files that the summaries have named."""
+        files = sorted(self.backed_up_files(), key=lambda file: file.parent != self.seal_key.parent)
         shares = [file for file in files if file.suffix == ".json" and set(shares_in(file)) == state.shares]
         keys = [file.read_text() for file in files if file.read_text() == state.seal_key]
         assert shares, f"the shares of a snapshot are in none of {files}"
@@ -283,7 +287,9 @@ class Sequence:
             killed_output = " ".join(run.output.split())
             run = run_until(self.cluster, command)
         output = " ".join(run.output.split())
-        self.named = [pathlib.Path(path) for path in re.findall(r"back up (/[^\s:]+)", output)] or self.named
+        for path in map(pathlib.Path, re.findall(r"back up (/[^\s:]+)", f"{killed_output} {output}")):
+            files = sorted(path.iterdir()) if path.is_dir() else [path]
+            self.backed_up.update({file: file.read_bytes() for file in files if file.is_file()})
         assert "not proven" not in output, output
         return f"{killed_output} {output}"
 

@@ -96,7 +96,8 @@ def test_upgrade_saves_a_snapshot_first(cluster: LocalCluster) -> None:
 
 def test_seal_and_unseal(cluster: LocalCluster) -> None:
     assert cluster.play("seal", "--check").changed == 1
-    assert cluster.play("seal").changed == 1
+    sealed = cluster.play("seal")
+    assert (sealed.changed, "cluster local is sealed" in sealed.output) == (1, True)
     assert [cluster.get("sys/seal-status", name)["sealed"] for name in NAMES] == [True] * 3
     assert cluster.play("seal").changed == 0
     cluster.play("unseal")
@@ -126,6 +127,7 @@ def test_decommission_leaves_only_a_final_snapshot(cluster: LocalCluster) -> Non
     ended = cluster.play("decommission", *confirmed, *places, *own, "-e", f"holdfast_snapshot_file={kept}")
     keys = cluster.state / "cluster-old-keys" / f"{pathlib.Path(kept).name}.keys.json"
     assert f"are in {keys}" in " ".join(ended.output.split())
+    assert "removed the servers of n1, n2, n3" in ended.output
     ca = {shared / "pki" / "ca.pem", shared / "pki" / "ca.key"}
     assert {path for path in shared.rglob("*") if path.is_file()} == others | ca
     assert "root_token" in json.loads(keys.read_text())

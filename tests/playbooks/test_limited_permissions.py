@@ -22,8 +22,8 @@ def built(cluster: LocalCluster) -> None:
     cluster.play("build")
     first, second = cluster.play("policies"), cluster.play("policies")
     assert (first.changed, second.changed) == (1, 0)
-    assert "Written: holdfast-" in first.output
-    assert "The policies are up to date" in second.output
+    assert "stored the policies holdfast-" in first.output
+    assert "nothing changed" in second.output
     given(cluster, "restore")  # Create this token before the snapshot, because a restore removes newer tokens.
 
 

@@ -38,17 +38,20 @@ def filled(cluster: LocalCluster) -> None:
 def test_build_resumes_after_being_killed_at_each_point(cluster: LocalCluster) -> None:
     killed = [killed_at(cluster, task, "build", after=after) for task, after in POINTS]
     assert killed.count(True) >= len(POINTS) - 2
-    cluster.play("build")
+    assert f"back up {cluster.shares_file}" in cluster.play("build").output
     assert cluster.members() == {"n1": True, "n2": True, "n3": True}
-    assert cluster.play("build").changed == 0
+    repeated = cluster.play("build")
+    assert (repeated.changed, "nothing changed" in repeated.output, "back up" in repeated.output) == (0, True, False)
 
 
 @pytest.mark.gate
 @pytest.mark.usefixtures("filled")
 def test_grow_adds_two_voters(cluster: LocalCluster) -> None:
-    assert cluster.play("grow", "--check", nodes=5).changed > 0
+    predicted = cluster.play("grow", "--check", nodes=5)
+    assert (predicted.changed > 0, "would have joined n4, n5" in predicted.output) == (True, True)
     assert not (cluster.state / "cluster" / "etc" / "n4").exists()
-    assert cluster.play("grow", nodes=5).changed > 0
+    grown = cluster.play("grow", nodes=5)
+    assert (grown.changed > 0, grown.output.count("joined n4, n5"), grown.output.count("is healthy")) == (True, 1, 1)
     assert cluster.members() == {f"n{number}": True for number in range(1, 6)}
     assert fetch(cluster, "n5") == "kept"
     assert cluster.play("grow", nodes=5).changed == 0

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-# Shows the restored cluster, with a warning for each thing that the operator has to do next.
+# Reads the restored cluster's state, and warns of each thing that the operator has to do next.
 - name: Warn that the given token no longer exists
   ansible.builtin.debug:
     msg: >-
@@ -15,7 +15,7 @@
       holdfast.raft.build.
   when: _hf_outcome.unused_database
 
-- name: Show the cluster
+- name: Read the cluster's state
   ansible.builtin.import_tasks: ../show.yml
 
 - name: Warn that retired keys are valid again

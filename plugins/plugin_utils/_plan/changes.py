@@ -6,9 +6,11 @@
 
 from __future__ import annotations
 
+import os
 import typing as t
 
 from ...module_utils._base.errors import RaftError
+from .inventory.values import Variables
 from .plan import Plan
 from .playbook import Change
 from .result import PlanResult
@@ -21,11 +23,29 @@ def of_run(plan: Plan, planned: PlanResult) -> list[Change]:
     return list(plan.playbook.changes(plan, planned))
 
 
+def describe(plan: Plan, changes: t.Iterable[Change]) -> list[str]:
+    """Return a line for each change, or one that says that there is none."""
+    descriptions = _descriptions(changes)
+    if plan.check_mode:
+        return [f"would have {description}" for description in descriptions] or ["nothing would change"]
+    return descriptions or ["nothing changed"]
+
+
+def _descriptions(changes: t.Iterable[Change]) -> list[str]:
+    return [change.description for change in changes if change.description]
+
+
+def summary_of(plan: Plan, planned: PlanResult) -> Variables:
+    """Return the result of the step show, unless it is from a playbook that was imported earlier."""
+    summary = plan.registered(plan.play_hosts[0]).summary
+    return summary if summary.get("made", 0) >= planned["made"] else {}
+
+
 def timeout_error(cluster: str, causes: t.Sequence[str], changes: t.Sequence[Change]) -> RaftError:
     """Return the error of a run after whose changes the cluster does not serve."""
     done = "This run changed nothing"
-    if changes:
-        done = f"This run {'; '.join(change.description for change in changes)}. That was not undone"
+    if descriptions := _descriptions(changes):
+        done = f"This run {'; '.join(descriptions)}. That was not undone"
     return RaftError(
         f"timed out waiting for {cluster} to serve requests: {'; '.join(causes)}. {done}. Run the playbook status for "
         "the remedy"
@@ -36,37 +56,95 @@ def of_build(plan: Plan, planned: PlanResult) -> t.Iterator[Change]:
     """Yield the changes of the plays of build.yml."""
     if plan.variables.flag("_hf_rebuilt"):
         yield Change("restored the snapshot on new servers", started=plan.wanted)
+    yield from _of_certificates(plan, planned)
+    yield from _of_installations(plan, planned)
     if not planned["initialized"]:
         yield Change("initialized the cluster")
-    if installed := _in_run(planned, planned["installing"]):
-        yield Change(f"updated the files of {', '.join(installed)}", updated=installed)
-
-    started = []
-    for host in _in_run(planned, [*installed, *planned["unsettled"]]):
-        was_unsealed = host in planned["before"]["unsealed"]
-        is_due = planned["members"][host]["url"] in planned["asked"] and host not in planned["waiting"]
-        if is_due and not was_unsealed:
-            started.append(host)
-    if started:
-        yield Change(f"started, unsealed or joined {', '.join(started)}", started=started)
-
+    yield from _of_membership(plan, planned)
     yield from of_restarts(plan, planned)
-    if planned["switchover"]:
-        yield Change(f"moved the votes to the zone {plan.active_zone}", updated=planned["unsettled"])
-    elif _has_changed(plan, "_hf_votes"):
-        yield Change("changed the members' roles")
+    old_seal = planned["before"].get("seal_type")
+    new_seal = summary_of(plan, planned).get("seal_type")
+    if old_seal and new_seal and old_seal != new_seal:
+        yield Change(f"migrated the seal from {old_seal} to {new_seal}")
     if _has_changed(plan, "_hf_audited"):
         yield Change("changed the audit devices")
-    if planned["connecting"] and _has_changed(plan, "_hf_firewall", "_hf_pruned"):
-        yield Change("changed firewall rules")
+    if planned["connecting"]:
+        yield from _of_firewalls(plan)
     yield from of_configure(plan, planned)
     yield from of_schedule(plan, planned)
 
+    # A server must serve at the end even if it has unsealed itself, or no task has reported a change for it.
+    due_hosts = []
+    for host in _in_run(planned, [*planned["installing"], *planned["unsettled"]]):
+        was_unsealed = host in planned["before"]["unsealed"]
+        is_due = planned["members"][host]["url"] in planned["asked"] and host not in planned["waiting"]
+        if is_due and not was_unsealed:
+            due_hosts.append(host)
+    yield Change("", started=due_hosts, updated=_in_run(planned, planned["installing"]))
+
+
+def _of_certificates(plan: Plan, planned: PlanResult) -> t.Iterator[Change]:
+    if not planned.get("certificates_due"):
+        return
+    issued = _result(plan, "_hf_issued").get("issued", {})
+    if "ca.pem" in issued:
+        is_new = not planned.get("initialized", True)
+        yield Change(f"{'created' if is_new else 'changed'} the CA in {planned['certificate_dir']}")
+    if hosts := [host for host in plan.wanted if f"{host}.pem" in issued]:
+        yield Change(f"issued certificates for {', '.join(hosts)}")
+
+
+def _of_installations(plan: Plan, planned: PlanResult) -> t.Iterator[Change]:
+    """Yield what the role has done on the hosts. On a host that restarts later, its result is that of the restart."""
+    hosts_by_action: dict[str, list[str]] = {"installed": [], "updated the files of": [], "started": []}
+    for host in _in_run(planned, planned["installing"]):
+        inspection = plan.registered(host).inspection
+        steps = inspection.get("done", [])
+        if not steps or host in planned.get("restarting", ()):
+            continue
+        if not inspection.get("storage"):
+            hosts_by_action["installed"].append(host)
+            continue
+        if set(steps) - {"start", "restart"}:
+            hosts_by_action["updated the files of"].append(host)
+        if {"start", "restart"} & set(steps):
+            hosts_by_action["started"].append(host)
+    for action, hosts in hosts_by_action.items():
+        if hosts:
+            yield Change(f"{action} {', '.join(hosts)}")
+
+
+def _of_membership(plan: Plan, planned: PlanResult) -> t.Iterator[Change]:
+    """Yield the unsealing, the joins and the changes of roles."""
+    hosts = _in_run(planned, planned["unsettled"])
+    if hosts and (unsealed := _unsealed_hosts(plan, planned)):
+        yield Change(f"unsealed {', '.join(unsealed)}")
+
+    joined = [host for host in hosts if plan.registered(host).has_changed("_hf_joined")]
+    changes_roles = bool(hosts) and _has_changed(plan, "_hf_votes") and not joined
+    if plan.check_mode:  # The join predicts changes of roles too, but nothing for a server that does not run yet.
+        changes_roles = not set(joined) <= set(planned["new_members"])
+        joined = _in_run(planned, planned["new_members"])
+    if joined:
+        yield Change(f"joined {', '.join(joined)}")
+    if planned["switchover"]:
+        yield Change(f"moved the votes to the zone {plan.active_zone}", updated=planned["unsettled"])
+    elif changes_roles:
+        yield Change("changed the members' roles")
+
+
+def _of_firewalls(plan: Plan) -> t.Iterator[Change]:
+    if _has_changed(plan, "_hf_firewall", "_hf_pruned"):
+        yield Change("changed firewall rules")
+
 
 def of_upgrade(plan: Plan, planned: PlanResult) -> t.Iterator[Change]:
-    yield from of_build(plan, planned)
+    changes = list(of_build(plan, planned))
     if _has_changed(plan, "_hf_finished"):
-        yield Change("enabled the new data format", updated=plan.wanted)
+        changes.append(Change("enabled the new data format", updated=plan.wanted))
+    if not _descriptions(changes):
+        changes.append(Change("saved a snapshot, and changed no server"))
+    yield from changes
 
 
 def of_rotation(plan: Plan, planned: PlanResult) -> t.Iterator[Change]:
@@ -75,36 +153,54 @@ def of_rotation(plan: Plan, planned: PlanResult) -> t.Iterator[Change]:
         yield Change("replaced the CA of the cluster port", updated=plan.wanted)
 
 
-def of_restarts(_plan: Plan, planned: PlanResult) -> t.Iterator[Change]:
+def of_restarts(plan: Plan, planned: PlanResult) -> t.Iterator[Change]:
     if restarted := _in_run(planned, planned.get("restarting", ())):
-        yield Change(f"restarted {', '.join(restarted)}", started=restarted)
+        reboots = "holdfast_reboot" in plan.playbook.variables and plan.reboots
+        yield Change(f"{'rebooted' if reboots else 'restarted'} {', '.join(restarted)}", started=restarted)
 
 
 def of_unseal(plan: Plan, planned: PlanResult) -> t.Iterator[Change]:
-    if sealed := [host for host in _in_run(planned, plan.wanted) if host not in planned["before"]["unsealed"]]:
-        verb = "gave a key to" if plan.variables.flag("holdfast_partial") else "unsealed"
-        yield Change(f"{verb} {', '.join(sealed)}", started=sealed)
+    sealed = [host for host in _in_run(planned, plan.wanted) if host not in planned["before"]["unsealed"]]
+    unsealed = _unsealed_hosts(plan, planned)
+    if unsealed:
+        yield Change(f"unsealed {', '.join(unsealed)}")
+    waiting = [host for host in sealed if host in planned["before"]["sealed"] and host not in unsealed]
+    if waiting and plan.variables.flag("holdfast_partial") and _has_changed(plan, "_hf_unsealed"):
+        yield Change(f"submitted a key to {', '.join(waiting)}")
+    yield Change("", started=sealed)
+
+
+def _unsealed_hosts(plan: Plan, planned: PlanResult) -> list[str]:
+    urls = _result(plan, "_hf_unsealed").get("unsealed", ())
+    return [host for host, member in planned["members"].items() if member["url"].rstrip("/") in urls]
 
 
 def of_restore(plan: Plan, planned: PlanResult) -> t.Iterator[Change]:
     """Yield the restore, which reaches every running server, even with --limit."""
     before = planned["before"]
     unsealed = [] if before["leaders"] else before["sealed"]  # It finishes an interrupted restore.
-    yield Change("replaced the data with the snapshot's", started=unsealed, updated=plan.wanted)
+    path = planned.get("restored_file") or _result(plan, "_hf_fetched").get("path")
+    snapshot = os.path.basename(path) if path else "the snapshot"
+    yield Change(f"replaced the data with that of {snapshot}", started=unsealed, updated=plan.wanted)
 
 
-def of_migration(plan: Plan, _planned: PlanResult) -> t.Iterator[Change]:
+def of_migration(plan: Plan, planned: PlanResult) -> t.Iterator[Change]:
     if plan.variables.flag("holdfast_back"):
         old_hosts = plan.groups[plan.old_group]
-        yield Change(f"gave up the move to {plan.name}, and started {', '.join(old_hosts)}", started=old_hosts)
+        change = Change(f"abandoned the move to {plan.name}, and started {', '.join(old_hosts)}", started=old_hosts)
     else:
-        yield Change(f"stopped the servers of the group {plan.old_group}, and moved their data", updated=plan.wanted)
+        description = f"stopped the servers of the group {plan.old_group}, and moved their data"
+        change = Change(description, updated=plan.wanted)
+    yield change._replace(description="") if planned.get("was_finished") else change
+    yield from of_schedule(plan, planned)
 
 
-def of_recovery(_plan: Plan, planned: PlanResult) -> t.Iterator[Change]:
+def of_recovery(plan: Plan, planned: PlanResult) -> t.Iterator[Change]:
     if started := planned["starting"]:
         survivor = planned["survivor"]["node_id"]
         yield Change(f"recovered {', '.join(started)} with the data of {survivor}", started=started)
+    yield from _of_firewalls(plan)
+    yield from of_schedule(plan, planned)
 
 
 def of_shrink(plan: Plan, planned: PlanResult) -> t.Iterator[Change]:
@@ -113,7 +209,10 @@ def of_shrink(plan: Plan, planned: PlanResult) -> t.Iterator[Change]:
     result_name = "_hf_disabled" if plan.service else "_holdfast_node_seen"
     if stopped := [host for host in planned["wiped"] if plan.registered(host).has_changed(result_name)]:
         yield Change(f"{'stopped' if plan.service else 'wiped'} {', '.join(stopped)}")
-    if planned["pruning"] and _has_changed(plan, "_hf_pruned"):
+    if unscheduled := [host for host in planned["wiped"] if plan.registered(host).has_changed("_hf_unscheduled")]:
+        yield Change(f"removed the snapshot job of {', '.join(unscheduled)}")
+    has_closed_ports = any(plan.registered(host).has_changed("_hf_closed") for host in planned["wiped"])
+    if has_closed_ports or (planned["pruning"] and _has_changed(plan, "_hf_pruned")):
         yield Change("changed firewall rules")
 
 
@@ -135,8 +234,8 @@ def of_configure(plan: Plan, _planned: PlanResult) -> t.Iterator[Change]:
 
 
 def of_policies(plan: Plan, _planned: PlanResult) -> t.Iterator[Change]:
-    if _has_changed(plan, "_hf_policies"):
-        yield Change("wrote the policies")
+    if names := _result(plan, "_hf_policies").get("written"):
+        yield Change(f"stored the policies {', '.join(names)}")
 
 
 def of_secret_recovery(plan: Plan, _planned: PlanResult) -> t.Iterator[Change]:
@@ -152,6 +251,11 @@ def of_schedule(plan: Plan, _planned: PlanResult) -> t.Iterator[Change]:
 def _in_run(planned: PlanResult, hosts: t.Collection[str]) -> list[str]:
     """Return those of the hosts that --limit has left in."""
     return [host for host in planned["closing"] if host in hosts]
+
+
+def _result(plan: Plan, name: str) -> Variables:
+    """Return the result of a task that has run once for all hosts."""
+    return plan.registered(plan.play_hosts[0]).result(name)
 
 
 def _has_changed(plan: Plan, *result_names: str) -> bool:

@@ -48,7 +48,7 @@ class Repair(enum.Enum):
 class Change(t.NamedTuple):
     """One thing that a run has done, and the hosts whose servers it has changed."""
 
-    description: str  # follows "This run"
+    description: str  # It follows "This run" and "would have". If it is empty, the hosts are only checked.
     started: t.Sequence[str] = ()  # These must serve at the end.
     updated: t.Sequence[str] = ()  # These must serve at the end if they did before.
 
@@ -77,8 +77,8 @@ class Playbook(t.Generic[PlanT]):
     first_step: str = "read"
     # A function that lists the paths where it writes keys or snapshots.
     written_paths: t.Callable[[PlanT], list[str]] | None = None
-    # A function that lists what a run has changed, for the closing check. Only a playbook that leaves the cluster as it
-    # is, or is meant to take it out of service, has none.
+    # A function that lists what a run has changed, for its report and its closing check. Only a playbook that leaves
+    # the cluster as it is, or is meant to take it out of service, has none.
     changes: t.Callable[[PlanT, PlanResult], t.Iterable[Change]] | None = None
     repairs: Repair = Repair.NOTHING
 

@@ -100,6 +100,7 @@ class StateBefore(t.TypedDict):
     sealed: list[str]
     unsealed: list[str]
     serving: list[str]
+    seal_type: str  # empty unless all initialized servers report the same one
 
 
 class PlanResult(t.TypedDict, total=False):
@@ -176,6 +177,7 @@ class PlanResult(t.TypedDict, total=False):
     asked: list[str]  # API addresses
     first: str
     joining: list[str]
+    new_members: list[str]  # the hosts that are no members yet, and that the run joins
     joins_at_once: bool
     installing: list[str]  # the wanted hosts on which something may have to change
     voters: list[str]  # node IDs
@@ -263,6 +265,7 @@ class PlanResult(t.TypedDict, total=False):
     known_secrets: Options | None  # the number of secrets and the large ones, if the trial has read them
     findings: list[Options]  # the differences that the trial has found
     refusal: str  # the reasons against the move, or empty
+    was_finished: bool  # An earlier run has finished the move, or its rollback.
     keys_due: bool  # The restore has finished, and the stored keys must be replaced.
     moving: list[str]  # the new cluster's hosts, unless the move is done or the run goes back
     returning: list[str]  # the same hosts, if the run goes back

@@ -12,7 +12,7 @@ from ...module_utils._base.ephemeral import in_execution_environment
 from ...module_utils._base.errors import RaftError
 from .._features.restore import standbys
 from .._features.servers import failure, ports, restarts, rollback, seal_check, version_change
-from .._features.status import closing, leaders, show
+from .._features.status import closing, leaders, reminders, show
 from .._plan import installed, jobs, lock, written_paths
 from .._plan.inventory.overrides import FORCE_WARNING
 from .._plan.modules import RunModule
@@ -35,6 +35,7 @@ SHARED_STEPS: dict[str, Step[Plan]] = {
     "report_rollback_snapshot": version_change.report_rollback_snapshot,
     "show": show.show,
     "check_result": closing.check_result,
+    "record_reminders": reminders.record,
     "warn_of_standbys": standbys.warn_of_standbys,
     "plan_standby_restarts": standbys.plan_standby_restarts,
     "locate_rolled_back": rollback.locate,
@@ -165,7 +166,7 @@ def _inspect_servers(plan: Plan, run_module: RunModule) -> PlanResult:
         hosts += plan.leavers
     checks_leaders = playbook.needs_one_leader and len(hosts) > 1
     nodes = {}
-    if checks_leaders or (playbook.changes and not plan.check_mode):
+    if checks_leaders or playbook.changes:
         nodes = leaders.read_nodes(plan, run_module, hosts)
     if checks_leaders:
         leaders.check_one_leader(nodes)

@@ -33,7 +33,12 @@ CLEAN = Playbook[Plan](
         "nothing was removed. Run it without --limit, after taking hosts that are gone out of the inventory. To remove "
         "single servers, use the playbook shrink with holdfast_remove"
     ),
-    steps={"read": steps.all_hosts, "plan": steps.clean, "list_controller_files": steps.list_controller_files},
+    steps={
+        "read": steps.all_hosts,
+        "plan": steps.clean,
+        "list_controller_files": steps.list_controller_files,
+        "report_clean": steps.report_clean,
+    },
     written_paths=written_paths.of_clean,
     sends_secrets=False,
     needs_one_leader=False,

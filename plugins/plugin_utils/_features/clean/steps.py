@@ -17,10 +17,12 @@ import typing as t
 from ....module_utils._base.errors import RaftError
 from ....module_utils._base.results import NodeStatus
 from ....module_utils._cluster.models import is_port_closed
+from ..._plan import changes
 from ..._plan.inventory.cache import JOB_CACHE
 from ..._plan.lock import LOCK_FILE
 from ..._plan.modules import RunModule, raft_info
 from ..._plan.plan import RETIRED, Plan
+from ..._plan.playbook import Change
 from ..._plan.result import ModuleResult, Options, PlanResult
 from ..servers import firewall
 
@@ -100,7 +102,7 @@ def list_controller_files(plan: Plan, run_module: RunModule, earlier: PlanResult
         paths.migration,
         paths.out_of_service,
     ]
-    files += [paths.mark, f"{paths.home}/{LOCK_FILE}", f"{paths.home}/{JOB_CACHE}"]
+    files += [paths.mark, paths.reminders, f"{paths.home}/{LOCK_FILE}", f"{paths.home}/{JOB_CACHE}"]
     if paths.state and not _has_other_servers(paths.state):
         files.append(paths.state)
     removed_hosts = [host for host in plan.play_hosts if plan.registered(host).inspection.get("kept") == ""]
@@ -112,12 +114,31 @@ def list_controller_files(plan: Plan, run_module: RunModule, earlier: PlanResult
     if unknown_urls or _has_snapshots(plan):
         saved = paths.unsaved("clean", [shares, paths.seal_key, paths.previous_seal_key])
     return {
+        "unknown_urls": unknown_urls,
         "saved": saved,
         "saved_note": _describe_saved(plan, saved, unknown_urls),
         "files": [path for path in files if os.path.lexists(path)],
         "directories": [paths.secrets, paths.home],
         "certified": certified,
     }
+
+
+def report_clean(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> ModuleResult:
+    """Return what the run has removed. `result` is that of list_controller_files."""
+    lines = changes.describe(plan, _removals(plan))
+    if not plan.check_mode and plan.result.get("unknown_urls") == []:
+        lines.append(f"cluster {plan.name} no longer exists")
+    return {"summary": lines}
+
+
+def _removals(plan: Plan) -> t.Iterator[Change]:
+    if plan.registered(plan.play_hosts[0]).has_changed("_hf_dropped"):
+        yield Change("removed the tables of the database")
+    results = ("_holdfast_node_seen", "_hf_unscheduled", "_hf_closed")
+    if hosts := [host for host in plan.play_hosts if plan.registered(host).has_changed(*results)]:
+        yield Change(f"removed the servers of {', '.join(hosts)}")
+    if plan.result.get("files") or plan.registered(plan.play_hosts[0]).has_changed("_hf_uncertified"):
+        yield Change("removed the cluster's files from this controller")
 
 
 def _unknown_urls(plan: Plan, nodes: t.Iterable[NodeStatus]) -> list[str]:

@@ -40,6 +40,8 @@ def run_step(
         return cleared
 
     migration = Migration(Clusters(plan, run), earlier, opener)
+    if name == "plan":
+        cleared["was_finished"] = migration.is_finished
     step_result = getattr(migration, name)()
     return {**cleared, **step_result, **migration.plays(), "changed": migration.changed}
 

@@ -61,6 +61,11 @@ class Migration:
         if self._first and self._record.stage != "done":
             clusters.fill_only(self._first)
 
+    @property
+    def is_finished(self) -> bool:
+        """Return whether the migration has reached the stage that this run aims at."""
+        return self._record.stage == ("returned" if self._back else "done")
+
     def plan(self) -> PlanResult:
         """Check the run, and prepare the servers for continuing an interrupted one."""
         stage = self._record.stage
@@ -77,8 +82,7 @@ class Migration:
         if stage in record.HAS_COPY and not self._back:
             self._require_stopped(old, "It may have newer data than the copy. Return to it with holdfast_back=true")
         if new.check_mode:
-            final_stage = "returned" if self._back else "done"
-            self.changed = stage != final_stage
+            self.changed = not self.is_finished
             action = "go back" if self._back else "continue"
             return {"summary": [f"the migration is at the stage {stage}, and a run would {action} from there"]}
         if self._back:

@@ -33,4 +33,8 @@ def plan_token(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanRe
             f"The data has moved, but {plan.name} cannot be read with its token. Unseal it if necessary, or set "
             "holdfast_token_file"
         )
-    return {**restore_plan, "empty_cluster_id": earlier.get("empty_cluster_id", "")}
+    return {
+        **restore_plan,
+        "empty_cluster_id": earlier.get("empty_cluster_id", ""),
+        "was_finished": earlier.get("was_finished", False),
+    }

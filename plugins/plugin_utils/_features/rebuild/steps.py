@@ -135,7 +135,8 @@ def plan_phases(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanR
     files = _Files.of(plan)
     phases = _remaining_phases(plan, run_module)
     if "restore" in phases:
-        summary = f"the saved keys fit, and {plan.name} gets the data of {os.path.basename(path)}"
+        verb = "would get" if plan.check_mode else "gets"
+        summary = f"the saved keys fit, and {plan.name} {verb} the data of {os.path.basename(path)}"
     else:
         summary = "an earlier run has restored the snapshot"
     # That run may have ended before it had restarted all servers.

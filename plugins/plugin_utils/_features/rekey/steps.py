@@ -15,7 +15,8 @@ from ..._plan.result import ModuleResult, PlanResult
 from ..servers.build import rolling_restart
 from ..servers.options import new_cluster
 from ..servers.shrink import leaving
-from ..status.show import report_keys
+from ..status.reminders import Reminders
+from ..status.show import due_reminders, report_keys
 
 
 def hosts(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> PlanResult:
@@ -54,13 +55,15 @@ def prove_keys(plan: Plan, run_module: RunModule, earlier: PlanResult) -> Module
         )
     if plan.result.get("share_files"):
         summary.append(f"Give each key holder their encrypted share: {', '.join(plan.result['share_files'])}.")
+    due = Reminders([], [])
     try:
         info = raft_info(run_module, probe=False, **NO_TOKEN)
+        due = due_reminders(plan, info, has_new_keys=True)
         key_lines, key_error = report_keys(plan, run_module, info)
     except RaftError as exc:  # The operator must still learn where the keys are.
         key_lines = []
         key_error = str(exc)
-    return {"summary": [*summary, *key_lines], "key_fault": key_error}
+    return {"summary": [*summary, *key_lines, *due.lines], "key_fault": key_error, "fingerprints": due.fingerprints}
 
 
 def _rotation(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:

@@ -17,6 +17,7 @@ SEAL = Playbook[Plan](
     lock=Lock.NEVER,
     home=Home.ANY,
     policies=("seal",),
+    steps={"report_seal": steps.report_seal},
     sends_secrets=False,
     needs_one_leader=False,
 )
@@ -27,7 +28,11 @@ UNSEAL = Playbook[Plan](
     variables=("holdfast_partial",),
     rules=(validation.check_in_service,),
     # A user's copy of 0.5.0's unseal.yml calls wait_for_leader.
-    steps={"read": steps.without_lost_site, "wait_for_leader": closing.check_result},
+    steps={
+        "read": steps.without_lost_site,
+        "check_result": steps.check_unseal,
+        "wait_for_leader": closing.check_result,
+    },
     sends_secrets=False,
     needs_one_leader=False,
     changes=changes.of_unseal,

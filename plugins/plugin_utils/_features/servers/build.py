@@ -382,8 +382,13 @@ def _membership(plan: Plan, preflight: Preflight) -> PlanResult:
             else:
                 voters.append(member.node_id)
 
+    new_members = preflight["joining"] if has_token else []
+    if is_new_cluster and not plan.leave_sealed:
+        new_members = [host for host, member in play_members.items() if member.url != first_url]
+
     return {
         "unsettled": unsettled,
+        "new_members": new_members,
         "predicted": predicted,
         "asked": responding_urls,
         "first": first_url,

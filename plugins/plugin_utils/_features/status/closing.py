@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The closing check of a playbook that changes a cluster. It collects the facts for verdict.py."""
+"""The closing check of a playbook that changes a cluster. It collects the facts for verdict.py, and reports."""
 
 from __future__ import annotations
 
@@ -16,14 +16,14 @@ from ....module_utils._cluster.raft.split_brain import rival_leaders
 from ....module_utils._features.status.availability import outage
 from ....module_utils._features.status.evidence import Evidence
 from ....module_utils._features.status.rules import diagnose
-from ..._plan.changes import of_run, timeout_error
+from ..._plan.changes import describe, of_run, summary_of, timeout_error
 from ..._plan.modules import ANONYMOUS, RunModule, raft_info
 from ..._plan.plan import Plan, old_plan
 from ..._plan.playbook import Change, Repair
 from ..._plan.result import ModuleResult, Options, PlanResult
 from . import verdict
 from .evidence import gather
-from .show import POLL_INTERVAL_S, STATUS_TIMEOUT_S, read_cluster
+from .show import POLL_INTERVAL_S, STATUS_TIMEOUT_S, as_message, read_cluster
 
 # The rules of the diagnosis that find an unsealed server which does not get the leader's log.
 CUT_OFF = ("other_cluster", "removed", "not_joined", "old_address", "no_log")
@@ -35,6 +35,7 @@ def plan_check(plan: Plan, nodes: t.Mapping[str, Node]) -> PlanResult:
     """Return the plan entries for the closing check. `nodes` has each host's status before the first change."""
     wanted = {host: node for host, node in nodes.items() if host in plan.wanted}
     play_hosts = [host for host in plan.wanted if host in plan.play_hosts]
+    seal_types = {node.seal_type for node in wanted.values() if node.initialized}
     return {
         "closing": play_hosts or list(plan.play_hosts),  # --limit may name only a host that leaves.
         "before": {
@@ -42,21 +43,40 @@ def plan_check(plan: Plan, nodes: t.Mapping[str, Node]) -> PlanResult:
             "sealed": [host for host, node in wanted.items() if node.initialized and node.sealed],
             "unsealed": [host for host, node in wanted.items() if not node.sealed],
             "serving": [host for host, node in wanted.items() if not _status_error(host, node)],
+            "seal_type": seal_types.pop() if len(seal_types) == 1 else "",
         },
     }
 
 
-def check_result(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
-    """Wait until the cluster is in a state in which the run has succeeded. Raise RaftError if it never is."""
+def check_result(plan: Plan, run_module: RunModule, earlier: PlanResult, notes: t.Sequence[str] = ()) -> ModuleResult:
+    """Wait until the run has succeeded, and return its report: the changes, any `notes`, and the cluster's state.
+
+    Raise RaftError if it never does.
+    """
     if "before" not in earlier:
         raise RaftError(
             f"The plan of {plan.playbook.name} has no changes to check. Run the playbook from its beginning"
         )
     changes = of_run(plan, earlier)
     run = _describe_run(plan, earlier, changes)
-    if run.is_exempt:
-        return {}
+    state_lines = [] if run.is_exempt else _wait(plan, run_module, earlier, run, changes)
 
+    summary = summary_of(plan, earlier)
+    fingerprints = summary.get("fingerprints", [])
+    if "rotating" in earlier:  # A rekey has printed its reminders already.
+        fingerprints = plan.registered(plan.play_hosts[0]).key_proof.get("fingerprints", [])
+    if summary:
+        state_lines = summary["said"].splitlines() if isinstance(summary["said"], str) else summary["said"]
+    if summary.get("shell") and not any(change.description for change in changes):
+        changes.append(Change(f"updated {summary['shell_file']}"))
+    lines = [*describe(plan, changes), *notes, *state_lines]
+    return {"summary": as_message(lines), "fingerprints": fingerprints}
+
+
+def _wait(
+    plan: Plan, run_module: RunModule, earlier: PlanResult, run: verdict.Run, changes: t.Sequence[Change]
+) -> list[str]:
+    """Wait for a state in which the run has succeeded, and describe it. Raise RaftError if none comes."""
     waiter = Waiter(0)
     if plan.registered(plan.play_hosts[0]).summary.get("timed_out_at", 0) < earlier["made"]:
         waiter = Waiter(plan.wait_timeout)
@@ -72,12 +92,24 @@ def check_result(plan: Plan, run_module: RunModule, earlier: PlanResult) -> Modu
         "read_metrics": sends_token and _may_have_missed_a_restore(plan, earlier, run),
         "status_timeout": STATUS_TIMEOUT_S,
     }
-    while errors := verdict.find_errors(run, _read_state(plan, run_module, earlier, sends_token, options)):
+    while True:
+        state = _read_state(plan, run_module, earlier, sends_token, options)
+        errors = verdict.find_errors(run, state)
+        if not errors:
+            return _state_lines(plan.name, state)
         if options["status_timeout"] is None and not waiter.left():
             raise timeout_error(plan.name, errors, changes)
         options["status_timeout"] = None
         time.sleep(POLL_INTERVAL_S)
-    return {}
+
+
+def _state_lines(cluster: str, state: verdict.State) -> list[str]:
+    """Return the state for a playbook that has no summary. Its token may not be allowed to read the members' health."""
+    if state.leader_error:
+        heading = f"cluster {cluster} is not in service"
+    else:
+        heading = f"cluster {cluster} is in service, leader: {state.leader}"
+    return [heading, *state.not_serving.values()]
 
 
 def _may_have_missed_a_restore(plan: Plan, earlier: PlanResult, run: verdict.Run) -> bool:
@@ -150,6 +182,7 @@ def describe_state(evidence: Evidence) -> verdict.State:
     unsealed_voters = [server for server in evidence.voters if server.unsealed and not evidence.is_foreign(server)]
     return verdict.State(
         rival_leaders=[server.name for server in evidence.servers if server.node in rivals],
+        leader=next((server.name for server in evidence.servers if server.node.is_leader), evidence.observed.leader),
         leader_error=_leader_error(evidence, not_serving.values()),
         quorum_unsealed=len(unsealed_voters) >= evidence.quorum,
         sealed=[server.name for server in evidence.servers if server.node.reachable and server.node.sealed],

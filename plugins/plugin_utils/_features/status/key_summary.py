@@ -7,6 +7,7 @@
 from __future__ import annotations
 
 import dataclasses
+import os
 import typing as t
 
 
@@ -20,11 +21,19 @@ class StoredKeys:
     old_keys: str = ""
     previous_seal_key: str = ""
     unused_seal_key: str = ""  # The inventory no longer asks for it.
+    next_ca_key: str = ""
     host_certificates: t.Sequence[str] = ()  # the certificates and keys that only the hosts have, as `FILES on HOSTS`
 
 
-def backups(stored: StoredKeys, seal_type: str) -> list[str]:
-    """Return a line for each thing to back up, with what is lost without it."""
+class Backup(t.NamedTuple):
+    """The advice to back up something, and the files or directories on this controller that it is about."""
+
+    line: str
+    paths: t.Sequence[str] = ()
+
+
+def backups(stored: StoredKeys, seal_type: str) -> list[Backup]:
+    """Return each thing to back up, with what is lost without it."""
     auto_unseals = seal_type not in ("", "shamir")
     loss = "no server can be unsealed and no snapshot can be opened"
     recovery_loss = "no new root token can be made, and no rekey or seal migration is possible"
@@ -32,31 +41,43 @@ def backups(stored: StoredKeys, seal_type: str) -> list[str]:
     if not former_key and seal_type not in ("", "static"):
         former_key = stored.seal_key
 
-    lines = []
+    advice = []
+
+    def add(line: str, *paths: str) -> None:
+        advice.append(Backup(f"back up {line}", paths))
+
     if stored.shares and auto_unseals:
-        lines.append(f"{stored.shares}: recovery keys and root token. Without the keys, {recovery_loss}")
+        add(f"{stored.shares}: recovery keys and root token. Without the keys, {recovery_loss}", stored.shares)
     elif stored.shares:
-        lines.append(f"{stored.shares}: unseal keys and root token. Without the keys, {loss}")
+        add(f"{stored.shares}: unseal keys and root token. Without the keys, {loss}", stored.shares)
     if former_key:
-        lines.append(
-            f"{former_key}: a former seal key. Without it, the snapshots that it has sealed cannot be restored"
+        add(
+            f"{former_key}: a former seal key. Without it, the snapshots that it has sealed cannot be restored",
+            former_key,
         )
     elif stored.seal_key:
-        lines.append(f"{stored.seal_key}: seal key. Without it, {loss}")
+        add(f"{stored.seal_key}: seal key. Without it, {loss}", stored.seal_key)
     if stored.previous_seal_key and seal_type == "static":
-        lines.append(
+        add(
             f"{stored.previous_seal_key}: the seal key before it. Without it, the servers may stay sealed. To retire "
-            "it, run the playbook rekey with holdfast_rotate_seal_key=true"
+            "it, run the playbook rekey with holdfast_rotate_seal_key=true",
+            stored.previous_seal_key,
         )
     if auto_unseals and (former_key or not stored.seal_key):
-        lines.append(f"the key of the seal {seal_type}. Without it, {loss}")
+        add(f"the key of the seal {seal_type}. Without it, {loss}")
     if stored.ca_key:
-        lines.append(f"{stored.ca_key} and ca.pem: the CA. Without them, every client needs a new CA")
+        ca_cert = os.path.join(os.path.dirname(stored.ca_key), "ca.pem")
+        add(f"{stored.ca_key} and ca.pem: the CA. Without them, every client needs a new CA", stored.ca_key, ca_cert)
+    if stored.next_ca_key:
+        add(
+            f"{stored.next_ca_key} and ca-next.pem: the next CA. Without them, its rotation must begin again",
+            stored.next_ca_key,
+        )
     for files in stored.host_certificates:
-        lines.append(f"{files}: the servers' own certificates. Without them, a rebuild needs new ones")
+        add(f"{files}: the servers' own certificates. Without them, a rebuild needs new ones")
     if stored.old_keys:
-        lines.append(f"{stored.old_keys}: keys of older snapshots. Without them, those cannot be restored")
-    return [f"back up {line}" for line in lines]
+        add(f"{stored.old_keys}: keys of older snapshots. Without them, those cannot be restored", stored.old_keys)
+    return advice
 
 
 def after_migration(disabled_seals: t.Iterable[str], seal_type: str) -> list[str]:

@@ -22,16 +22,16 @@ from ....module_utils._base.results import ClusterInfo
 from ....module_utils._base.text import grouped
 from ....module_utils._base.waiter import Waiter
 from ....module_utils._features.status.availability import outage
-from ....module_utils._features.status.finding import Shell
+from ....module_utils._features.status.finding import Finding, Shell
 from ....module_utils._features.status.rules import diagnose
 from ....module_utils._http.proxy.connect import has_routes
 from ..._actions.controller import with_api_defaults
 from ..._plan import changes, command_line, shell_file
 from ..._plan.inventory.values import flag
-from ..._plan.modules import ANONYMOUS, RunModule, raft_info
+from ..._plan.modules import ANONYMOUS, RunModule, cluster_id_of, raft_info
 from ..._plan.plan import Plan
 from ..._plan.result import ModuleResult, Options, PlanResult
-from . import key_summary, summary
+from . import key_summary, reminders, summary
 from .evidence import gather, missing_files, needed_files, uninspected, unread_elections, unread_snapshots
 
 STATUS_TIMEOUT_S = 1.5  # A dead host must not delay the playbook status for long.
@@ -39,7 +39,10 @@ POLL_INTERVAL_S = 0.5
 
 
 def show(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
-    """Return the summary (`said`), any errors, and the new content of the shell file (`shell`) if it has to change."""
+    """Return the summary (`said`), any errors, and the new content of the shell file (`shell`) if it has to change.
+
+    The closing check prints the summary, after the run's changes. With `ends_run`, the run does not get that far.
+    """
     info = earlier["info"] if earlier.get("settled") else _serving(plan, run_module, earlier)
     # After a removal, the shell file may name a host that has left.
     writes_shell = plan.playbook.builds or (plan.playbook.removes_servers and os.path.isfile(plan.paths.environment))
@@ -48,6 +51,8 @@ def show(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult
     product = KINDS.get(evidence.product, HOLDFAST)
     shell = _shell(plan, earlier, product) if writes_shell and not plan.check_mode else ""
     keys, key_error = report_keys(plan, run_module, info)
+    due = reminders.Reminders([], []) if plan.playbook.diagnoses else due_reminders(plan, info)
+    keys += due.lines
     run = run_facts(plan, earlier, bool(shell) or os.path.isfile(plan.paths.environment))
     unchecked = []
     if plan.playbook.diagnoses:
@@ -68,14 +73,19 @@ def show(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult
     if plan.playbook.creates_cluster and not summary.is_built(info, run) and command_line.is_imported_dry_run():
         next_steps = ["repeat this command without --check"]  # A direct call would lack the variables of the import.
     lines = summary.lines(info, run, evidence, findings)
-    if not shell and _is_unchanged_build(plan, earlier):
-        lines.append("nothing would change" if plan.check_mode else "nothing changed")
     if next_steps:
         lines += ["next:", *next_steps]
-    # The YAML result format folds long list items, which would break the commands. A single string is left intact.
-    result_format = constants.config.get_config_value("result_format", plugin_type="callback", plugin_name="default")
+    fails = bool(key_error or earlier.get("lost_token") or earlier.get("standby_error"))
+    if fails:
+        lines = [*changes.describe(plan, changes.of_run(plan, earlier)), *lines]
+    if plan.variables.flag("_hf_shown"):
+        lines = _new_findings(plan, findings, commands)
     result: ModuleResult = {
-        "said": "\n".join(lines) if result_format == "yaml" else lines,
+        "made": time.time(),
+        "said": as_message(lines),
+        "ends_run": bool(lines) and (fails or plan.playbook.diagnoses),
+        "fingerprints": due.fingerprints if summary.is_built(info, run) else [],
+        "seal_type": _seal_type(info),
         "findings": [finding.as_dict(commands) for finding in findings],
         "fault": "",
         "key_fault": key_error,
@@ -93,10 +103,23 @@ def show(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult
     return result
 
 
-def _is_unchanged_build(plan: Plan, earlier: PlanResult) -> bool:
-    if not plan.playbook.creates_cluster or not earlier.get("settled") or plan.variables.flag("_hf_rebuilt"):
-        return False
-    return not any(plan.registered(host).has_other_changes for host in plan.play_hosts)
+def as_message(lines: list[str]) -> str | list[str]:
+    """Return lines as the message of a debug task.
+
+    The YAML result format folds long list items, which would break the commands. A single string is left intact.
+    """
+    result_format = constants.config.get_config_value("result_format", plugin_type="callback", plugin_name="default")
+    return "\n".join(lines) if result_format == "yaml" else lines
+
+
+def _new_findings(plan: Plan, findings: t.Sequence[Finding], commands: Shell) -> list[str]:
+    """Return the lines about the findings that the summary of a rebuild, which has just been printed, lacks."""
+    shown = [finding["cause"] for finding in plan.registered(plan.play_hosts[0]).summary.get("findings", ())]
+    new_findings = [finding for finding in findings if finding.cause not in shown]
+    lines = summary.finding_lines(new_findings)
+    if next_steps := commands.lines(new_findings):
+        lines += ["next:", *next_steps]
+    return lines
 
 
 def _serving(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ClusterInfo:
@@ -143,6 +166,7 @@ def stored_keys(plan: Plan) -> key_summary.StoredKeys:
         unused_seal_key="" if plan.seal_key else _existing_file(paths.seal_key),
         ca_key=_existing_file(f"{paths.certificates.directory}/ca.key"),
         old_keys=paths.old_keys if old_key_files else "",
+        next_ca_key=_existing_file(f"{paths.certificates.directory}/ca-next.key"),
         host_certificates=_host_certificates(plan),
     )
 
@@ -165,13 +189,21 @@ def seal_key_options(stored: key_summary.StoredKeys) -> Options:
     return {"seal_key_file": stored.seal_key or None, "previous_seal_key_file": stored.previous_seal_key or None}
 
 
+def _seal_type(info: ClusterInfo) -> str:
+    return next((node["seal_type"] for node in info["nodes"] if node["initialized"] and node["seal_type"]), "")
+
+
+def due_reminders(plan: Plan, info: ClusterInfo, has_new_keys: bool = False) -> reminders.Reminders:
+    backups = key_summary.backups(stored_keys(plan), _seal_type(info))
+    return reminders.find_due(plan, backups, cluster_id_of(info["nodes"]), has_new_keys)
+
+
 def report_keys(plan: Plan, run_module: RunModule, info: ClusterInfo) -> tuple[list[str], str]:
     """Return the lines about keys, and the error for wrong ones. Playbooks that can change the keys prove them."""
     stored = stored_keys(plan)
-    seal_type = next((node["seal_type"] for node in info["nodes"] if node["initialized"] and node["seal_type"]), "")
-    lines = key_summary.backups(stored, seal_type)
+    lines = []
     if plan.playbook.builds and not any(node["migrates"] for node in info["nodes"]):
-        lines += key_summary.after_migration(plan.disabled_seals, seal_type)
+        lines += key_summary.after_migration(plan.disabled_seals, _seal_type(info))
     if not plan.playbook.proves_keys or plan.check_mode or not info["initialized"]:
         return lines, ""
     proofs = {"failed": True, "msg": "the cluster has no leader, or its CA is not here"}

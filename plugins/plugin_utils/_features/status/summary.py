@@ -124,6 +124,15 @@ def problems(findings: t.Iterable[Finding]) -> list[Finding]:
     return [finding for finding in findings if finding.severity == "problem"]
 
 
+def finding_lines(findings: t.Iterable[Finding]) -> list[str]:
+    """Return the cause and the remedy of each finding."""
+    described = []
+    for finding in findings:
+        label = "problem" if finding.severity == "problem" else "WARNING"
+        described += [f"{label}: {finding.cause}", f"  remedy: {finding.remedy}"]
+    return described
+
+
 def lines(info: ClusterInfo, run: Run, evidence: Evidence, findings: t.Sequence[Finding]) -> list[str]:
     """Return the lines that describe the cluster's state."""
     if not is_built(info, run):
@@ -139,9 +148,7 @@ def lines(info: ClusterInfo, run: Run, evidence: Evidence, findings: t.Sequence[
     reachable_urls = [server.node.url for server in evidence.servers if server.node.reachable]
     if run.ui and reachable_urls:
         summary.append(f"web UI: {reachable_urls[0]}/ui/")
-    for finding in findings:
-        label = "problem" if finding.severity == "problem" else "WARNING"
-        summary += [f"{label}: {finding.cause}", f"  remedy: {finding.remedy}"]
+    summary += finding_lines(findings)
     if run.waiting:
         summary.append(f"to be restarted, with the playbook rolling_restart: {', '.join(run.waiting)}")
     summary += _not_checked_lines(run.not_checked)

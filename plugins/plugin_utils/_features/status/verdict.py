@@ -37,6 +37,7 @@ class State:
     """The cluster at the end of a run, without the removed and retired hosts. Its mappings have a cause by host."""
 
     rival_leaders: t.Sequence[str] = ()  # the servers that each lead a copy of the cluster
+    leader: str = ""
     leader_error: str = ""  # the reason why no leader serves requests
     quorum_unsealed: bool = False
     sealed: t.Collection[str] = ()  # the servers that run, and wait for unseal keys

@@ -183,6 +183,11 @@ class ControllerPaths:
         return f"{self.home}/cluster.json"
 
     @property
+    def reminders(self) -> str:
+        """Return the path of the record of the files that the operator has been told to back up."""
+        return f"{self.home}/backup-reminders"
+
+    @property
     def seal_key(self) -> str:
         """Return the path of the static seal key that this collection generates."""
         return f"{self.secrets}/seal.key"

@@ -44,12 +44,8 @@ class Registered:
     removed_schedule = _Result[Variables]("_hf_unscheduled")  # the result of removing the snapshot job
     outcome = _Result[Variables]("_hf_outcome")  # the result of the step that reports a snapshot or a restore
     summary = _Result[Variables]("_hf_summary")  # the result of the step show
+    key_proof = _Result[Variables]("_hf_key_proof")  # the result of the step prove_keys
     failure = _Result[Variables]("ansible_failed_result")  # the result of the task that is being rescued
-
-    @property
-    def has_other_changes(self) -> bool:
-        """Return whether a build has changed firewall rules, audit devices, API objects or the snapshot job."""
-        return self.has_changed("_hf_firewall", "_hf_pruned", "_hf_audited", "_hf_configured", "_hf_job")
 
     def has_changed(self, *names: str) -> bool:
         """Return whether one of the results with these names reports a change."""

@@ -220,7 +220,9 @@ def test_a_plain_rekey_keeps_the_number_of_keys_and_connects_to_no_host(home):
 def running(is_leader=True):
     return {
         "initialized": True,
-        "nodes": [{"initialized": True, "seal_type": "shamir", "migrates": False, "is_leader": is_leader}],
+        "nodes": [
+            {"initialized": True, "seal_type": "shamir", "migrates": False, "is_leader": is_leader, "cluster_id": "a"}
+        ],
     }
 
 

@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import dataclasses
+from unittest import mock
 
 import pytest
 
@@ -25,6 +26,7 @@ NAMES = ["n1", "n2", "n3"]
 CHANGED = {"changed": True}
 NO_WORK = {
     **{key: [] for key in ("installing", "unsettled", "waiting", "connecting", "leaving", "wiped", "pruning")},
+    "new_members": [],
     "initialized": True,
     "switchover": "",
     "rotating": [],
@@ -50,12 +52,26 @@ N3_STALE = cluster(n3={"probe": {"client_error": "it lacks the mount kv/"}})
 N3_CUT_OFF = cluster(n3={"probe": {"behind": True}})
 RESTARTS = {"planned": {"restarting": NAMES}}
 RENEWS = {"planned": {"installing": NAMES}, "registered": {"_holdfast_node_seen": CHANGED}}
+STARTED = {"_holdfast_node_seen": {"storage": "raft", "done": ["start"]}}
+UPDATED = {"_holdfast_node_seen": {"storage": "raft", "done": ["file /etc/holdfast.hcl", "reload"]}}
+INSTALLED = {"_holdfast_node_seen": {"storage": "", "done": ["file /etc/holdfast.hcl", "start"]}}
+GROWS = {"installing": ["n3"], "unsettled": ["n3"], "new_members": ["n3"]}
 RECOVERS = {"planned": {"starting": ["n1", "n2"], "survivor": {"node_id": "n1"}}}
 UNUSED_DATABASE = {"planned": {"restored_file": "dump"}, "registered": {"_hf_outcome": {"unused_database": True}}}
 
 
 def responding(status):
     return cluster(observed={"view": None, "membership_status": status})
+
+
+def unsealed(*hosts):
+    return {"_hf_unsealed": {"changed": True, "unsealed": [URL[host] for host in hosts]}}
+
+
+@pytest.fixture(autouse=True)
+def output_settings(monkeypatch):
+    """Replace the settings of Ansible's output, which exist only in a playbook run."""
+    monkeypatch.setattr(show, "constants", mock.Mock())
 
 
 @pytest.fixture(autouse=True)
@@ -115,12 +131,25 @@ def test_a_run_succeeds_at_once(playbook, before, after, options, pauses):
         ("shrink", HEALTHY, SPLIT, {}, "n1 and n3 each lead.*This run changed nothing"),
         ("shrink", HEALTHY, DEAD, {"holdfast_remove": "n1", "limit": ["n1"]}, "finds no leader"),
         ("shrink", HEALTHY, ALL_SEALED, {"holdfast_leave_sealed": True}, "n1 is sealed"),
-        ("build", DEAD, N3_DEAD, {"planned": {"installing": NAMES}}, "n3 does not respond.*joined n1, n2, n3"),
-        ("build", HEALTHY, N3_DEAD, {"planned": {"installing": ["n3"]}}, "updated the files of n3"),
+        (
+            "build",
+            DEAD,
+            N3_DEAD,
+            {"planned": {"installing": NAMES}, "registered": STARTED},
+            "n3 does not respond.*started n1, n2, n3",
+        ),
+        ("build", HEALTHY, N3_DEAD, {"planned": {"installing": ["n3"]}, "registered": UPDATED}, "the files of n3"),
+        ("build", HEALTHY, N3_DEAD, {"planned": {"installing": ["n3"]}}, "n3 does not respond.*changed nothing"),
         ("build", HEALTHY, N3_STALE, {"_hf_rebuilt": True}, "restored the snapshot on new servers"),
         ("upgrade", HEALTHY, N3_DEAD, {"registered": {"_hf_finished": CHANGED}}, "enabled the new data format"),
         ("rotate_certificates", HEALTHY, N3_DEAD, {"registered": {"_hf_rotated": CHANGED}}, "replaced the CA"),
-        ("unseal", ALL_SEALED, ONE_UNSEALED, {"limit": ["n1", "n2"]}, "n2 is sealed.*unsealed n1, n2"),
+        (
+            "unseal",
+            ALL_SEALED,
+            ONE_UNSEALED,
+            {"limit": ["n1", "n2"], "registered": unsealed("n1", "n2")},
+            "n2 is sealed.*unsealed n1, n2",
+        ),
         ("unseal", ONE_UNSEALED, NO_ELECTION, {"limit": ["n2"]}, "no leader that is active"),
         ("restore", HEALTHY, N3_STALE, {"limit": ["n1"]}, "n3 fails its clients: it lacks.*replaced the data"),
         ("restore", ALL_SEALED, N3_DEAD, {}, "n3 does not respond"),
@@ -137,6 +166,104 @@ def test_a_run_fails_after_the_wait(playbook, before, after, options, error, pau
     with pytest.raises(RaftError, match=error):
         check(playbook, before, after, **options)
     assert sum(pauses) == 2
+
+
+SERVES = "cluster prod is in service, leader: n1"
+SUMMARY = {"made": float("inf"), "said": "cluster prod is healthy\nnext:", "seal_type": "shamir"}
+SHOWN = SUMMARY["said"].splitlines()
+
+
+@pytest.mark.parametrize(
+    ("playbook", "before", "options", "lines"),
+    [
+        ("build", HEALTHY, {"registered": {"_hf_summary": SUMMARY}}, ["nothing changed", *SHOWN]),
+        ("build", HEALTHY, {"check_mode": True}, ["nothing would change"]),
+        (
+            "build",
+            HEALTHY,
+            {"registered": {"_hf_summary": {**SUMMARY, "shell": "text", "shell_file": "/env"}}},
+            ["updated /env", *SHOWN],
+        ),
+        (
+            "build",
+            HEALTHY,
+            {"registered": {"_hf_summary": {**SUMMARY, "seal_type": "static"}}, **RESTARTS},
+            ["restarted n1, n2, n3", "migrated the seal from shamir to static", *SHOWN],
+        ),
+        (
+            "build",
+            N3_DEAD,
+            {"planned": {"installing": ["n3"], "unsettled": NAMES}, "registered": {**STARTED, **unsealed("n3")}},
+            ["started n3", "unsealed n3", SERVES],
+        ),
+        (
+            "grow",
+            N3_DEAD,
+            {"planned": GROWS, "registered": {**INSTALLED, "_hf_joined": CHANGED, "_hf_votes": CHANGED}},
+            ["installed n3", "joined n3", SERVES],
+        ),
+        (
+            "grow",
+            N3_DEAD,
+            {"planned": GROWS, "registered": INSTALLED, "check_mode": True},
+            ["would have installed n3", "would have joined n3"],
+        ),
+        (
+            "build",
+            HEALTHY,
+            {"planned": {"unsettled": NAMES}, "registered": {"_hf_votes": CHANGED}},
+            ["changed the members' roles", SERVES],
+        ),
+        # These results are from a playbook that was imported earlier.
+        (
+            "build",
+            HEALTHY,
+            {"registered": {"_hf_votes": CHANGED, "_hf_summary": {**SUMMARY, "made": 1}, **unsealed("n1")}},
+            ["nothing changed", SERVES],
+        ),
+        ("upgrade", HEALTHY, {}, ["saved a snapshot, and changed no server", SERVES]),
+        ("rolling_restart", HEALTHY, {"holdfast_reboot": True, **RESTARTS}, ["rebooted n1, n2, n3", SERVES]),
+        ("shrink", HEALTHY, {"planned": {"leaving": ["n4", "n5"]}}, ["removed n4, n5 from the cluster", SERVES]),
+        (
+            "migrate",
+            HEALTHY,
+            {"holdfast_migrate_from": "old", "planned": {"was_finished": True}},
+            ["nothing changed", SERVES],
+        ),
+        ("unseal", HEALTHY, {}, ["nothing changed", "already unsealed: n1, n2, n3", SERVES]),
+        (
+            "unseal",
+            ONE_UNSEALED,
+            {"holdfast_partial": True, "registered": unsealed("n2")},
+            ["unsealed n2", "submitted a key to n3", "already unsealed: n1", SERVES],
+        ),
+    ],
+)
+def test_a_run_reports_its_changes_and_then_the_state(playbook, before, options, lines):
+    run, planned = begin(playbook, before, holdfast_cluster_name="prod", **options)
+    assert run_step(run, "check_result", planned, Servers(raft_info=HEALTHY))["summary"] == lines
+
+
+def test_a_run_that_leaves_the_cluster_sealed_says_so():
+    run, planned = begin("unseal", ALL_SEALED, limit=["n1"], registered=unsealed("n1"), holdfast_cluster_name="prod")
+    lines = run_step(run, "check_result", planned, Servers(raft_info=ONE_UNSEALED))["summary"]
+    assert lines[:2] + lines[-2:] == ["unsealed n1", "cluster prod is not in service", "n2 is sealed", "n3 is sealed"]
+
+
+@pytest.mark.parametrize(
+    ("sealed", "after", "options", "lines"),
+    [
+        (NAMES, ALL_SEALED, {}, ["sealed n1, n2, n3", "cluster prod is sealed"]),
+        ([], ALL_SEALED, {}, ["nothing changed", "already sealed: n1, n2, n3", "cluster prod is sealed"]),
+        (["n2"], ONE_UNSEALED, {}, ["sealed n2", "already sealed: n3", "still unsealed: n1"]),
+        (["n1", "n2"], cluster(n1=SEALED, n2=SEALED, n3=STOPPED), {}, ["sealed n1, n2", "no response: n3"]),
+        (NAMES, HEALTHY, {"check_mode": True}, ["would have sealed n1, n2, n3"]),
+    ],
+)
+def test_seal_reports_every_server(sealed, after, options, lines):
+    result = {"sealed": [URL[host] for host in sealed]}
+    run, planned = begin("seal", HEALTHY, result=result, holdfast_cluster_name="prod", **options)
+    assert run_step(run, "report_seal", planned, Servers(statuses=after))["summary"] == lines
 
 
 @pytest.mark.parametrize(("before", "is_compared"), [(N3_DEAD, True), (HEALTHY, False), (DEAD, False)])

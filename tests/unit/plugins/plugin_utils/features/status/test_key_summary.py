@@ -44,11 +44,12 @@ ALL = StoredKeys("/init.json", "/seal.key", "/ca.key", "/old-keys")
             "static",
             ["/init.json: recovery keys and root token", "/seal.key: seal key"],
         ),
+        (StoredKeys(next_ca_key="/ca-next.key"), "shamir", ["/ca-next.key and ca-next.pem: the next CA"]),
         (StoredKeys(), "transit", ["the key of the seal transit"]),
     ],
 )
 def test_the_summary_lists_the_keys_to_back_up(stored: StoredKeys, seal_type: str, named: list[str]) -> None:
-    assert [line.partition(". Without ")[0] for line in backups(stored, seal_type)] == [
+    assert [backup.line.partition(". Without ")[0] for backup in backups(stored, seal_type)] == [
         f"back up {name}" for name in named
     ]
 
@@ -99,5 +100,5 @@ def test_certificates_that_only_the_hosts_have_are_listed_for_backup() -> None:
         "n3": {**own, "holdfast_tls_cert": "/on-controller.pem"},
         "n4": {"holdfast_node_listener_settings": {"tls_disable": True}},
     }
-    (line,) = backups(stored_keys(plan("adopt", hosts=hosts, holdfast_pki=False)), "shamir")
-    assert line.startswith("back up /tls.crt and /tls.key on n1, n2: ")
+    (backup,) = backups(stored_keys(plan("adopt", hosts=hosts, holdfast_pki=False)), "shamir")
+    assert backup.line.startswith("back up /tls.crt and /tls.key on n1, n2: ")

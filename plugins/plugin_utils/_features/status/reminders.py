@@ -1,0 +1,86 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The reminders to back up keys, which are due only for files that are new or have changed.
+
+The controller records a fingerprint of each reminder, after a successful run has printed it. A run that fails or is
+killed records nothing, so the next one prints its reminders. Without a readable record, all of them are due.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import glob
+import hashlib
+import os
+import pathlib
+import typing as t
+
+from ....module_utils._base import durable
+from ..._plan.modules import RunModule
+from ..._plan.plan import Plan
+from ..._plan.result import ModuleResult, PlanResult
+from .key_summary import Backup
+
+
+class Reminders(t.NamedTuple):
+    """The lines that are due, and the fingerprints to record once they are printed, if the record differs."""
+
+    lines: list[str]
+    fingerprints: list[str]
+
+
+def find_due(plan: Plan, backups: t.Iterable[Backup], cluster_id: str, has_new_keys: bool = False) -> Reminders:
+    """Return the reminders for the files that no run has named with their present content.
+
+    `has_new_keys` is true if this run has replaced the unseal keys.
+    """
+    recorded = _read(plan.paths.reminders)
+    lines = []
+    current: set[str] = set()
+    for backup in backups:
+        is_about_keys = plan.paths.keys.place in backup.paths
+        try:
+            fingerprints = _fingerprints(plan, backup, cluster_id)
+        except OSError:
+            lines.append(backup.line)
+            continue
+        if not fingerprints <= recorded or (is_about_keys and has_new_keys):
+            lines.append(backup.line)
+        current |= fingerprints
+    return Reminders(lines, [] if current == recorded else sorted(current))
+
+
+def record(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> ModuleResult:
+    """Record the fingerprints in `result`. If that is impossible, the reminders are only repeated."""
+    text = "".join(f"{fingerprint}\n" for fingerprint in plan.result["fingerprints"])
+    if not plan.check_mode:
+        with contextlib.suppress(OSError):
+            durable.write(plan.paths.reminders, text.encode())
+    return {}
+
+
+def _read(path: str) -> set[str]:
+    try:
+        return set(pathlib.Path(path).read_text(encoding="ascii").split())
+    except (OSError, ValueError):
+        return set()
+
+
+def _fingerprints(plan: Plan, backup: Backup, cluster_id: str) -> set[str]:
+    """Return a hash for each file of a reminder, so that deleting an old key makes no reminder due."""
+    keys = plan.paths.keys
+    # Keys that are not on this controller cannot be compared, but another cluster has other ones.
+    contents = [cluster_id.encode()]
+    if keys.shares_command and keys.place in backup.paths:
+        contents += _contents(plan.paths.old_keys)  # A rekey or a restore saves the keys that it replaces there.
+    elif backup.paths:
+        contents = [content for path in backup.paths for content in _contents(path)]
+    return {hashlib.sha256(backup.line.encode() + content).hexdigest() for content in contents}
+
+
+def _contents(path: str) -> list[bytes]:
+    """Return the content of a file, or of each file in a directory. Raise OSError if one cannot be read."""
+    files = [path, *glob.glob(f"{glob.escape(path)}/*")]
+    return [pathlib.Path(file).read_bytes() for file in files if os.path.isfile(file)]
