@@ -49,6 +49,7 @@ def test_build_resumes_after_being_killed_at_each_point(cluster: LocalCluster) -
 def test_grow_adds_two_voters(cluster: LocalCluster) -> None:
     predicted = cluster.play("grow", "--check", nodes=5)
     assert (predicted.changed > 0, "would have joined n4, n5" in predicted.output) == (True, True)
+    assert "problem:" not in predicted.output
     assert not (cluster.state / "cluster" / "etc" / "n4").exists()
     grown = cluster.play("grow", nodes=5)
     assert (grown.changed > 0, grown.output.count("joined n4, n5"), grown.output.count("is healthy")) == (True, 1, 1)

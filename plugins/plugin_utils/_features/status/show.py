@@ -68,6 +68,8 @@ def show(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult
         run, keys=keys, not_checked=unchecked, client=_client(plan, product), program=product.program
     )
     findings = diagnose(evidence) if summary.is_built(info, run) else []
+    if plan.check_mode:
+        findings = [finding for finding in findings if not _is_planned(finding, earlier)]
     problems = summary.problems(findings)
     next_steps = summary.next_steps(info, run, findings, commands)
     if plan.playbook.creates_cluster and not summary.is_built(info, run) and command_line.is_imported_dry_run():
@@ -110,6 +112,13 @@ def as_message(lines: list[str]) -> str | list[str]:
     """
     result_format = constants.config.get_config_value("result_format", plugin_type="callback", plugin_name="default")
     return "\n".join(lines) if result_format == "yaml" else lines
+
+
+def _is_planned(finding: Finding, earlier: PlanResult) -> bool:
+    """Return whether a finding only says that check mode has not joined or removed the servers."""
+    if finding.server in earlier.get("new_members", ()):
+        return True
+    return finding.rule == "unknown_member" and bool(earlier.get("leaving"))
 
 
 def _new_findings(plan: Plan, findings: t.Sequence[Finding], commands: Shell) -> list[str]:
