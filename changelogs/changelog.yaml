@@ -349,8 +349,8 @@ releases:
       - holdfast_node - ``holdfast_node_hcl`` appends plain HCL to the configuration.
         Its values stay out of diffs and errors. In ``holdfast_node_settings``, ``listener``,
         ``plugin``, ``service_registration`` and ``user_lockout`` are written as blocks
-        with labels, and ``plugin_directory`` is created. See docs/start/openbao.md, which
-        has a complete inventory for OpenBao.
+        with labels, and ``plugin_directory`` is created. See docs/start/openbao.md,
+        which has a complete inventory for OpenBao.
       - holdfast_node - the new ``state=configured`` installs and configures a server
         without starting it.
       - holdfast_node - the option ``rollback`` and the variable ``holdfast_node_rollback``
@@ -826,13 +826,14 @@ releases:
         of a JWT auth method. They are now kept. To reset one, declare its empty or
         default value. KV secrets are still replaced whole, and PKI and SSH roles
         are still reset.
-      - awx - jobs could not write to the new volume of a new container group. Its pod
-        now gets ``fsGroup`` 1000, and an existing pod keeps its own. On OpenShift,
+      - awx - jobs could not write to the new volume of a new container group. Its
+        pod now gets ``fsGroup`` 1000, and an existing pod keeps its own. On OpenShift,
         set ``holdfast_awx_fs_group`` to ``auto``.
       - build - an imported ``build`` silently ignored settings in ``group_vars``
         and ``host_vars`` beside the importing playbook, because Ansible hides them
         from it. Now a new cluster is refused if ``build`` reads one of them. Other
-        runs get a warning. Move the settings beside the inventory, and review them with ``--check --diff``.
+        runs get a warning. Move the settings beside the inventory, and review them
+        with ``--check --diff``.
       - build, renew_certificates, rolling_restart - a certificate could be replaced
         by one without the server's address, which clients then rejected. That is
         now refused. To change to certificates with only the service's name, set ``holdfast_tls_server_name``
@@ -880,9 +881,10 @@ releases:
       - node - a healthy voter that was briefly silent could be removed while another
         voter's disk was full, which blocked all writes. That is now refused. Free
         some space on the full server, or remove that one first.
-      - node - an empty or ``null`` ``max_path_length`` made a CA without a limit, where
-        OpenBao makes one that cannot sign other CAs. It now means 0, with a warning.
-        For no limit, leave the field out or send ``-1``. Existing CAs do not change.
+      - node - an empty or ``null`` ``max_path_length`` made a CA without a limit,
+        where OpenBao makes one that cannot sign other CAs. It now means 0, with a
+        warning. For no limit, leave the field out or send ``-1``. Existing CAs do
+        not change.
       - playbooks - ``-e NAME=VALUE`` cut a value at its first space, and the run
         went on with that part. It is now refused. Use the quoting that the error
         shows.
@@ -1144,3 +1146,339 @@ releases:
       name: program_check
       namespace: ''
     release_date: '2026-12-31'
+  0.6.0:
+    changes:
+      breaking_changes:
+      - adopt - hardening of the old unit that is stricter than ours, such as a narrower
+        ``SystemCallFilter``, was lost silently. It is now kept in ``holdfast_node_unit_settings``.
+        If an earlier version wrote your inventory, and the servers are not adopted
+        yet, write it again or accept the difference.
+      - adopt - the new inventory has your templates and ``!vault`` values instead
+        of their results. Copy the variables that the run names, such as those that
+        the templates use.
+      - awx - a limit at launch was ignored, so the job ran on all hosts. It now applies.
+        Review schedules and scripts that pass one.
+      - awx - the workflows for a recovery and a migration require ``holdfast_confirm``
+        at launch. Without it, their last job failed after the approval.
+      - clean, decommission - the keys were deleted although a server that did not
+        respond could still need them. A copy now stays in ``old-keys``, unless the
+        run has stopped that server or its port is closed. Delete the copy when that
+        server is gone.
+      - holdfast_node - for OpenBao and Vault, ``--diff`` shows only the values of
+        known settings, and no commands in ``unit_settings``. The module's arguments
+        no longer appear with ``-vvv`` or in the host's log.
+      - holdfast_node - the checks of a server's storage, seal, product and cluster
+        missed settings in a configuration that was reformatted or damaged on the
+        host. They then allowed changes that cut the server off from its data. They
+        now read any spelling of HCL or JSON. ``build`` still repairs a damaged file,
+        with a warning. If the file no longer shows the storage, first run with the
+        settings of the server's last start.
+      - holdfast_node, playbooks - after a change of ``holdfast_node_data_dir``, a
+        server restarted without its data, and the run failed with a misleading error.
+        That is now refused before any change. Move the data as ``docs/operate/larger-disk.md``
+        describes.
+      - migrate - a cluster counted as stopped if it did not respond, for example
+        behind a dead proxy, so a repeated run could leave two live copies. Each host
+        must now also report its service as stopped.
+      - migrate - a move to holdfast did not say that the download of a CRL for certificate
+        logins can stop working, for example if it needs a proxy. It now asks you
+        to accept ``crl-download`` or ``crl-url``.
+      - node - a mount, user or role that came from OpenBao or Vault with the ``token_type``
+        ``batch`` or ``default-batch`` issued service tokens. It issues batch tokens
+        once the upgrade is finished. To keep service tokens, first set its ``token_type``
+        to ``service``.
+      - node - a server could start from a damaged restore file or snapshot, and serve
+        wrong data. It now refuses to start if the restore file's SHA-256 or the snapshot's
+        size is not the recorded one. Run ``status`` for the remedy.
+      - playbooks - a run could succeed although it ended with no leader, with two
+        leaders, or with a changed server that served no client. Every playbook that
+        changes a cluster now waits up to ``holdfast_wait_timeout`` for the cluster
+        to serve, and otherwise fails with a list of its changes. Run ``status`` for
+        the remedy. To work beside an old site that still has a leader, name its hosts
+        in ``holdfast_remove``. ``docs/operate/playbooks.md`` lists the exceptions,
+        such as servers that are meant to stay sealed.
+      - raft_dump, restore - the dump of another cluster could replace data that uses
+        auto-unseal. That is now refused, as it is with unseal keys.
+      - raft_gate, playbooks - a restart could discard the only good copy of the data,
+        which was in a holdfast server's memory. It is now refused if the server cannot
+        repair or verify its files, and no healthy member has the data. Save a snapshot,
+        and remove the cause. To restart anyway, set ``holdfast_override=damaged_files``,
+        or ``allow_damage`` in the module.
+      - raft_join - a member at another address was removed if the leader did not
+        report its health. The task now fails if that server responds. If its state
+        is unknown, a non-voter needs ``replace`` too.
+      - raft_snapshot, raft_dump, snapshot - saving overwrote any file that was not
+        a snapshot, even the unseal keys. A path that is one of the run's key, token
+        or certificate files is now refused. Without ``force``, any other unknown
+        file is moved to ``PATH.replaced-TIME``.
+      - rebuild - it could build a second copy of a running cluster whose hosts had
+        been replaced in the inventory. It is now refused while a server of that cluster
+        responds at a former address. Stop the old servers first. The playbooks record
+        the addresses in ``cluster.json`` in the cluster's directory.
+      - rebuild, drill, recover_secrets - the choice of the controller's newest snapshot
+        ignored those from before an upgrade or an adoption, so ``rebuild`` could
+        take an older one. They now count. ``rebuild`` also names newer files that
+        it does not take, such as the backup of a restore.
+      - recover_quorum, rebuild, restore - the old side of a recovery could delete
+        the recovered side's snapshots, and ``latest`` could restore the old side.
+        Now a quorum recovery, a rebuild or the restore of another cluster's snapshot
+        starts a new history, and later snapshots are named ``NAME-ID-HISTORY-TIME.snap``.
+        No ``keep`` deletes an old history, so remove it yourself. Update every controller,
+        because earlier versions do not see the new names.
+      - restore - on OpenBao, the run fails at its end if it can neither reseal nor
+        restart a standby. The data is restored, so do not restore again, but run
+        the command in the error. ``raft_snapshot`` only warns, and returns ``stale_standbys``.
+      - restore, rebuild - after a takeover with auto-unseal, OpenBao and Vault could
+        keep their old keys for the cluster port, and lock out the next server that
+        restarted. With ``holdfast_take_over``, the run now restarts all of them.
+      - shrink, holdfast_node - ``remove_only=left`` wiped a running server that did
+        not report its status, although it could be a member of another cluster. That
+        server is now kept, unless ``shrink`` has just removed it. Stop its service
+        first, or use the new value ``removed``.
+      - status - it did not notice that files of an installed program were empty,
+        truncated or missing. It now fails if they differ from what was installed.
+        Run ``build``, which replaces them without a restart. That also undoes your
+        own changes to those files.
+      - status, raft_host_info - a server counted as healthy although it would not
+        have started again. ``status`` now fails if a required systemd unit is missing,
+        masked or invalid, or if one in ``Requisite=`` is inactive. It also fails
+        if a holdfast server has damaged files that it cannot repair. Follow the printed
+        remedy.
+      - status, raft_info - a cluster counted as healthy although a standby failed
+        requests, or served other data than the leader. That is now the problem ``standby_failing``,
+        and lowers the failure tolerance. Run the printed restart.
+      - status, raft_info - servers that only the controller could not reach were
+        reported as ``quorum_lost``. They are now ``unreachable``, with the error
+        of SSH or the proxy. Review conditions that read those names.
+      bugfixes:
+      - adopt - a policy in the configuration directory no longer stops the run, and
+        the error about a repeated setting names the files.
+      - adopt - a version with a distribution's suffix, such as ``2.6.2-1.el9``, gave
+        an inventory that could not be used. It now stands for the published version.
+      - drill, recover_secrets, migrate - a progress line could stop an AWX job forever,
+        with ansible-runner 2.4.0. Jobs now show no progress lines.
+      - drill, recover_secrets, migrate, raft_drill - with sudo's ``requiretty``,
+        a good snapshot got the verdict ``failed``. That setting now works. If ``become``
+        cannot start the sandbox, the verdict is ``refused``.
+      - holdfast_node - a power cut soon after an installation could leave a program
+        of empty files that counted as complete. Programs, backups of the configuration
+        and the links that enable units are now synced to disk. ``build`` repairs
+        a damaged program, and a damaged archive in the controller's cache.
+      - holdfast_node - the error about a secret in ``auto_join`` named a variable
+        of AWS for every provider, and ``credentials_file`` of the provider ``gce``
+        counted as a secret.
+      - holdfast_node - with ``VAULT_ENABLE_FILE_PERMISSIONS_CHECK``, the server did
+        not start, because root owned its configuration and a new plugin directory.
+      - holdfast_node, recover_secrets - a controller with Python 3.10 can build holdfast's
+        archive, and accepts times such as ``20260301T143000Z`` in ``holdfast_items_before``.
+      - holdfast_node, snapshot_schedule - accounts and groups are found in a directory
+        service that does not list them, and are never removed from it. An account
+        without a group of its own name gets a local one.
+      - migrate - with an unknown stage in the migration's record, ``holdfast_back``
+        succeeded without going back. The record is now reported as damaged.
+      - migrate - with auto-unseal, the new OpenBao or Vault server could keep its
+        old keys for the cluster port, so that no other server could join. It is now
+        restarted after the restore.
+      - modules - an encrypted key file with a byte order mark, or from ``ansible-vault
+        encrypt_string``, was read as plain keys. It is now decrypted. A file with
+        conflict markers gets an error that says so.
+      - modules - whitespace around a single value, such as the line break that YAML's
+        ``>`` leaves, is ignored. Secrets, commands, policies, the contents of files
+        and stored names stay as they are.
+      - node - a client certificate with a common name such as ``user.name`` can log
+        in below a CA with name constraints.
+      - node - a leader whose snapshot file was truncated left a follower behind,
+        and one whose file was missing stopped. It now writes a new snapshot. A compaction
+        no longer stops the server if an obsolete log segment has been deleted.
+      - node - a request that was pipelined before an invalid one got the 400 response,
+        even if it was carried out. Each now gets its own response.
+      - node, holdfast_node - with a Python in FIPS mode, each request with a token
+        failed with status 500, and a server with ``holdfast_environment`` could not
+        be installed.
+      - node, status - a member with a damaged log could call itself the only voter,
+        and advise starting from a backup of its directory. It no longer does. ``status``
+        recognises that message of earlier versions as damage.
+      - playbooks - a power cut on the controller soon after ``decommission``, ``clean``,
+        ``restore`` or a rotation of the seal key could leave the only copy of the
+        old keys empty. Keys and generated passwords are now synced to disk before
+        anything that they replace is deleted. So is the record of an unfinished ``recover_secrets``.
+      - playbooks - an AWX job does not follow a symbolic link named ``.lock``, and
+        removes the lock file that it has created in a git repository.
+      - playbooks - on a macOS controller, two runs wait for each other, keys are
+        flushed from the drive's cache, and downloading a release no longer kills
+        Ansible's worker. A Mac is refused with a clear error as a server's host,
+        and for the conversion of a snapshot.
+      - playbooks - printed commands no longer name a path of ``ansible-playbook``
+        that does not exist.
+      - playbooks - two runs could share the restart lock, for example on two controllers
+        with the same host name, user ID and home. A run now also warns if its lock
+        on the controller is unavailable.
+      - raft_bootstrap, raft_gate, raft_join, raft_peer, raft_unseal - a wait ends
+        at once, with the remedy, if the server has been removed from the cluster.
+      - raft_join, raft_peer, raft_step_down - they wait for the election if the leader
+        steps down between two requests. The task sometimes failed with ``local node
+        not active``.
+      - rebuild - a successful run no longer warns about the token and the keys, and
+        shows the cluster once.
+      - rebuild - it finds the controller's snapshots of a cluster whose name has
+        a space or another special character.
+      - recover_quorum, firewall_rules - with umask 077, new directories could be
+        unreadable for other accounts.
+      - rekey - the seal key was rotated although the members could not be read, so
+        one outside the inventory could be overlooked. That is now refused.
+      - restore - the name of the backup is shown before the upload. A run that repeats
+        an interrupted one names the first run's backup for undoing the restore, and
+        names the replaced keys after that backup.
+      - snapshot_schedule - a snapshot in a directory is synced to disk before its
+        checksum is written and older snapshots are deleted. An empty checksum file
+        no longer marks a snapshot as complete.
+      - status - if ``holdfast_proxy`` is ``ssh`` and a server's name refuses the
+        connection, the advice names the host's ``/etc/hosts`` instead of its firewall.
+      - status - without systemd, it recognises a server whose configuration is gone
+        also if the path is not ASCII.
+      known_issues:
+      - restore - an OpenBao server that is stopped or sealed during a restore comes
+        back with the old state in memory. Once it has caught up, restart it again.
+      major_changes:
+      - node - a Raft server checks every file that its next start would read, and
+        repairs damaged ones from memory. It does so in the background, and on request
+        at ``sys/storage/raft/verify``. ``status`` and the check before a restart
+        ask for that. Run ``policies`` to give ``holdfast-status`` and ``holdfast-members``
+        the permission.
+      - node - batch tokens work with ``auth/token/create``, token roles and every
+        auth method. They need data format 7, so finish the upgrade first.
+      - playbooks, holdfast_node - the new variable ``holdfast_override`` names single
+        checks to override, and errors advise it. ``holdfast_force`` still overrides
+        all of them. A run warns of each check that it has overridden.
+      minor_changes:
+      - adopt - a unit's drop-in files are read with it, set aside at the switch,
+        and restored by a rollback.
+      - adopt - directives that systemd ignores, and keys of ``retry_join`` that the
+        server ignores, are named and left out. The secrets of Azure, Linode, OpenStack,
+        Packet, SoftLayer and vSphere move from ``auto_join`` into the environment.
+      - adopt - the run that writes the inventory warns of everything that the next
+        run would refuse. For that, it inspects the hosts and verifies the keys. ``--diff``
+        shows the settings that differ, instead of the new files.
+      - awx - surveys ask for each setting that a procedure needs for one run, such
+        as ``holdfast_override``, and a job's remedy names the template to launch.
+        Copy ``awx/`` again, and run ``configure.yml``.
+      - awx - the new filter ``holdfast.raft.repository`` finds the files of your
+        repository, both in jobs and on the command line.
+      - build, adopt - the summary lists the certificates that exist only on the hosts,
+        so that you can back them up. ``rebuild --check`` fails if a new host lacks
+        them.
+      - make - ``WORKERS`` is the total number of test processes, and passing tests
+        print little without ``VERBOSE=1``. ``make quick`` tests only the server or
+        only the collection, if the other has not changed.
+      - manual - new pages describe renaming a cluster, moving the data to a larger
+        disk, IPv6 hosts, autopilot settings and listeners that require client certificates.
+        The variables are grouped by task.
+      - migrate - a ``token_type`` that asks for batch tokens keeps its effect on
+        holdfast, and needs no consent. Existing batch tokens stop working, as the
+        report says.
+      - modules - new internal modules, and new options and results of internal modules,
+        are marked ``Private``. They may change in any version. Everything that 0.5.0
+        offered keeps working.
+      - modules - the API modules warn if keys in a task's arguments pass through
+        ``become``, or go to another host.
+      - monitoring - the new alerts are ``HoldfastFilesRepaired``, ``HoldfastFilesDamaged``
+        and ``HoldfastLoginCrlOutdated``. They use the metrics ``holdfast_storage_repairs_total``,
+        ``holdfast_storage_damaged_files`` and ``holdfast_login_crl_next_update_timestamp_seconds``.
+      - node - ``auth/cert/crls`` accepts DER in base64, and downloads a CRL shortly
+        before its next update.
+      - node - as in OpenBao, transit's ``sign`` and ``verify`` take a missing ``input``
+        as an empty message. A null ``input`` or single ``plaintext`` counts as empty
+        too.
+      - node - if a server cannot start because its Raft data is damaged, its error
+        begins with ``error_code=damaged_data``.
+      - node - password logins and RSA operations use all cores while the server has
+        little else to do. A new TLS connection costs less, and gets one session ticket
+        instead of two.
+      - on_controller - the option ``copy`` is obsolete, and gives a warning.
+      - playbooks - if a port of the local cluster is taken, the error names ``HOLDFAST_BASE_PORT``.
+      - playbooks - tasks that call the servers start faster.
+      - raft_data - the new state is ``restarted``.
+      - raft_gate - the new options ``verify_files`` and ``allow_damage`` control
+        the check of a holdfast server's files.
+      - raft_keys_info - the new result ``snapshot_skipped`` says why no snapshot
+        was read.
+      - raft_peer - warns if a name to remove is not a member, but resembles one,
+        such as ``N2`` for ``n2``.
+      - raft_snapshot - the new option ``reseal_standbys`` controls the reload of
+        OpenBao's standbys, and ``allow_newer_token`` overrides only the check of
+        the token. ``cluster_shares_file`` takes its default from ``holdfast_api``.
+      - rebuild - the plan names the old addresses whose state is unknown, and which
+        only ``holdfast_confirm`` covers.
+      - restore, rebuild, drill - ``holdfast_restore_from`` and ``holdfast_drill_from``
+        accept the ID of a history.
+      - status - ``not checked`` has one line for each reason, with the servers to
+        which it applies. It also lists more probes that did not run, such as those
+        of a missing or encrypted key file, or of an unreachable host.
+      - status - the warning ``login_crl_outdated`` names a CRL for certificate logins
+        that is past its next update. For OpenBao and Vault, run ``policies`` first.
+        On holdfast, write each CRL without a URL again, so that the server stores
+        that time.
+      release_summary: '**If you have used an earlier version, check three things
+        now.** OpenBao standbys may still serve the state from before a ``restore``
+        or ``rebuild``. The input logs of sudo may hold your unseal keys if you ran
+        ``drill``, ``recover_secrets`` or ``migrate``. An inventory from ``adopt``
+        may hold keys and passwords in plain text. ``docs/operate/upgrade-notes.md``
+        says who is affected, how to find out, and what to do. In this version, a
+        playbook that changes a cluster succeeds only if that cluster serves requests
+        at its end, and ``status`` asks every server. The holdfast server repairs
+        damaged files while it runs, and issues batch tokens.'
+      security_fixes:
+      - adopt - keys that were saved in a server's configuration directory, such as
+        the output of ``operator init``, were written into the plain inventory and
+        the new configuration. Now only known settings go into the plain inventory,
+        and files that are not configuration are named and left out. Keys in the server's
+        environment are named too. If an earlier version wrote your inventory, check
+        it as ``docs/operate/upgrade-notes.md`` describes.
+      - adopt - the old inventory's templates were evaluated and its Ansible Vault
+        values decrypted, so passwords and tokens were written to ``NAME.secrets.yml``
+        in plain text. They are now copied as written, or named for you to copy. If
+        an earlier version wrote that file, put your own expressions back, and replace
+        each secret that was committed or shared.
+      - drill, recover_secrets, migrate, raft_drill - sudo could record the unseal
+        or recovery keys, static seal keys, the credentials of the seal and the storage,
+        and a snapshot from the controller. They no longer pass through ``become``.
+        If sudo has ``log_input`` or ``log_stdin`` on a host where you ran one of
+        these, search its logs as ``docs/operate/upgrade-notes.md`` describes. ``docs/reference/security.md``
+        lists what sudo can still record.
+      - holdfast_node, snapshot_job - ``--diff`` could print a secret that someone
+        had written into a server's configuration, unit or logrotate file on the host.
+        It now lists the parsed settings, and leaves out comments, a unit's variables,
+        added commands, and values that look like secrets or that the inventory does
+        not have. It shows nothing of a file with a syntax error. If you have edited
+        those files, look for their secrets in saved output, and replace any that
+        you find.
+      - manual - the response to a leak set ``holdfast_force``, which also skips the
+        test of the seal before a restart. If you have copied that step, replace the
+        variable with ``holdfast_override=young_certificates``.
+      - node - ``auth/cert/crls`` skipped a damaged CRL in a text with several. It
+        now refuses that text. If you have written several CRLs at once, write them
+        again.
+      - node - the download of a CRL for certificate logins did not follow redirects,
+        so revoked certificates could log in after a move from OpenBao or Vault. It
+        now follows them, except from HTTPS to HTTP.
+      - restore, rebuild, raft_snapshot - OpenBao's standbys kept the mounts, policies
+        and transit keys from before a restore. They could allow what the restored
+        policies deny, and encrypt with keys that the cluster no longer had. They
+        are now resealed or restarted, one at a time. If you have restored OpenBao
+        with an earlier version, run ``rolling_restart``, unless every standby has
+        restarted since.
+    fragments:
+    - 0.6.0.yml
+    modules:
+    - description: Internal. Private. Read or record the history of the snapshots
+      name: snapshot_history
+      namespace: ''
+    - description: Internal. Private. Make OpenBao's standbys load restored data
+      name: standby_reload
+      namespace: ''
+    plugins:
+      filter:
+      - description: Return the root of your repository, also in an AWX job
+        name: repository
+        namespace: null
+    release_date: '2027-01-01'
