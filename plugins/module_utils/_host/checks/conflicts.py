@@ -66,7 +66,10 @@ def find_conflict(options: t.Mapping[str, t.Any], paths: InstancePaths, pid: int
             continue
         advice = f"choose another port with holdfast_node_{name}, or use another host"
         if variable := (options["_given"] or {}).get("port_variable"):
-            advice = f"or move all ports of the local cluster with the environment variable {variable}"
+            advice = (
+                f"or build the local cluster on other ports with the environment variable {variable}. If it is built "
+                "already, first delete it and its data with make clean"
+            )
         message = (
             f"port {endpoint(listen)[1]}, the {purpose} port of the node, is held by {holder}: stop that process, "
             f"{advice}"

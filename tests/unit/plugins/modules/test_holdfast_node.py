@@ -249,7 +249,7 @@ def test_a_port_held_by_another_process_is_refused(host: Host, option: str, purp
         for state in ("planned", "present"):
             with pytest.raises(ModuleFailed, match=text):
                 host.run(state, **wish)
-        with pytest.raises(ModuleFailed, match=r"stop that process, or move .* variable BASE_PORT\. Nothing"):
+        with pytest.raises(ModuleFailed, match=r"stop that process, or build .* variable BASE_PORT\. If it is built"):
             host.run("planned", **wish, _given={**GIVEN, "port_variable": "BASE_PORT"})
         assert host.run("planned", **wish, _given={**GIVEN, "looks": True})["planned"], (
             "its host is only to be rebooted"
