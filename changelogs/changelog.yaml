@@ -1274,6 +1274,10 @@ releases:
       - holdfast_node, snapshot_schedule - accounts and groups are found in a directory
         service that does not list them, and are never removed from it. An account
         without a group of its own name gets a local one.
+      - make - ``make clean`` left the servers running if ``HOLDFAST_STATE_DIR`` contained
+        a space.
+      - make - ``make stop`` ended with a traceback if the server's supervisor had
+        been killed.
       - migrate - with an unknown stage in the migration's record, ``holdfast_back``
         succeeded without going back. The record is now reported as damaged.
       - migrate - with auto-unseal, the new OpenBao or Vault server could keep its
@@ -1329,6 +1333,7 @@ releases:
       - restore - the name of the backup is shown before the upload. A run that repeats
         an interrupted one names the first run's backup for undoing the restore, and
         names the replaced keys after that backup.
+      - rotate_certificates - ``ca_begin`` reminds you to back up the next CA's key.
       - snapshot_schedule - a snapshot in a directory is synced to disk before its
         checksum is written and older snapshots are deleted. An empty checksum file
         no longer marks a snapshot as complete.
@@ -1370,6 +1375,11 @@ releases:
       - make - ``WORKERS`` is the total number of test processes, and passing tests
         print little without ``VERBOSE=1``. ``make quick`` tests only the server or
         only the collection, if the other has not changed.
+      - make - ``make cluster``, ``make status`` and ``make snapshot`` use all five
+        servers after ``make grow``, without ``INVENTORY``.
+      - make - ``make shrink`` removes the two servers that ``make grow`` adds. ``make
+        restore`` restores the newest snapshot or ``FILE``, and prints the command
+        that undoes it.
       - manual - new pages describe renaming a cluster, moving the data to a larger
         disk, IPv6 hosts, autopilot settings and listeners that require client certificates.
         The variables are grouped by task.
@@ -1395,6 +1405,12 @@ releases:
         little else to do. A new TLS connection costs less, and gets one session ticket
         instead of two.
       - on_controller - the option ``copy`` is obsolete, and gives a warning.
+      - playbooks - a reminder to back up a file appears only if that file is new
+        or has changed, and until a run that shows it has succeeded. The file ``backup-reminders``
+        in the cluster's directory records that, and holds no secret.
+      - playbooks - a run that changes a cluster ends with its changes, such as ``joined
+        n4, n5``, and then the cluster's state. In check mode, these lines begin with
+        ``would have``.
       - playbooks - if a port of the local cluster is taken, the error names ``HOLDFAST_BASE_PORT``.
       - playbooks - tasks that call the servers start faster.
       - raft_data - the new state is ``restarted``.
@@ -1411,6 +1427,8 @@ releases:
         only ``holdfast_confirm`` covers.
       - restore, rebuild, drill - ``holdfast_restore_from`` and ``holdfast_drill_from``
         accept the ID of a history.
+      - seal, unseal - they name the servers that were sealed or unsealed, and those
+        that were so already.
       - status - ``not checked`` has one line for each reason, with the servers to
         which it applies. It also lists more probes that did not run, such as those
         of a missing or encrypted key file, or of an unreachable host.
@@ -1469,6 +1487,8 @@ releases:
         restarted since.
     fragments:
     - 0.6.0.yml
+    - local-cluster.yml
+    - run-report.yml
     modules:
     - description: Internal. Private. Read or record the history of the snapshots
       name: snapshot_history
