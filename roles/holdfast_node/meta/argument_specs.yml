@@ -141,7 +141,7 @@ argument_specs:
         default: /etc/holdfast
       holdfast_node_data_dir:
         type: path
-        description: The data directory.
+        description: The data directory. If it changes, the data is not moved.
         default: /var/lib/holdfast
       holdfast_node_storage_path:
         type: path
