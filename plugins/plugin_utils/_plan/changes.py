@@ -198,7 +198,7 @@ def of_migration(plan: Plan, planned: PlanResult) -> t.Iterator[Change]:
 def of_recovery(plan: Plan, planned: PlanResult) -> t.Iterator[Change]:
     if started := planned["starting"]:
         survivor = planned["survivor"]["node_id"]
-        yield Change(f"recovered {', '.join(started)} with the data of {survivor}", started=started)
+        yield Change(f"brought {', '.join(started)} back into service, with the data of {survivor}", started=started)
     yield from _of_firewalls(plan)
     yield from of_schedule(plan, planned)
 

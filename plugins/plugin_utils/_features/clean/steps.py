@@ -152,7 +152,7 @@ def _unknown_urls(plan: Plan, nodes: t.Iterable[NodeStatus]) -> list[str]:
 def _describe_saved(plan: Plan, saved: t.Iterable[Options], unknown_urls: t.Sequence[str]) -> str:
     files = " and ".join(copy["dest"] for copy in saved)
     if not unknown_urls:
-        return f"The snapshots that stay open only with {files}. Delete these files with the last of those snapshots"
+        return f"The remaining snapshots can be opened only with {files}. Delete these keys with the last of them"
     snapshots = ", and with the last of the cluster's snapshots" if _has_snapshots(plan) else ""
     return (
         f"It is not known whether a server still runs at {', '.join(unknown_urls)}, so its keys were saved in {files}. "

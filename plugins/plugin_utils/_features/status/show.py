@@ -85,7 +85,7 @@ def show(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult
     result: ModuleResult = {
         "made": time.time(),
         "said": as_message(lines),
-        "ends_run": bool(lines) and (fails or plan.playbook.diagnoses),
+        "ends_run": fails or plan.playbook.diagnoses,
         "fingerprints": due.fingerprints if summary.is_built(info, run) else [],
         "seal_type": _seal_type(info),
         "findings": [finding.as_dict(commands) for finding in findings],
@@ -128,7 +128,7 @@ def _new_findings(plan: Plan, findings: t.Sequence[Finding], commands: Shell) ->
     lines = summary.finding_lines(new_findings)
     if next_steps := commands.lines(new_findings):
         lines += ["next:", *next_steps]
-    return lines
+    return lines or ["the full diagnosis, as in the playbook status, finds nothing else"]
 
 
 def _serving(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ClusterInfo:

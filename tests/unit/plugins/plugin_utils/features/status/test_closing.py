@@ -154,7 +154,7 @@ def test_a_run_succeeds_at_once(playbook, before, after, options, pauses):
         ("restore", HEALTHY, N3_STALE, {"limit": ["n1"]}, "n3 fails its clients: it lacks.*replaced the data"),
         ("restore", ALL_SEALED, N3_DEAD, {}, "n3 does not respond"),
         ("rolling_restart", HEALTHY, N3_CUT_OFF, RESTARTS, "does not receive the Raft log.*restarted n1, n2, n3"),
-        ("recover_quorum", DEAD, DEAD, RECOVERS, "recovered n1, n2 with the data of n1"),
+        ("recover_quorum", DEAD, DEAD, RECOVERS, "brought n1, n2 back into service, with the data of n1"),
         ("renew_certificates", HEALTHY, N3_DEAD, RENEWS, "renewed the certificates"),
         ("rekey", HEALTHY, cluster(n3=SEALED), {}, "n3 is sealed.*replaced the keys in"),
         ("migrate", HEALTHY, N3_STALE, {"holdfast_migrate_from": "old"}, "stopped the servers of the group old"),

@@ -65,6 +65,14 @@ def test_status_fails_only_with_a_problem(lab, cluster, tmp_path):
     assert ("n3" in found["fault"], "sealed" in found["fault"], found["inspecting"]) == (True, True, [])
 
 
+def test_the_diagnosis_after_a_rebuild_does_not_repeat_the_table(lab, cluster, tmp_path):
+    (line,) = shown(lab, tmp_path, _hf_shown=True)["said"]
+    assert "finds nothing else" in line
+    lab.nodes["n3"].sealed = True
+    lines = shown(lab, tmp_path, _hf_shown=True)["said"]
+    assert (lines[0].startswith("problem: n3"), "next:" in lines) == (True, True)
+
+
 def test_wrong_keys_fail_status_and_a_restore(lab, cluster, tmp_path):
     assert shown(lab, tmp_path, "restore")["key_fault"] == ""
     store_keys(tmp_path, Seal.make(5, 3).shares, cluster.token)
