@@ -38,7 +38,8 @@ def filled(cluster: LocalCluster) -> None:
 def test_build_resumes_after_being_killed_at_each_point(cluster: LocalCluster) -> None:
     killed = [killed_at(cluster, task, "build", after=after) for task, after in POINTS]
     assert killed.count(True) >= len(POINTS) - 2
-    assert f"back up {cluster.shares_file}" in cluster.play("build").output
+    is_reminded = f"back up {cluster.shares_file}" in cluster.play("build").output
+    assert is_reminded == all(killed), "only a run that has finished counts as a reminder"
     assert cluster.members() == {"n1": True, "n2": True, "n3": True}
     repeated = cluster.play("build")
     assert (repeated.changed, "nothing changed" in repeated.output, "back up" in repeated.output) == (0, True, False)
