@@ -18,6 +18,7 @@ _BEGIN = b"-----BEGIN X509 CRL-----"
 _END = b"-----END X509 CRL-----"
 _NOT_BASE64 = bytes(set(range(256)) - set(f"{string.ascii_letters}{string.digits}+/=".encode()))
 _MAY_HOLD_A_CRL = re.compile(r"(?:BEGIN|END)\s+(?:X509\s+CRL|CRL|PKCS7)")
+_LONG_BASE64 = re.compile(rb"(?<![^\n])[A-Za-z0-9+/]{60}[A-Za-z0-9+/\r\n]*+=*")  # From the start of a line.
 _PKCS7 = re.compile(r"-----BEGIN PKCS7-----([A-Za-z0-9+/=\s]*+)-----END PKCS7-----", re.ASCII)
 _CRLS_IN_PKCS7 = 0xA1  # The tag of that field in SignedData.
 _NO_CRL = "failed to parse CRL: it must be an X.509 CRL in PEM, in DER with base64, or in DER at a URL"
@@ -61,7 +62,18 @@ def _pem_blocks(content: bytes) -> list[bytes]:
         for _, der in encoding.pem_blocks(other_text, _FIELD):
             encoding.refuse_pkcs7(der, _FIELD)
         raise ApiError(400, _NO_CRL)
+    if any(_is_bare_crl(text) for part in other_parts for text in _LONG_BASE64.findall(part)):
+        raise ApiError(400, "failed to parse CRL: one of several CRLs is only base64; give each its BEGIN and END line")
     return blocks
+
+
+def _is_bare_crl(text: bytes) -> bool:
+    """Return whether `text` is a CRL in base64, without the lines of PEM."""
+    try:
+        _parse_der(encoding.bare_der(text.decode()))
+    except PARSE_ERRORS:
+        return False
+    return True
 
 
 def _unless_only_certificates(block: re.Match[str]) -> str:
