@@ -34,7 +34,7 @@ def check(move: Move, path: str, applies: Mapping[Difference, object], record: R
             assert record is not None
             record[outcome.field] = record[str(outcome.value)] if outcome.copied else outcome.value
             move.report.changed_settings.append((path, outcome.field))
-    if rows.BATCH_TOKENS in outcomes:
+    if rows.BATCH_TOKENS in outcomes and not rows.BATCH_TOKENS.earlier_behaviour(move.servers[1]):
         move.formats.add(BATCH_TOKENS_FORMAT)
     return ""
 

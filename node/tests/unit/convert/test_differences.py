@@ -349,6 +349,26 @@ async def test_a_batch_role_moves_as_format_7(token_type: int, *, needs_format: 
     assert (FORMAT_MARKERS[7] in new.values) == needs_format
 
 
+@pytest.mark.parametrize(("version", "is_earlier"), [("0.5.0", True), ("0.6.0", False), ("0.10.0", False), ("", False)])
+async def test_a_batch_role_needs_consent_for_an_earlier_holdfast(version: str, *, is_earlier: bool) -> None:
+    old = await Snapshot.of(OPENBAO)
+    token_role(token_type=2)(old)
+    report, _ = await old.convert(HOLDFAST, version=version)
+    assert ("it issues service tokens" in report.left_behind.get("batch-tokens", "")) == is_earlier
+    report, archive = await old.convert(HOLDFAST, ["batch-tokens"], version=version)
+    assert ("the setting applies, but batch tokens from OpenBao" in " ".join(report.notes)) != is_earlier
+    # With the marker, an unfinished upgrade of that cluster would refuse the cluster's own snapshots.
+    assert (FORMAT_MARKERS[7] in (await Snapshot.read(HOLDFAST, archive)).values) != is_earlier
+
+
+@pytest.mark.parametrize(("version", "is_earlier"), [("0.5.0", True), ("0.6.0", False)])
+async def test_the_report_says_that_an_earlier_holdfast_follows_no_redirect(version: str, *, is_earlier: bool) -> None:
+    old = await Snapshot.of(OPENBAO)
+    login_crl("https://ca.example/ca.crl")(old)
+    report, _ = await old.convert(HOLDFAST, version=version)
+    assert ("without a proxy or any redirect" in report.left_behind["crl-download"]) == is_earlier
+
+
 async def test_a_role_that_does_not_move_needs_no_consent() -> None:
     report = await reported(jwt(DISCOVERY, bound_claims={"a": 1}, bound_future="x"), OPENBAO, HOLDFAST)
     assert (report.left_behind, [name for _, name, _ in report.log_in_again]) == ({}, [ROLE])
