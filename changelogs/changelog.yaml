@@ -1322,6 +1322,9 @@ releases:
       - raft_join, raft_peer, raft_step_down - they wait for the election if the leader
         steps down between two requests. The task sometimes failed with ``local node
         not active``.
+      - raft_snapshot, restore - a restore waited until its timeout for a server that
+        had been removed from the cluster but was still running. It now warns of that
+        server.
       - rebuild - a successful run no longer warns about the token and the keys, and
         shows the cluster once.
       - rebuild - it finds the controller's snapshots of a cluster whose name has
@@ -1488,6 +1491,7 @@ releases:
     fragments:
     - 0.6.0.yml
     - local-cluster.yml
+    - restore-removed.yml
     - run-report.yml
     modules:
     - description: Internal. Private. Read or record the history of the snapshots

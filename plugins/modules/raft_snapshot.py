@@ -522,6 +522,9 @@ def _check_safe(module: AnsibleModule, job: Restore, leader: Client, archive: Ar
         with overrides.checking(overrides.NEWER_TOKEN, is_allowed):
             api_token.check_survives_restore(leader, params["path"], archive.made)
     module_base.mask(module, job.shares)
+    for node in job.before:
+        if node.removed:
+            module.warn(f"{node.url} was removed from the cluster, and does not get the restored data")
     for url in job.left_out():
         warning = f"{url} is sealed or does not respond; the restore does not wait for it"
         if target == OPENBAO:

@@ -44,7 +44,8 @@ class Completion:
         # A sealed holdfast server still follows its leader. A sealed OpenBao or Vault server keeps the old state and
         # the old keys.
         includes_sealed = self.job.foreign and self.job.holdfast and not self.job.stays_sealed
-        urls = [node.url for node in self.job.before if node.reachable and (includes_sealed or not node.sealed)]
+        members = [node for node in self.job.before if node.reachable and not node.removed]
+        urls = [node.url for node in members if includes_sealed or not node.sealed]
         if self.job.foreign:
             self.job.sealing = self._has_sealed(leader)
             if self.job.sealing and self.job.stays_sealed:

@@ -257,8 +257,8 @@ class Restore:
             raise RaftError(f"{exc}{advice}", **details) from exc
 
     def left_out(self) -> list[str]:
-        """Return the servers that were sealed or unreachable before the restore, and so are not waited for."""
-        return [node.url for node in self.before if not node.reachable or node.sealed]
+        """Return the members that were sealed or unreachable before the restore, and so are not waited for."""
+        return [node.url for node in self.before if not node.removed and (node.sealed or not node.reachable)]
 
     def is_vault(self, url: str) -> bool:
         return any(node.url == url and node.product == VAULT.name for node in self.before)

@@ -344,6 +344,17 @@ def test_a_leader_that_seals_itself_during_a_restore_is_named(lab, cluster, path
         run(lab.params(cluster, path=str(path), state="restored", wait_timeout=5))
 
 
+def test_a_restore_does_not_wait_for_a_removed_server_that_still_runs(lab, cluster, path, monkeypatch):
+    run(lab.params(cluster, path=str(path)))
+    lab.nodes["n2"].removed = True
+    removed = lab.nodes["n2"].url
+    reporting(monkeypatch, lambda node: dataclasses.replace(node, applied_index=1) if node.url == removed else node)
+    warnings = []
+    monkeypatch.setattr(basic.AnsibleModule, "warn", lambda self, text: warnings.append(text))
+    assert run(lab.params(cluster, path=str(path), state="restored", wait_timeout=5))["changed"]
+    assert f"{removed} was removed from the cluster, and does not get the restored data" in warnings
+
+
 def test_a_vault_that_has_removed_itself_is_named(lab, cluster, path, monkeypatch):
     run(lab.params(cluster, path=str(path)))
     standby = lab.nodes["n2"].url
