@@ -44,7 +44,7 @@ def installed(root: pathlib.Path, is_running: bool, old: str | None, new: str | 
 )
 def test_a_directory_without_the_servers_data_is_refused(tmp_path, is_running, new, cause):
     host = installed(tmp_path, is_running, OWN, new)
-    error = f"{cause}. Set holdfast_node_data_dir back to {tmp_path}/data, or .*larger-disk.md"
+    error = f"{cause}. Set holdfast_node_data_dir back to {tmp_path}/data, or .*docs/operate/larger-disk.md"
     with pytest.raises(ModuleFailed, match=error):
         host.run(restart=True, data_dir=str(tmp_path / "new"))
     assert (host.calls(), (tmp_path / "new").exists()) == ([], new is not None)
