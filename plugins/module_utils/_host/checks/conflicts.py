@@ -65,7 +65,7 @@ def find_conflict(options: t.Mapping[str, t.Any], paths: InstancePaths, pid: int
         if not holder:
             continue
         advice = f"choose another port with holdfast_node_{name}, or use another host"
-        if variable := (options["_given"] or {}).get("port_variable"):
+        if variable := (options.get("_given") or {}).get("port_variable"):
             advice = (
                 f"or build the local cluster on other ports with the environment variable {variable}. If it is built "
                 "already, first delete it and its data with make clean"
