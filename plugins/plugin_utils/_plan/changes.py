@@ -179,7 +179,7 @@ def of_restore(plan: Plan, planned: PlanResult) -> t.Iterator[Change]:
     """Yield the restore, which reaches every running server, even with --limit."""
     before = planned["before"]
     unsealed = [] if before["leaders"] else before["sealed"]  # It finishes an interrupted restore.
-    path = planned.get("restored_file") or _result(plan, "_hf_fetched").get("path")
+    path = _result(plan, "_hf_fetched").get("file") or planned.get("restored_file")
     snapshot = os.path.basename(path) if path else "the snapshot"
     yield Change(f"replaced the data with that of {snapshot}", started=unsealed, updated=plan.wanted)
 

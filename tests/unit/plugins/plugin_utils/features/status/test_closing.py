@@ -171,6 +171,7 @@ def test_a_run_fails_after_the_wait(playbook, before, after, options, error, pau
 SERVES = "cluster prod is in service, leader: n1"
 SUMMARY = {"made": float("inf"), "said": "cluster prod is healthy\nnext:", "seal_type": "shamir"}
 SHOWN = SUMMARY["said"].splitlines()
+FETCHED = {"_hf_fetched": {"file": "stored.snap", "path": "/saved/holdfast-prod.fetched"}}
 
 
 @pytest.mark.parametrize(
@@ -220,6 +221,25 @@ SHOWN = SUMMARY["said"].splitlines()
             HEALTHY,
             {"registered": {"_hf_votes": CHANGED, "_hf_summary": {**SUMMARY, "made": 1}, **unsealed("n1")}},
             ["nothing changed", SERVES],
+        ),
+        (
+            "restore",
+            HEALTHY,
+            {"planned": {"restored_file": "/saved/given.snap"}, "registered": {"_hf_fetched": {"skipped": True}}},
+            ["replaced the data with that of given.snap", SERVES],
+        ),
+        (
+            "restore",
+            HEALTHY,
+            {"planned": {"restored_file": ""}, "registered": FETCHED},
+            ["replaced the data with that of stored.snap", SERVES],
+        ),
+        # An earlier job of an AWX workflow has saved a snapshot, but holdfast_restore_from names another.
+        (
+            "restore",
+            HEALTHY,
+            {"planned": {"restored_file": "/saved/earlier.snap"}, "registered": FETCHED},
+            ["replaced the data with that of stored.snap", SERVES],
         ),
         ("upgrade", HEALTHY, {}, ["saved a snapshot, and changed no server", SERVES]),
         ("rolling_restart", HEALTHY, {"holdfast_reboot": True, **RESTARTS}, ["rebooted n1, n2, n3", SERVES]),
