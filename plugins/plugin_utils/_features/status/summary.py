@@ -177,11 +177,11 @@ def next_steps(info: ClusterInfo, run: Run, findings: t.Sequence[Finding], shell
     if not is_built(info, run):
         return [shell.playbook("build")]
     if problems(findings):
-        remedies = shell.lines(problems(findings))
+        remedies = _remedies(run, problems(findings), shell)
         if not remedies and not run.diagnoses:
             return [shell.playbook("status")]
         return remedies
-    steps = shell.lines(findings)
+    steps = _remedies(run, findings, shell)
     if run.waiting:
         steps.append(shell.playbook("rolling_restart"))
     if upgraded(info, run) and not run.finished:
@@ -191,6 +191,17 @@ def next_steps(info: ClusterInfo, run: Run, findings: t.Sequence[Finding], shell
     if run.environment:
         steps.append(_client_command(run))
     return steps
+
+
+def _remedies(run: Run, findings: t.Sequence[Finding], shell: Shell) -> list[str]:
+    """Return the commands that repair the findings, or the playbook status if this run would have to guess them.
+
+    Only that playbook asks the hosts for their service commands and directories. The inventory names an unmanaged unit.
+    """
+    needs_host = any(command.kind == "shell" for finding in findings for command in finding.commands)
+    if needs_host and not (run.diagnoses or run.service):
+        return [shell.playbook("status")]
+    return shell.lines(findings)
 
 
 def _client_command(run: Run) -> str:

@@ -35,6 +35,7 @@ def everywhere(state: dict[str, t.Any]) -> dict[str, t.Any]:
 
 KEYS = {"needed": ["/ca.pem"], "keys": ["back up /init.json"]}
 OLDER = ["1.0"]
+REMOVED = {"node": {**SEALED["node"], "removed": True}, "member": None}
 VAULT = {"service": "vault", "product": "Vault"}
 # The facts about the cluster and about the run, parts of the summary, and the next commands.
 ROWS: dict[str, tuple[dict[str, t.Any], dict[str, t.Any], list[str], list[str]]] = {
@@ -124,6 +125,7 @@ ROWS: dict[str, tuple[dict[str, t.Any], dict[str, t.Any], list[str], list[str]]]
     ),
     "after an upgrade without a rollback": ({}, {"before": OLDER, "finished": True}, ["version: 1.0 -> 2.0"], []),
     "an upgrade that changed nothing": ({}, {"before": ["2.0"]}, [], []),
+    "only status knows the commands for a host": ({"n3": REMOVED}, {}, ["problem: n3"], ["play status"]),
     "an unmanaged server is stopped": (
         {**VAULT, "n3": STOPPED},
         {"service": "vault"},
@@ -153,6 +155,12 @@ def test_the_summary_reports_the_state_and_next_steps(name: str) -> None:
     assert len(text.splitlines()) <= 8
     steps = next_steps(info, run, diagnose(found), Shell("play {}".format))
     assert [step.partition("   #")[0] for step in steps] == commands
+
+
+def test_status_prints_the_commands_that_the_host_has_reported() -> None:
+    found = evidence(n3={**REMOVED, "report": {"commands": {"stop": "supervisor stop"}, "data_dir": "/data"}})
+    steps = next_steps({"initialized": True}, Run("prod", diagnoses=True), diagnose(found), Shell(str))
+    assert [step.split()[:2] for step in steps] == [["supervisor", "stop"], ["(cd", "/data"], ["build"]]
 
 
 @pytest.mark.parametrize("content", ['{"root_token": "s.the token"}', "s.the token\n"])
