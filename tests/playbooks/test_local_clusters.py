@@ -14,6 +14,16 @@ from tools.local_cluster import LocalCluster
 
 pytestmark = pytest.mark.gate
 
+# The beginning of each line with which a first build reports its changes.
+REPORT_OF_CHANGES = (
+    "- Check the result",
+    "created the CA in ",
+    "issued certificates for ",
+    "installed ",
+    "initialized the cluster",
+    "joined ",
+)
+
 
 def described(place: pathlib.Path, archive: str) -> LocalCluster:
     cluster = LocalCluster(place)
@@ -42,7 +52,10 @@ def test_two_clusters_run_at_once(tmp_path: pathlib.Path, archive: str, monkeypa
         for output in outputs:
             assert "is healthy, failure tolerance: 1" in output
             assert " ".join(output.split()).count("did you mean holdfast_node_log_level?") == 1
-            assert len([line for line in output.splitlines() if not line.startswith("  running: ")]) <= 20, output
+            lines = [line for line in output.splitlines() if not line.startswith("  running: ")]
+            report = [line for line in lines if line.startswith(REPORT_OF_CHANGES)]
+            assert ("joined n2, n3" in report, len(report) <= len(REPORT_OF_CHANGES)) == (True, True), output
+            assert len(lines) - len(report) <= 20, output
 
         denied = one.play("snapshot", "-e", f"holdfast_token_file={other.shares_file}", fails=True).output
         assert denied.count("permission denied") == 1
