@@ -35,7 +35,10 @@ def play(name: str, *arguments: str, home: pathlib.Path) -> tuple[int, str]:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", PLAYBOOKS)
+@pytest.mark.parametrize(
+    "name",
+    [name if name in ("build", "restore") else pytest.param(name, marks=pytest.mark.gate) for name in PLAYBOOKS],
+)
 def test_an_empty_group_is_an_error(name: str, tmp_path: pathlib.Path) -> None:
     """A misspelt group name takes the same code path."""
     inventory = tmp_path / "hosts.yml"
