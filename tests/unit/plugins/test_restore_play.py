@@ -202,6 +202,7 @@ def test_a_denied_token_is_not_replaced_by_the_root_token(here: Controller) -> N
     assert "does not know the token" not in text
 
 
+@pytest.mark.gate
 def test_decommission_proceeds_when_the_keys_are_available(here: Controller) -> None:
     """The test uses check mode, so nothing is removed."""
     saved = here.saved(here.cluster, "last.snap")
@@ -210,6 +211,7 @@ def test_decommission_proceeds_when_the_keys_are_available(here: Controller) -> 
     assert status == 0, text
 
 
+@pytest.mark.gate
 def test_old_snapshots_are_pruned_when_the_cluster_name_has_a_slash(here: Controller) -> None:
     here.snapshots.joinpath("prod").mkdir(parents=True)
     stem = f"eu-{here.cluster.cluster_id[:8]}"
@@ -224,6 +226,7 @@ def test_old_snapshots_are_pruned_when_the_cluster_name_has_a_slash(here: Contro
     assert not kept[0].startswith(f"{stem}-2026010")
 
 
+@pytest.mark.gate
 def test_certificates_from_a_system_ca_are_trusted(here: Controller, monkeypatch: pytest.MonkeyPatch) -> None:
     """Setting `holdfast_pki` to false is sufficient."""
     monkeypatch.setenv("SSL_CERT_FILE", here.variables.pop("holdfast_ca_cert"))
@@ -244,6 +247,7 @@ def test_a_removed_server_that_keeps_responding_causes_a_warning(here: Controlle
     assert "WARNING: n3 leaves the cluster, but holdfast_wipe is false" in text
 
 
+@pytest.mark.gate
 def test_a_removed_server_that_is_not_in_the_inventory(here: Controller) -> None:
     del here.hosts["n3"]
     status, text = here.play("shrink")
@@ -253,6 +257,7 @@ def test_a_removed_server_that_is_not_in_the_inventory(here: Controller) -> None
     )
 
 
+@pytest.mark.gate
 def test_each_host_has_its_own_wait_timeout(here: Controller) -> None:
     here.hosts["n1"]["holdfast_wait_timeout"] = 77
     here.hosts["n2"]["holdfast_wait_timeout"] = "300"
