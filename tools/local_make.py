@@ -92,15 +92,10 @@ def running_cluster_id() -> str:
     raise Refused(f"No unsealed server responds on the ports from {base_port()} up. Start them with: make cluster")
 
 
-def report_unfinished_shrink(target: str) -> None:
+def report_unfinished_shrink() -> None:
     """Name `make shrink` if it was interrupted. The other playbooks only say how the servers can join again."""
-    removed = [name for name in added_servers() if seal_status(name).get("removed_from_cluster")]
-    if not removed:
-        return
-    message = f"{', '.join(removed)}: removed from the cluster, but still running. To finish, run: make shrink"
-    if target == "restore":  # It would wait for these servers to load the snapshot.
-        raise Refused(message)
-    print(message)
+    if removed := [name for name in added_servers() if seal_status(name).get("removed_from_cluster")]:
+        print(f"{', '.join(removed)}: removed from the cluster, but still running. To finish, run: make shrink")
 
 
 def newest_snapshot() -> str:
@@ -152,7 +147,7 @@ def playbook_command(target: str, inventory: list[str]) -> list[str]:
     if is_local and target not in ("cluster", "status"):
         check_built()
     if is_local and target != "shrink":
-        report_unfinished_shrink(target)
+        report_unfinished_shrink()
 
     options = []
     if target == "grow":

@@ -90,8 +90,6 @@ def test_status_names_an_unfinished_shrink(monkeypatch: pytest.MonkeyPatch, caps
     monkeypatch.setattr(local_make, "seal_status", lambda name: {"removed_from_cluster": name == "n5"})
     playbook_command("status", [])
     assert capsys.readouterr().out == "n5: removed from the cluster, but still running. To finish, run: make shrink\n"
-    with pytest.raises(Refused, match="run: make shrink"):
-        playbook_command("restore", [])
 
 
 def test_a_shrink_that_has_only_wiped_the_servers_is_repeated() -> None:
