@@ -50,11 +50,11 @@ def old_host(name, **variables):
     }
 
 
-def export(path, hosts, written=None, keys=PROVEN, info=None):
+def export(path, hosts, written=None, keys=None, info=None):
     """Write the inventory. `written` has the variables that the old one does not have as plain values."""
     run = plan("adopt", hosts=hosts, holdfast_service="vault", holdfast_export_file=str(path), **OVERRIDES)
     run = dataclasses.replace(run, as_written=lambda host: {**hosts[host], **(written or {})})
-    servers = Servers(raft_info=info or members(*ALL), audit_devices={"present": AUDIT}, raft_keys_info=keys)
+    servers = Servers(raft_info=info or members(*ALL), audit_devices={"present": AUDIT}, raft_keys_info=keys or PROVEN)
     return step("adopt", "write_inventory")(run, servers, {})
 
 
