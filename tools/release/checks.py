@@ -46,7 +46,13 @@ subprocess.run([sys.executable, "-m", "ensurepip"], stdout=subprocess.DEVNULL, c
 words = [word for word in sys.argv[1:] if word not in ("--no-setuptools", "--no-wheel")]
 sys.exit(subprocess.run([sys.executable, "-m", "pip", "install", *words]).returncode)
 """
-IMPORTS_SERVER = "tests/unit/plugins/module_utils/host/test_host_config.py"  # The server needs Python 3.11.
+# These options leave out the tests that use the server's code, which needs Python 3.11.
+WITHOUT_SERVER = (
+    "--ignore=tests/unit/plugins/module_utils/host/test_host_config.py",
+    "--ignore=tests/unit/plugins/module_utils/host/test_integrity.py",
+    "-k=not test_the_server_reads_labelled_blocks_and_plain_hcl",
+    "-m=not postgres",
+)
 SIGN_IN_TESTS = "tests/clients/test_browser_sign_in.py"
 TERRAFORM_TESTS = "tests/clients/test_terraform.py"
 BUILDER = "ansible-builder==3.2.0"
@@ -311,7 +317,7 @@ def core(version: str, *tests: str) -> bool:
     search = os.pathsep.join([str(programs), os.environ["PATH"]])
     arguments = [*(tests or ["tests/unit/plugins"])]
     if found == python("3.10"):
-        arguments.append(f"--ignore={IMPORTS_SERVER}")
+        arguments += WITHOUT_SERVER
     return run(programs / "python", "-m", "pytest", "-q", "-n", "2", *arguments, PATH=search)
 
 
