@@ -251,9 +251,10 @@ async def test_a_crl_that_outgrows_the_storage_is_told_the_way_out(node: Any, mo
 FIRST, SECOND = ROOT.crl(PLAIN), MIDDLE.crl(WEB)
 BEGIN, END = "-----BEGIN X509 CRL-----\n", "-----END X509 CRL-----\n"
 SECOND_IN_BASE64 = SECOND.removeprefix(BEGIN).removesuffix(END)
+SECOND_IN_DER = b64decode(SECOND_IN_BASE64)
 PKCS7 = pkcs7.serialize_certificates([ROOT.certificate], Encoding.PEM).decode()
 PKCS7_IN_BASE64 = encodebytes(pkcs7.serialize_certificates([ROOT.certificate], Encoding.DER)).decode()
-SIGNED_DATA = element(0x30, element(0x02, b"\1") + element(0xA1, b64decode(SECOND_IN_BASE64)))
+SIGNED_DATA = element(0x30, element(0x02, b"\1") + element(0xA1, SECOND_IN_DER))
 PKCS7_WITH_CRL = pem("PKCS7", element(0x30, bytes.fromhex("06092a864886f70d010702") + element(0xA0, SIGNED_DATA)))
 # The text of a CRL that names WEB, and the words of its error, if it has one.
 CRL_FORMS = {
@@ -288,6 +289,26 @@ async def test_a_crl_is_read_whole_or_refused(node: Any) -> None:
         else:
             assert status == 204, form
             assert "a CRL names it" in await send(node, WEB), form
+
+
+@pytest.mark.parametrize(
+    ("content", "error"),
+    [
+        (SECOND_IN_DER, ""),
+        (ROOT.der + SECOND.encode() + ROOT.der, ""),
+        (FIRST.encode() + SECOND_IN_DER, "only DER"),
+        (ROOT.der + SECOND_IN_DER + FIRST.encode(), "only DER"),
+        (SECOND_IN_DER + SECOND_IN_DER, "failed to parse CRL"),
+    ],
+    ids=["DER", "PEM beside certificates in DER", "DER after PEM", "DER before PEM", "two in DER"],
+)
+async def test_a_binary_download_is_read_whole_or_refused(
+    node: Any, monkeypatch: Any, content: bytes, error: str
+) -> None:
+    monkeypatch.setattr(RemoteClient, "send", lambda *_: (200, {}, content))
+    status, response = await node.call("POST", CRL_PATH, {"url": "http://127.0.0.1/crl"})
+    assert error in response["errors"][0] if error else status == 204
+    assert ("client_token" in await send(node, WEB)) == bool(error)
 
 
 async def test_a_role_gets_the_errors_of_pki(node: Any) -> None:

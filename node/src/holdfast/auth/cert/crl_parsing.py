@@ -19,6 +19,7 @@ _END = b"-----END X509 CRL-----"
 _NOT_BASE64 = bytes(set(range(256)) - set(f"{string.ascii_letters}{string.digits}+/=".encode()))
 _MAY_HOLD_A_CRL = re.compile(r"(?:BEGIN|END)\s+(?:X509\s+CRL|CRL|PKCS7)")
 _LONG_BASE64 = re.compile(rb"(?<![^\n])[A-Za-z0-9+/]{60}[A-Za-z0-9+/\r\n]*+=*")  # From the start of a line.
+_DER_HEADER = re.compile(rb"\x30(\x81.|\x82..|\x83...|\x84....)(?=\x30)", re.DOTALL)  # A long, nested SEQUENCE.
 _PKCS7 = re.compile(r"-----BEGIN PKCS7-----([A-Za-z0-9+/=\s]*+)-----END PKCS7-----", re.ASCII)
 _CRLS_IN_PKCS7 = 0xA1  # The tag of that field in SignedData.
 _NO_CRL = "failed to parse CRL: it must be an X.509 CRL in PEM, in DER with base64, or in DER at a URL"
@@ -62,15 +63,25 @@ def _pem_blocks(content: bytes) -> list[bytes]:
         for _, der in encoding.pem_blocks(other_text, _FIELD):
             encoding.refuse_pkcs7(der, _FIELD)
         raise ApiError(400, _NO_CRL)
-    if any(_is_bare_crl(text) for part in other_parts for text in _LONG_BASE64.findall(part)):
-        raise ApiError(400, "failed to parse CRL: one of several CRLs is only base64; give each its BEGIN and END line")
+    for part in other_parts:
+        _refuse_crl_without_pem(part)
     return blocks
 
 
-def _is_bare_crl(text: bytes) -> bool:
-    """Return whether `text` is a CRL in base64, without the lines of PEM."""
+def _refuse_crl_without_pem(content: bytes) -> None:
+    """Raise ApiError 400 if the content has a CRL in base64 or in DER."""
+    if any(_is_crl(encoding.bare_der(text.decode())) for text in _LONG_BASE64.findall(content)):
+        raise ApiError(400, "failed to parse CRL: one of several CRLs is only base64; give each its BEGIN and END line")
+    end = 0
+    while header := _DER_HEADER.search(content, end):
+        end = header.end() + int.from_bytes(header[1][1:])
+        if _is_crl(content[header.start() : end]):
+            raise ApiError(400, "failed to parse CRL: one of several CRLs is only DER; convert each to PEM")
+
+
+def _is_crl(der: bytes) -> bool:
     try:
-        _parse_der(encoding.bare_der(text.decode()))
+        _parse_der(der)
     except PARSE_ERRORS:
         return False
     return True
