@@ -68,8 +68,7 @@ def of_build(plan: Plan, planned: PlanResult) -> t.Iterator[Change]:
         yield Change(f"migrated the seal from {old_seal} to {new_seal}")
     if _has_changed(plan, "_hf_audited"):
         yield Change("changed the audit devices")
-    if planned["connecting"]:
-        yield from _of_firewalls(plan)
+    yield from _of_firewalls(plan, planned)
     yield from of_configure(plan, planned)
     yield from of_schedule(plan, planned)
 
@@ -120,8 +119,8 @@ def _of_membership(plan: Plan, planned: PlanResult) -> t.Iterator[Change]:
     if hosts and (unsealed := _unsealed_hosts(plan, planned)):
         yield Change(f"unsealed {', '.join(unsealed)}")
 
-    joined = [host for host in hosts if plan.registered(host).has_changed("_hf_joined")]
-    changes_roles = bool(hosts) and _has_changed(plan, "_hf_votes") and not joined
+    joined = _changed_hosts(plan, hosts, "_hf_joined")
+    changes_roles = bool(_changed_hosts(plan, hosts, "_hf_votes")) and not joined
     if plan.check_mode:  # The join predicts changes of roles too, but nothing for a server that does not run yet.
         changes_roles = not set(joined) <= set(planned["new_members"])
         joined = _in_run(planned, planned["new_members"])
@@ -133,8 +132,9 @@ def _of_membership(plan: Plan, planned: PlanResult) -> t.Iterator[Change]:
         yield Change("changed the members' roles")
 
 
-def _of_firewalls(plan: Plan) -> t.Iterator[Change]:
-    if _has_changed(plan, "_hf_firewall", "_hf_pruned"):
+def _of_firewalls(plan: Plan, planned: PlanResult) -> t.Iterator[Change]:
+    has_opened_ports = _changed_hosts(plan, planned["connecting"], "_hf_firewall")
+    if has_opened_ports or _changed_hosts(plan, planned["pruning"], "_hf_pruned"):
         yield Change("changed firewall rules")
 
 
@@ -192,14 +192,15 @@ def of_migration(plan: Plan, planned: PlanResult) -> t.Iterator[Change]:
         description = f"stopped the servers of the group {plan.old_group}, and moved their data"
         change = Change(description, updated=plan.wanted)
     yield change._replace(description="") if planned.get("was_finished") else change
-    yield from of_schedule(plan, planned)
+    if planned.get("moved"):
+        yield from of_schedule(plan, planned)
 
 
 def of_recovery(plan: Plan, planned: PlanResult) -> t.Iterator[Change]:
     if started := planned["starting"]:
         survivor = planned["survivor"]["node_id"]
         yield Change(f"brought {', '.join(started)} back into service, with the data of {survivor}", started=started)
-    yield from _of_firewalls(plan)
+    yield from _of_firewalls(plan, planned)
     yield from of_schedule(plan, planned)
 
 
@@ -207,12 +208,12 @@ def of_shrink(plan: Plan, planned: PlanResult) -> t.Iterator[Change]:
     if planned["leaving"]:
         yield Change(f"removed {', '.join(planned['leaving'])} from the cluster")
     result_name = "_hf_disabled" if plan.service else "_holdfast_node_seen"
-    if stopped := [host for host in planned["wiped"] if plan.registered(host).has_changed(result_name)]:
+    if stopped := _changed_hosts(plan, planned["wiped"], result_name):
         yield Change(f"{'stopped' if plan.service else 'wiped'} {', '.join(stopped)}")
-    if unscheduled := [host for host in planned["wiped"] if plan.registered(host).has_changed("_hf_unscheduled")]:
+    if unscheduled := _changed_hosts(plan, planned["wiped"], "_hf_unscheduled"):
         yield Change(f"removed the snapshot job of {', '.join(unscheduled)}")
-    has_closed_ports = any(plan.registered(host).has_changed("_hf_closed") for host in planned["wiped"])
-    if has_closed_ports or (planned["pruning"] and _has_changed(plan, "_hf_pruned")):
+    has_closed_ports = _changed_hosts(plan, planned["wiped"], "_hf_closed")
+    if has_closed_ports or _changed_hosts(plan, planned["pruning"], "_hf_pruned"):
         yield Change("changed firewall rules")
 
 
@@ -224,7 +225,7 @@ def of_rekey(plan: Plan, planned: PlanResult) -> t.Iterator[Change]:
 
 
 def of_renewal(plan: Plan, planned: PlanResult) -> t.Iterator[Change]:
-    if renewed := [host for host in planned["installing"] if plan.registered(host).has_changed("_holdfast_node_seen")]:
+    if renewed := _changed_hosts(plan, planned["installing"], "_holdfast_node_seen"):
         yield Change(f"renewed the certificates of {', '.join(renewed)}", updated=renewed)
 
 
@@ -258,5 +259,14 @@ def _result(plan: Plan, name: str) -> Variables:
     return plan.registered(plan.play_hosts[0]).result(name)
 
 
-def _has_changed(plan: Plan, *result_names: str) -> bool:
-    return any(plan.registered(host).has_changed(*result_names) for host in plan.play_hosts)
+def _changed_hosts(plan: Plan, hosts: t.Iterable[str], result_name: str) -> list[str]:
+    """Return those of a play's hosts on which a task has changed something.
+
+    Other hosts may still have the result of a playbook that was imported earlier.
+    """
+    return [host for host in hosts if plan.registered(host).has_changed(result_name)]
+
+
+def _has_changed(plan: Plan, result_name: str) -> bool:
+    """Return whether a task of a play for all hosts has changed something."""
+    return bool(_changed_hosts(plan, plan.play_hosts, result_name))

@@ -171,6 +171,7 @@ def test_a_run_fails_after_the_wait(playbook, before, after, options, error, pau
 SERVES = "cluster prod is in service, leader: n1"
 SUMMARY = {"made": float("inf"), "said": "cluster prod is healthy\nnext:", "seal_type": "shamir"}
 SHOWN = SUMMARY["said"].splitlines()
+MOVED = {"was_finished": True, "moved": NAMES}
 FETCHED = {"_hf_fetched": {"file": "stored.snap", "path": "/saved/holdfast-prod.fetched"}}
 
 
@@ -215,7 +216,37 @@ FETCHED = {"_hf_fetched": {"file": "stored.snap", "path": "/saved/holdfast-prod.
             {"planned": {"unsettled": NAMES}, "registered": {"_hf_votes": CHANGED}},
             ["changed the members' roles", SERVES],
         ),
+        (
+            "build",
+            HEALTHY,
+            {"planned": {"connecting": ["n3"]}, "registered": {"_hf_firewall": CHANGED}},
+            ["changed firewall rules", SERVES],
+        ),
+        (
+            "build",
+            HEALTHY,
+            {"planned": {"connecting": NAMES, "pruning": NAMES}, "registered": {"_hf_pruned": CHANGED}},
+            ["changed firewall rules", SERVES],
+        ),
+        (
+            "migrate",
+            HEALTHY,
+            {"holdfast_migrate_from": "old", "planned": MOVED, "registered": {"_hf_job": CHANGED}},
+            ["updated the snapshot job", SERVES],
+        ),
         # These results are from a playbook that was imported earlier.
+        (
+            "build",
+            HEALTHY,
+            {"planned": {"connecting": NAMES}, "registered": {"_hf_pruned": CHANGED}},
+            ["nothing changed", SERVES],
+        ),
+        (
+            "migrate",
+            HEALTHY,
+            {"holdfast_migrate_from": "old", "planned": {"was_finished": True}, "registered": {"_hf_job": CHANGED}},
+            ["nothing changed", SERVES],
+        ),
         (
             "build",
             HEALTHY,
