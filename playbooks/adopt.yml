@@ -66,22 +66,5 @@
         tasks_from: server
         rolespec_validate: false
 
-- name: Report the adoption
-  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='managed_hosts') }}"
-  strategy: linear
-  gather_facts: false
-  any_errors_fatal: true
-  run_once: true
-  vars_files: [vars/plan.yml]
-  tasks:
-    - name: List what is left to do
-      holdfast.raft.cluster_plan:
-        step: report_adoption
-      register: _hf_adopted
-
-    - name: Show what is left to do
-      ansible.builtin.debug:
-        msg: "{{ _hf_adopted.summary }}"
-
 - name: Check the result
   ansible.builtin.import_playbook: steps/check_result.yml

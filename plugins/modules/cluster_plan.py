@@ -32,7 +32,7 @@ options:
       - V(plan) also queries the servers.
       - V(show) reads the state of the cluster, and summarizes it with the next commands to run.
       - Each playbook declares its other steps. The error for an unknown step lists them.
-      - The names V(verify), V(end), V(ports) and V(rescue) of earlier versions keep working.
+      - The names V(verify), V(end), V(ports), V(rescue) and V(report_adoption) of earlier versions keep working.
     type: str
     default: read
   result:

@@ -153,6 +153,17 @@ def of_rotation(plan: Plan, planned: PlanResult) -> t.Iterator[Change]:
         yield Change("replaced the CA of the cluster port", updated=plan.wanted)
 
 
+def of_adoption(plan: Plan, planned: PlanResult) -> t.Iterator[Change]:
+    """Yield the changes of the build. Its restarts have switched the units."""
+    action = "restored the old unit of" if planned["adoption"] == "undo" else "adopted"
+    restarts = list(of_restarts(plan, planned))
+    for change in of_build(plan, planned):
+        if change in restarts:
+            yield change._replace(description=f"{action} {', '.join(change.started)}")
+        else:
+            yield change
+
+
 def of_restarts(plan: Plan, planned: PlanResult) -> t.Iterator[Change]:
     if restarted := _in_run(planned, planned.get("restarting", ())):
         reboots = "holdfast_reboot" in plan.playbook.variables and plan.reboots

@@ -42,7 +42,7 @@ SHARED_STEPS: dict[str, Step[Plan]] = {
     "find_logs": failure.find_logs,
     "fail": failure.fail,
 }
-# The step names up to version 0.4.0. Each means the first of its new names that the playbook has, or else does nothing.
+# Step names of earlier versions. Each means the first of its new names that the playbook has, or else does nothing.
 RELEASED_STEPS = {
     "plan": (),
     "verify": ("plan_rollback", "plan_repair", "plan_joins", "plan_token"),
@@ -58,6 +58,7 @@ RELEASED_STEPS = {
     ),
     "rescue": ("find_logs",),
     "ports": ("check_ports",),
+    "report_adoption": ("check_result",),
 }
 
 

@@ -18,6 +18,7 @@ steps:
   - play: adopt
     variables: {holdfast_confirm: production}
     away: 1
+    prints: adopted vault1, vault2, vault3.*do not purge their package.*is healthy
   - adopted: 3
   - shell: |
       for number in 1 2 3; do

@@ -36,10 +36,10 @@ ADOPT = Playbook[Plan](
         "plan": steps.adopt,
         "report_rollback_snapshot": steps.require_snapshot,
         "plan_rollback": restarts.plan_rollback,
-        "report_adoption": steps.report_adoption,
+        "check_result": steps.check_result,
     },
     written_paths=written_paths.of_snapshot,
     builds=True,
     proves_keys=True,
-    changes=changes.of_build,
+    changes=changes.of_adoption,
 )

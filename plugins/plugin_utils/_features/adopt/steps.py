@@ -24,13 +24,17 @@ from ..._plan.plan import Plan
 from ..._plan.result import ModuleResult, PlanResult
 from ..servers import build, restarts
 from ..snapshot import steps
-from ..status import summary
+from ..status import closing, summary
 from ..status.evidence import gather
 
 # With another value, a server would lose its data, its keys or its place in the cluster. Nobody can accept these.
 IDENTITY = re.compile(r"cluster_addr|seal\..*|storage\.raft\.(path|node_id)|unit\.(User|Group)")
 ADDRESS = re.compile(r"api_addr|listener\..*\.(address|cluster_address|tls_disable)")
 QUORUM_WITHOUT_PAUSE = 3
+ADVICE = (
+    "stop running the role or script that installed these servers. Their old configuration is no longer read",
+    "do not purge their package: that can delete the account, the certificates and the data",
+)
 
 
 class NewInventory(t.NamedTuple):
@@ -209,28 +213,27 @@ def require_snapshot(plan: Plan, _run_module: RunModule, earlier: PlanResult) ->
     return {"line": f"this snapshot was saved first: {path}"}
 
 
-def report_adoption(plan: Plan, _run_module: RunModule, earlier: PlanResult) -> ModuleResult:
-    """Return the result, and what the operator still has to do."""
-    hosts = ", ".join(earlier["restarting"])
+def check_result(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
+    """Run the closing check, and add what the operator still has to do to its report."""
+    next_steps = []
     if earlier["adoption"] == "undo":
-        lines = [f"{'would restore' if plan.check_mode else 'restored'} the old unit of: {hosts or 'no server'}"]
-        if managed := [host for host in plan.wanted if host not in earlier["returned"]]:
-            lines.append(f"added after the adoption, and still managed: {', '.join(managed)}")
-        if not plan.check_mode:
-            lines.append("use the old inventory again, with holdfast_service")
-        return {"summary": lines}
-    if not hosts:
-        return {"summary": ["all servers are adopted already. The playbook build applies changes of the inventory"]}
-    if plan.check_mode:
+        notes = _notes_of_undo(plan, earlier)
+    elif not earlier["restarting"]:
+        notes = ["all servers are adopted already. The playbook build applies changes of the inventory", *ADVICE]
+    elif plan.check_mode:
         has_differences = any(plan.registered(host).inspection["adoption"]["differences"] for host in plan.wanted)
-        verdict = "only the accepted settings change" if has_differences else "no setting changes"
-        words = playbook_arguments("adopt", confirm=plan.name)
-        command = command_line.for_this_inventory(words, plan.variables)
-        return {"summary": [f"would adopt {hosts}: {verdict}", "next:", command]}
-    return {
-        "summary": [
-            f"adopted {hosts}",
-            "stop running the role or script that installed these servers. Their old configuration is no longer read",
-            "do not purge their package: that can delete the account, the certificates and the data",
-        ]
-    }
+        notes = ["only the accepted settings change" if has_differences else "no setting changes"]
+        arguments = playbook_arguments("adopt", confirm=plan.name)
+        next_steps = [command_line.for_this_inventory(arguments, plan.variables)]
+    else:
+        notes = list(ADVICE)
+    return closing.check_result(plan, run_module, earlier, notes, next_steps)
+
+
+def _notes_of_undo(plan: Plan, earlier: PlanResult) -> list[str]:
+    notes = []
+    if managed := [host for host in plan.wanted if host not in earlier["returned"]]:
+        notes.append(f"added after the adoption, and still managed: {', '.join(managed)}")
+    if not plan.check_mode:
+        notes.append("use the old inventory again, with holdfast_service")
+    return notes

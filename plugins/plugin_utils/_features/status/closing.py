@@ -48,10 +48,16 @@ def plan_check(plan: Plan, nodes: t.Mapping[str, Node]) -> PlanResult:
     }
 
 
-def check_result(plan: Plan, run_module: RunModule, earlier: PlanResult, notes: t.Sequence[str] = ()) -> ModuleResult:
-    """Wait until the run has succeeded, and return its report: the changes, any `notes`, and the cluster's state.
+def check_result(
+    plan: Plan,
+    run_module: RunModule,
+    earlier: PlanResult,
+    notes: t.Sequence[str] = (),
+    next_steps: t.Sequence[str] = (),
+) -> ModuleResult:
+    """Wait until the run has succeeded, and return its report. Raise RaftError if it never does.
 
-    Raise RaftError if it never does.
+    The report has the changes, the `notes`, the cluster's state, and the commands in `next_steps`.
     """
     if "before" not in earlier:
         raise RaftError(
@@ -70,6 +76,9 @@ def check_result(plan: Plan, run_module: RunModule, earlier: PlanResult, notes: 
     if summary.get("shell") and not any(change.description for change in changes):
         changes.append(Change(f"updated {summary['shell_file']}"))
     lines = [*describe(plan, changes), *notes, *state_lines]
+    if next_steps and "next:" not in lines:
+        lines.append("next:")
+    lines += next_steps
     return {"summary": as_message(lines), "fingerprints": fingerprints}
 
 

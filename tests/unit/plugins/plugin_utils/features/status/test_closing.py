@@ -9,6 +9,7 @@ from unittest import mock
 import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.adopt.steps import ADVICE
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status import closing, leaders, show
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import old_plan
 from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.runner import run_step
@@ -171,6 +172,7 @@ def test_a_run_fails_after_the_wait(playbook, before, after, options, error, pau
 SERVES = "cluster prod is in service, leader: n1"
 SUMMARY = {"made": float("inf"), "said": "cluster prod is healthy\nnext:", "seal_type": "shamir"}
 SHOWN = SUMMARY["said"].splitlines()
+ADOPTS = {"adoption": "adopt", "restarting": NAMES}
 MOVED = {"was_finished": True, "moved": NAMES}
 FETCHED = {"_hf_fetched": {"file": "stored.snap", "path": "/saved/holdfast-prod.fetched"}}
 
@@ -272,6 +274,29 @@ FETCHED = {"_hf_fetched": {"file": "stored.snap", "path": "/saved/holdfast-prod.
             {"planned": {"restored_file": "/saved/earlier.snap"}, "registered": FETCHED},
             ["replaced the data with that of stored.snap", SERVES],
         ),
+        ("adopt", HEALTHY, {"planned": ADOPTS}, ["adopted n1, n2, n3", *ADVICE, SERVES]),
+        (
+            "adopt",
+            HEALTHY,
+            {"planned": {**ADOPTS, "restarting": []}},
+            [
+                "nothing changed",
+                "all servers are adopted already. The playbook build applies changes of the inventory",
+                *ADVICE,
+                SERVES,
+            ],
+        ),
+        (
+            "adopt",
+            HEALTHY,
+            {"planned": {"adoption": "undo", "restarting": ["n1", "n2"], "returned": ["n1", "n2"]}},
+            [
+                "restored the old unit of n1, n2",
+                "added after the adoption, and still managed: n3",
+                "use the old inventory again, with holdfast_service",
+                SERVES,
+            ],
+        ),
         ("upgrade", HEALTHY, {}, ["saved a snapshot, and changed no server", SERVES]),
         ("rolling_restart", HEALTHY, {"holdfast_reboot": True, **RESTARTS}, ["rebooted n1, n2, n3", SERVES]),
         ("shrink", HEALTHY, {"planned": {"leaving": ["n4", "n5"]}}, ["removed n4, n5 from the cluster", SERVES]),
@@ -293,6 +318,21 @@ FETCHED = {"_hf_fetched": {"file": "stored.snap", "path": "/saved/holdfast-prod.
 def test_a_run_reports_its_changes_and_then_the_state(playbook, before, options, lines):
     run, planned = begin(playbook, before, holdfast_cluster_name="prod", **options)
     assert run_step(run, "check_result", planned, Servers(raft_info=HEALTHY))["summary"] == lines
+
+
+@pytest.mark.parametrize("state", [["cluster prod is healthy"], ["cluster prod is healthy", "next:", ". env"]])
+def test_the_check_of_an_adoption_ends_with_its_command(state):
+    registered = {"_holdfast_node_seen": {"adoption": {"differences": []}}, "_hf_summary": {**SUMMARY, "said": state}}
+    run, planned = begin("adopt", HEALTHY, ADOPTS, registered, check_mode=True, holdfast_cluster_name="prod")
+    lines = run_step(run, "check_result", planned, Servers())["summary"]
+    assert lines[:4] == ["would have adopted n1, n2, n3", "no setting changes", "cluster prod is healthy", "next:"]
+    assert lines.count("next:") == 1
+    assert lines[-1].endswith("ansible-playbook adopt.yml -e holdfast_confirm=prod")
+
+
+def test_the_released_name_of_the_report_of_an_adoption_works():
+    run, planned = begin("adopt", HEALTHY, ADOPTS)
+    assert run_step(run, "report_adoption", planned, Servers(raft_info=HEALTHY))["summary"][0] == "adopted n1, n2, n3"
 
 
 def test_a_run_that_leaves_the_cluster_sealed_says_so():
