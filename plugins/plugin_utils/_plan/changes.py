@@ -120,6 +120,8 @@ def _of_membership(plan: Plan, planned: PlanResult) -> t.Iterator[Change]:
         yield Change(f"unsealed {', '.join(unsealed)}")
 
     joined = _changed_hosts(plan, hosts, "_hf_joined")
+    if not planned["leave_sealed"]:  # With retry_join, a server has joined before that task.
+        joined = [host for host in hosts if host in joined or host in planned["new_members"]]
     changes_roles = bool(_changed_hosts(plan, hosts, "_hf_votes")) and not joined
     if plan.check_mode:  # The join predicts changes of roles too, but nothing for a server that does not run yet.
         changes_roles = not set(joined) <= set(planned["new_members"])

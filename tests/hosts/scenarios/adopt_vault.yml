@@ -45,3 +45,4 @@ steps:
     removed: true
   # The old unit stays behind, and does not keep the host from joining again.
   - play: grow
+    prints: joined vault3

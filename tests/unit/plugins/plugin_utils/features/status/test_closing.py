@@ -206,6 +206,19 @@ FETCHED = {"_hf_fetched": {"file": "stored.snap", "path": "/saved/holdfast-prod.
             {"planned": GROWS, "registered": {**INSTALLED, "_hf_joined": CHANGED, "_hf_votes": CHANGED}},
             ["installed n3", "joined n3", SERVES],
         ),
+        # The server has retry_join.
+        (
+            "grow",
+            N3_DEAD,
+            {"planned": GROWS, "registered": {**INSTALLED, "_hf_votes": CHANGED}},
+            ["installed n3", "joined n3", SERVES],
+        ),
+        (
+            "grow",
+            N3_DEAD,
+            {"planned": {**GROWS, "leave_sealed": True}, "registered": INSTALLED},
+            ["installed n3", SERVES],
+        ),
         (
             "grow",
             N3_DEAD,
