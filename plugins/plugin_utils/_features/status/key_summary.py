@@ -10,6 +10,8 @@ import dataclasses
 import os
 import typing as t
 
+from ....module_utils._base.text import grouped
+
 
 @dataclasses.dataclass(frozen=True)
 class StoredKeys:
@@ -22,14 +24,15 @@ class StoredKeys:
     previous_seal_key: str = ""
     unused_seal_key: str = ""  # The inventory no longer asks for it.
     next_ca_key: str = ""
-    host_certificates: t.Sequence[str] = ()  # the certificates and keys that only the hosts have, as `FILES on HOSTS`
+    host_certificates: t.Sequence[tuple[str, str]] = ()  # each host, and the certificate and key that only it has
 
 
 class Backup(t.NamedTuple):
-    """The advice to back up something, and the files or directories on this controller that it is about."""
+    """The advice to back up something, and the files or directories that it is about."""
 
     line: str
-    paths: t.Sequence[str] = ()
+    paths: t.Sequence[str] = ()  # on this controller
+    host_files: t.Sequence[str] = ()  # as `FILES on HOST`
 
 
 def backups(stored: StoredKeys, seal_type: str) -> list[Backup]:
@@ -73,8 +76,9 @@ def backups(stored: StoredKeys, seal_type: str) -> list[Backup]:
             f"{stored.next_ca_key} and ca-next.pem: the next CA. Without them, its rotation must begin again",
             stored.next_ca_key,
         )
-    for files in stored.host_certificates:
-        add(f"{files}: the servers' own certificates. Without them, a rebuild needs new ones")
+    for files, hosts in grouped(stored.host_certificates).items():
+        line = f"{files} on {', '.join(hosts)}: the servers' own certificates. Without them, a rebuild needs new ones"
+        advice.append(Backup(f"back up {line}", host_files=[f"{files} on {host}" for host in hosts]))
     if stored.old_keys:
         add(f"{stored.old_keys}: keys of older snapshots. Without them, those cannot be restored", stored.old_keys)
     return advice

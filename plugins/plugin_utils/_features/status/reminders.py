@@ -69,7 +69,9 @@ def _read(path: str) -> set[str]:
 
 
 def _fingerprints(plan: Plan, backup: Backup, cluster_id: str) -> set[str]:
-    """Return a hash for each file of a reminder, so that deleting an old key makes no reminder due."""
+    """Return a hash for each file of a reminder, so that deleting an old key or a host makes no reminder due."""
+    if backup.host_files:
+        return {hashlib.sha256(f"{cluster_id} {files}".encode()).hexdigest() for files in backup.host_files}
     keys = plan.paths.keys
     # Keys that are not on this controller cannot be compared, but another cluster has other ones.
     contents = [cluster_id.encode()]

@@ -19,7 +19,6 @@ from ansible.errors import AnsibleError
 
 from ....module_utils._base.products import HOLDFAST, KINDS, Product
 from ....module_utils._base.results import ClusterInfo
-from ....module_utils._base.text import grouped
 from ....module_utils._base.waiter import Waiter
 from ....module_utils._features.status.availability import outage
 from ....module_utils._features.status.finding import Finding, Shell
@@ -81,7 +80,7 @@ def show(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult
     if fails:
         lines = [*changes.describe(plan, changes.of_run(plan, earlier)), *lines]
     if plan.variables.flag("_hf_shown"):
-        lines = _new_findings(plan, findings, commands)
+        lines = [*summary.not_checked_lines(unchecked), *_new_findings(plan, findings, commands)]
     result: ModuleResult = {
         "made": time.time(),
         "said": as_message(lines),
@@ -180,14 +179,14 @@ def stored_keys(plan: Plan) -> key_summary.StoredKeys:
     )
 
 
-def _host_certificates(plan: Plan) -> list[str]:
-    """Describe the certificates and keys that exist only on the hosts, as after an adoption."""
+def _host_certificates(plan: Plan) -> list[tuple[str, str]]:
+    """Return each host with the certificate and key that exist only there, as after an adoption."""
     hosts_and_files = []
     for host in plan.own_certificates:
         listener = plan.hostvars[host]["holdfast_node_listener_settings"]
         if files := [str(listener[name]) for name in ("tls_cert_file", "tls_key_file") if listener.get(name)]:
             hosts_and_files.append((host, " and ".join(files)))
-    return [f"{files} on {', '.join(hosts)}" for files, hosts in grouped(hosts_and_files).items()]
+    return hosts_and_files
 
 
 def _existing_file(path: str) -> str:

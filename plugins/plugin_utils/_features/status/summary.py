@@ -151,11 +151,11 @@ def lines(info: ClusterInfo, run: Run, evidence: Evidence, findings: t.Sequence[
     summary += finding_lines(findings)
     if run.waiting:
         summary.append(f"to be restarted, with the playbook rolling_restart: {', '.join(run.waiting)}")
-    summary += _not_checked_lines(run.not_checked)
+    summary += not_checked_lines(run.not_checked)
     return [*summary, *run.keys]
 
 
-def _not_checked_lines(checks: t.Sequence[str]) -> list[str]:
+def not_checked_lines(checks: t.Sequence[str]) -> list[str]:
     """Return a line for each reason why checks were not possible. Each check is "subject: reason"."""
     parts = [check.partition(": ") for check in dict.fromkeys(checks)]
     subjects_by_reason = grouped((subject, reason) for subject, _separator, reason in parts)

@@ -64,6 +64,16 @@ def test_deleting_an_old_key_needs_no_backup(home):
     assert remind(home) == []
 
 
+def test_the_hosts_own_certificates_are_named_again_only_for_a_new_host(home):
+    def remind_of(*names):
+        own_certificate = {"holdfast_node_listener_settings": {"tls_cert_file": "/tls.crt"}}
+        return remind(home, hosts=dict.fromkeys(names, own_certificate), holdfast_pki=False)
+
+    assert "tls.crt" in remind_of("n1", "n2", "n3")
+    assert remind_of("n1", "n2") == []
+    assert remind_of("n1", "n2", "n3") == ["tls.crt"]
+
+
 def test_a_new_seal_changes_what_the_keys_are_for(home):
     remind(home)
     assert (remind(home, seal_type="transit"), remind(home, seal_type="transit")) == (["init.json", "the"], [])

@@ -73,6 +73,12 @@ def test_the_diagnosis_after_a_rebuild_does_not_repeat_the_table(lab, cluster, t
     assert (lines[0].startswith("problem: n3"), "next:" in lines) == (True, True)
 
 
+def test_the_diagnosis_after_a_rebuild_says_what_it_has_not_checked(lab, cluster, tmp_path):
+    store_keys(tmp_path, cluster.shares[:1], cluster.token)
+    lines = shown(lab, tmp_path, _hf_shown=True)["said"]
+    assert any(line.startswith("not checked: ") for line in lines), lines
+
+
 def test_wrong_keys_fail_status_and_a_restore(lab, cluster, tmp_path):
     assert shown(lab, tmp_path, "restore")["key_fault"] == ""
     store_keys(tmp_path, Seal.make(5, 3).shares, cluster.token)
