@@ -519,6 +519,12 @@ data_dir_error:
   type: str
   sample: "holdfast_node_data_dir has changed: this server has its data in /var/lib/holdfast/default, …"
   version_added: 0.6.0
+joins_by_itself:
+  description: Private. Whether the server has O(retry_join), with which it can fetch its data from a leader.
+  returned: with RV(data_dir_error)
+  type: bool
+  sample: false
+  version_added: 0.6.0
 storage:
   description: The storage backend in the configuration that the host had. It is V(unknown) if that file has a syntax
     error and no legible storage block.

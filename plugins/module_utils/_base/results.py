@@ -162,6 +162,7 @@ class Inspection(TaskResult, total=False):
     running: bool
     has_data: bool
     data_dir_error: str
+    joins_by_itself: bool
     lost_members: list[str]
     storage: str
     api_addr: str

@@ -20,8 +20,8 @@ MANUAL = "docs/operate/larger-disk.md"
 def check(instance: Instance, inspection: Inspection, restarts: bool) -> None:
     """Raise Refused if the server would get another's data, or if this task would restart it without its own.
 
-    A running server with retry_join gets the data back by itself. A playbook can join a stopped one again, and only the
-    playbook knows whether a cluster is left for that. So `inspection` gets the error for it.
+    A server with retry_join gets the data back by itself, and a playbook can join a stopped one again. Only the
+    playbook knows whether a cluster is left for that, so `inspection` gets the error for it.
     """
     old = instance.installed_configuration().data_dir
     new = instance.paths.data
@@ -31,11 +31,11 @@ def check(instance: Instance, inspection: Inspection, restarts: bool) -> None:
     advice = f"Set holdfast_node_data_dir back to {os.path.dirname(old)}, or move the data as {MANUAL} describes"
     if not inspection["has_data"]:
         error = f"{cause}, which has no data. {advice}"
-        joins_by_itself = inspection["running"] and instance.options["retry_join"]
-        if not joins_by_itself:
-            if inspection["running"] and restarts:
-                raise Refused(f"{error}. Nothing was changed")
-            inspection["data_dir_error"] = error
+        joins_by_itself = bool(instance.options["retry_join"])
+        if inspection["running"] and restarts and not joins_by_itself:
+            raise Refused(f"{error}. Nothing was changed")
+        inspection["data_dir_error"] = error
+        inspection["joins_by_itself"] = joins_by_itself
         if instance.module.params["state"] != "planned":
             instance.module.warn(f"{cause}, which has no data. It must then join its cluster again; see {MANUAL}")
     elif _owner(old) and _owner(old) != _owner(new):

@@ -95,14 +95,20 @@ def grow(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
 def _check_data_directories(plan: Plan, may_restart: bool) -> None:
     """Raise RaftError if a server would start with a new, empty data directory, and could not get the data back.
 
-    A stopped server joins again if a quorum keeps its data. Without stored keys, the run builds a new cluster.
+    A stopped server, or one with retry_join, joins again if a quorum keeps its data. Without stored keys, the run
+    builds a new cluster from stopped servers.
     """
     inspections = {host: plan.registered(host).inspection for host in plan.play_hosts}
     changed = [host for host, inspection in inspections.items() if inspection.get("data_dir_error")]
     stopped = [host for host in changed if not inspections[host]["running"]]
-    refused = [host for host in changed if host not in stopped and may_restart]
-
+    restarting = [host for host in changed if host not in stopped and may_restart]
     voters = {host for host, member in plan.members.items() if not member.non_voter}
+
+    refused = []
+    for host in restarting:
+        others_have_quorum = len(voters - {host}) > len(voters) / 2
+        if not (inspections[host].get("joins_by_itself") and others_have_quorum):
+            refused.append(host)
     loses_quorum = len(voters.intersection(stopped)) >= len(voters) / 2
     has_keys = plan.paths.keys.shares_command or os.path.isfile(plan.paths.keys.shares_file)
     if loses_quorum and has_keys:

@@ -70,7 +70,7 @@ def test_other_changes_are_left_to_the_playbook(tmp_path, is_running, old, new, 
 def test_a_server_that_joins_by_itself_may_restart_empty(tmp_path):
     host = installed(tmp_path, True, OWN, None)
     result = host.run(restart=True, data_dir=str(tmp_path / "new"), retry_join=[{"auto_join": "provider=mdns"}])
-    assert ("restart" in result["done"], "data_dir_error" in result) == (True, False)
+    assert ("restart" in result["done"], "data_dir_error" in result, result["joins_by_itself"]) == (True, True, True)
 
 
 def test_a_link_to_the_old_directory_is_no_change(tmp_path):

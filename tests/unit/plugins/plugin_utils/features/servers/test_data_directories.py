@@ -11,6 +11,7 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans imp
 KEPT = {"_holdfast_node_seen": {"running": True, "has_data": True}}
 RUNNING = {"_holdfast_node_seen": {"running": True, "has_data": False, "data_dir_error": "no data"}}
 STOPPED = {"_holdfast_node_seen": {"running": False, "has_data": False, "data_dir_error": "no data"}}
+RETRIES = {"_holdfast_node_seen": {**RUNNING["_holdfast_node_seen"], "joins_by_itself": True}}
 KEYS = {"holdfast_shares_command": "keys"}
 NO_RESTART = {"holdfast_restart": False}
 
@@ -22,6 +23,9 @@ NO_RESTART = {"holdfast_restart": False}
         ("upgrade", [RUNNING] * 3, {}, "^n1: no data. The same applies to n2, n3. Nothing"),
         ("rolling_restart", [KEPT, RUNNING, KEPT], NO_RESTART, "^n2: no data"),
         ("build", [RUNNING] * 3, NO_RESTART, ""),
+        ("build", [RETRIES] * 3, {}, ""),
+        ("build", [RETRIES], {}, "^n1: no data"),
+        ("build", [KEPT, RETRIES], {}, "^n2: no data"),
         ("build", [KEPT, STOPPED, KEPT], KEYS, ""),
         ("build", [KEPT, STOPPED, STOPPED], KEYS, "^n2: no data. The same applies to n3"),
         ("build", [STOPPED], KEYS, "^n1: no data"),
