@@ -27,6 +27,7 @@
       when:
         - holdfast_plan.schedule == 'present'
         - not ansible_check_mode
+        - ansible_play_hosts == ansible_play_hosts_all
 
     - name: Report that there is no schedule
       ansible.builtin.debug:
@@ -35,6 +36,7 @@
       when:
         - holdfast_plan.schedule != 'present'
         - not ansible_check_mode
+        - ansible_play_hosts == ansible_play_hosts_all
 
 - name: Check the result
   ansible.builtin.import_playbook: steps/check_result.yml

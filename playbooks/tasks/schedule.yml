@@ -26,6 +26,7 @@
   when:
     - holdfast_plan.schedule == 'present'
     - not ansible_check_mode
+    - ansible_play_hosts == ansible_play_hosts_all  # The leader may be the host that has failed.
     - _hf_jobs | length > 0
     - _hf_jobs | selectattr('leader', 'defined') | selectattr('leader') | list | length == 0
   vars:

@@ -257,9 +257,9 @@ def of_secret_recovery(plan: Plan, _planned: PlanResult) -> t.Iterator[Change]:
         yield Change("recovered holdfast_items")
 
 
-def of_schedule(plan: Plan, _planned: PlanResult) -> t.Iterator[Change]:
+def of_schedule(plan: Plan, planned: PlanResult) -> t.Iterator[Change]:
     if _has_changed(plan, "_hf_job"):
-        yield Change("updated the snapshot job")
+        yield Change(f"{'removed' if planned['schedule'] == 'ended' else 'updated'} the snapshot job")
 
 
 def _in_run(planned: PlanResult, hosts: t.Collection[str]) -> list[str]:

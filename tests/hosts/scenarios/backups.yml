@@ -44,7 +44,7 @@ steps:
   - play: snapshot_schedule
     fails: "the snapshot job is installed, but fails: rclone cannot write to :s3:backups/production"
   - play: snapshot_schedule
-    fails: rclone cannot write
+    fails: ^(?!.*(none of this|snapshots go to)).*rclone cannot write.*this run has failed on vault
   - shell: sleep 60
   - play: status
     fails: rclone cannot write

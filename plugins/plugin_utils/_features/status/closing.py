@@ -75,7 +75,10 @@ def check_result(
         state_lines = summary["said"].splitlines() if isinstance(summary["said"], str) else summary["said"]
     if summary.get("shell") and not any(change.description for change in changes):
         changes.append(Change(f"updated {summary['shell_file']}"))
-    lines = [*describe(plan, changes), *notes, *state_lines]
+    lines = describe(plan, changes)
+    if failed_hosts := [host for host in plan.initial_hosts if host not in plan.play_hosts]:
+        lines.append(f"this run has failed on {', '.join(failed_hosts)}: see the error above")
+    lines += [*notes, *state_lines]
     if next_steps and "next:" not in lines:
         lines.append("next:")
     lines += next_steps

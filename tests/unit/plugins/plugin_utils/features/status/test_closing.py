@@ -287,6 +287,12 @@ FETCHED = {"_hf_fetched": {"file": "stored.snap", "path": "/saved/holdfast-prod.
             {"planned": {"restored_file": "/saved/earlier.snap"}, "registered": FETCHED},
             ["replaced the data with that of stored.snap", SERVES],
         ),
+        (
+            "snapshot_schedule",
+            HEALTHY,
+            {"planned": {"schedule": "ended"}, "registered": {"_hf_job": CHANGED}},
+            ["removed the snapshot job", SERVES],
+        ),
         ("adopt", HEALTHY, {"planned": ADOPTS}, ["adopted n1, n2, n3", *ADVICE, SERVES]),
         (
             "adopt",
@@ -346,6 +352,13 @@ def test_the_check_of_an_adoption_ends_with_its_command(state):
 def test_the_released_name_of_the_report_of_an_adoption_works():
     run, planned = begin("adopt", HEALTHY, ADOPTS)
     assert run_step(run, "report_adoption", planned, Servers(raft_info=HEALTHY))["summary"][0] == "adopted n1, n2, n3"
+
+
+def test_a_run_that_went_on_without_a_host_says_that_it_has_failed():
+    run, planned = begin("snapshot_schedule", HEALTHY, holdfast_cluster_name="prod")
+    run = dataclasses.replace(run, play_hosts=["n1", "n2"])
+    lines = run_step(run, "check_result", planned, Servers(raft_info=HEALTHY))["summary"]
+    assert lines == ["nothing changed", "this run has failed on n3: see the error above", SERVES]
 
 
 def test_a_run_that_leaves_the_cluster_sealed_says_so():
