@@ -36,5 +36,6 @@ def plan_token(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanRe
     return {
         **restore_plan,
         "empty_cluster_id": earlier.get("empty_cluster_id", ""),
+        "moved": earlier.get("moved", []),
         "was_finished": earlier.get("was_finished", False),
     }

@@ -351,9 +351,9 @@ def test_a_move_is_proven_and_happens_once(tmp_path, target, restored):
     world.calls.clear()
     assert world.run()["moved"] == world.new.hosts
     assert (world.changed, {name.split()[1] for name, _options in world.calls}) == (False, {"raft_info"})
-    assert step("migrate", "plan_token")(world.planned(), lambda *_module, **_options: {"members": [{}]}, {})[
-        "has_token"
-    ]
+    moved = {"moved": world.new.hosts}
+    last_plan = step("migrate", "plan_token")(world.planned(), lambda *_module, **_options: {"members": [{}]}, moved)
+    assert (last_plan["has_token"], last_plan["moved"]) == (True, world.new.hosts)
     with pytest.raises(RaftError, match="The data has moved, but holdfast cannot be read with its token"):
         step("migrate", "plan_token")(world.planned(), lambda *_module, **_options: {"members": []}, {})
 
