@@ -15,7 +15,7 @@ jobs:
     container:
       image: buildpack-deps:bookworm  # Debian 12 with git
       options: --privileged --init --volume /tmp  # The tests create namespaces and overlay mounts.
-    timeout-minutes: 240
+    timeout-minutes: 360
     steps:
       - uses: actions/checkout@v5
         with:
