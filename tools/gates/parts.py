@@ -44,6 +44,7 @@ CHECK_LOCKS = {
     "clients": ("collections", "oidc-provider"),
     "ui": ("oidc-provider",),
 }
+NO_KUBERNETES = "KUBECONFIG names no cluster"
 TEST_LOCKS = {"tests/playbooks/test_awx.py": ("builder", "awx-image")}
 # Most tests in these folders use no more of Ansible than AnsibleModule.
 PLAIN_FOLDERS = {"modules", "module_utils", "plan", "features", "playbooks"}
@@ -66,6 +67,7 @@ class Part:
     concurrent: bool = False  # It uses its own files and ports, and a busy machine does not change its result.
     locks: tuple[str, ...] = ()  # Parts with a common lock never run at the same time.
     lacks: str = ""  # The reason why it cannot run on this machine.
+    may_skip: tuple[str, ...] = ()  # The reasons for skipping tests that another gate runs.
 
     @property
     def gate(self) -> str:
@@ -348,7 +350,7 @@ GATES: Gates = {
     "health": health,
     "sequences": sequences,
     "kubernetes": lambda: [of_node("kubernetes", *PYTEST[2:], "tests/unit/discovery/test_k8s.py")],
-    "pythons": lambda: [Part("pythons", (sys.executable, "-m", "tools.ci.pythons"))],
+    "pythons": lambda: [Part("pythons", (sys.executable, "-m", "tools.ci.pythons"), may_skip=(NO_KUBERNETES,))],
     "sim": sim,
     "mutants": lambda: [of_node("mutants", "tests.sim.mutants")],
     "faults": faults,

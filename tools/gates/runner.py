@@ -132,7 +132,7 @@ class Runner:
         if job.process.returncode:
             print(*output.splitlines()[-30:], sep="\n")
             return Outcome("failed", f"see {shown}")
-        expected = allowed_skips(str(EXPECTED_SKIPS))
+        expected = [*allowed_skips(str(EXPECTED_SKIPS)), *job.part.may_skip]
         if skips := [skip for skip in skips_in(output) if not any(reason in skip for reason in expected)]:
             return Outcome("incomplete", "; ".join(skips))
         if not self._code == job.code == passes.code_hash(self._root):

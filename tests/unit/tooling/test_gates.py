@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import dataclasses
 import functools
 import os
 import pathlib
@@ -143,6 +144,16 @@ def test_a_part_with_an_avoidable_skip_is_incomplete(clone, capsys, command, rem
     clone.run()
     assert ("sim/one: incomplete: " in capsys.readouterr().out) != remembered
     assert clone.run("--strict", status=int(not remembered)) == ([] if remembered else ["one"])
+
+
+@pytest.mark.parametrize(
+    ("gate", "status"), [(parts.GATES["pythons"], "passed"), (parts.GATES["kubernetes"], "incomplete")]
+)
+def test_only_the_gate_kubernetes_needs_such_a_cluster(clone, gate, status):
+    (part,) = gate()
+    command = ("echo", "SKIPPED [1] test_k8s.py:1: KUBECONFIG names no cluster")
+    skipping = dataclasses.replace(part, command=command, directory=".")
+    assert Runner(clone.root, minutes=1).run([skipping])[part.name].status == status
 
 
 def test_a_part_does_not_count_if_it_began_or_ended_on_other_code(clone):
