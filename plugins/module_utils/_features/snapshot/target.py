@@ -138,7 +138,10 @@ class Target:
                 f"{self._path(name)} has no checksum file, so it is missing or its upload was never finished"
             )
         if self._read(name, write) != expected:
-            raise ArchiveError(f"{self._path(name)} is damaged: it does not match its checksum in {name}{CHECKSUM}")
+            raise ArchiveError(
+                f"{self._path(name)} is damaged: it does not match its checksum in {name}{CHECKSUM}. Use another "
+                "snapshot, and check the storage at the target"
+            )
         return expected
 
     def delete(self, name: str) -> None:

@@ -138,7 +138,15 @@ def _removals(plan: Plan) -> t.Iterator[Change]:
     if hosts := [host for host in plan.play_hosts if plan.registered(host).has_changed(*results)]:
         yield Change(f"removed the servers of {', '.join(hosts)}")
     if plan.result.get("files") or plan.registered(plan.play_hosts[0]).has_changed("_hf_uncertified"):
-        yield Change("removed the cluster's files from this controller")
+        yield Change(f"removed the cluster's files from this controller{_describe_kept_backups(plan)}")
+
+
+def _describe_kept_backups(plan: Plan) -> str:
+    """Return the words that name the directories in which snapshots or old keys remain, or an empty string."""
+    if plan.check_mode:  # Nothing was saved or removed.
+        return ""
+    directories = [path for path in (plan.paths.snapshots, plan.paths.old_keys) if glob.glob(f"{glob.escape(path)}/*")]
+    return f", except those in {' and '.join(directories)}" if directories else ""
 
 
 def _unknown_urls(plan: Plan, nodes: t.Iterable[NodeStatus]) -> list[str]:

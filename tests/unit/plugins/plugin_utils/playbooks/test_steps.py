@@ -630,6 +630,25 @@ def test_keys_that_a_silent_server_may_need_are_saved(tmp_path, error, done, is_
         assert (URLS[0] in result["saved_note"]) == is_saved
 
 
+@pytest.mark.parametrize(
+    ("kept", "ending"),
+    [
+        ([], ""),
+        (["old_keys"], ", except those in {old_keys}"),
+        (["snapshots", "old_keys"], ", except those in {snapshots} and {old_keys}"),
+    ],
+)
+def test_the_report_of_clean_names_the_backups_that_remain(tmp_path, kept, ending):
+    run = plan("clean", holdfast_home=str(tmp_path), result={"files": ["init.json"]})
+    directories = {name: pathlib.Path(getattr(run.paths, name)) for name in kept}
+    for directory in directories.values():
+        directory.mkdir(parents=True)
+        (directory / "backup").touch()
+    assert clean.report_clean(run, Servers(), {})["summary"] == [
+        "removed the cluster's files from this controller" + ending.format(**directories)
+    ]
+
+
 def deleted_files(**variables):
     earlier = {"key_user_urls": URLS, "keeps": False}
     return clean.list_controller_files(plan("clean", **variables), Servers(raft_info={"nodes": []}), earlier)["files"]

@@ -61,7 +61,7 @@ def test_a_snapshot_is_stored_with_its_checksum(store, tmp_path):
     pieces = []
     assert (store().download("a.snap", pieces.append), pieces) == (DIGEST, [CONTENT])
     store().delete("a.snap")
-    with pytest.raises(ArchiveError, match="does not match its checksum"):
+    with pytest.raises(ArchiveError, match=r"does not match its checksum.*Use another snapshot"):
         store().download("a.snap", len)
 
 
