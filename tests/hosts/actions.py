@@ -105,11 +105,14 @@ class Actions:
             raise Unexpected("this step needs a scenario with a layout")
         return Unmanaged(self._lab, self._lab.layout)
 
-    def hosts(self, hosts: dict[str, str], traits: t.Sequence[str] = ()) -> None:
+    def hosts(self, hosts: dict[str, str], traits: t.Sequence[str] = (), ipv6: bool = False) -> None:
         """Create bare machines (name -> Debian suite) and add them to the inventory group.
 
-        A lost host gets a new machine. traits.py describes the `traits`.
+        A lost host gets a new machine. traits.py describes the `traits`. With `ipv6`, these and all later machines
+        have no IPv4 address.
         """
+        if ipv6:
+            self._lab.use_ipv6()
         for machine in [self._lab.build(name, suite, traits) for name, suite in hosts.items()]:
             machine.wait()
         self._lab.members += [name for name in hosts if name not in self._lab.members]
@@ -122,6 +125,10 @@ class Actions:
     def variables(self, variables: dict[str, t.Any]) -> None:
         """Set inventory variables for all later plays."""
         self._lab.variables.update(variables)
+
+    def export(self, files: dict[str, str]) -> None:
+        """Set only these environment variables for later plays. Each names a file in the administrator's home."""
+        self._lab.exported = {name: str(self._lab.home / file) for name, file in files.items()}
 
     def install(self, names: list[str]) -> None:
         """Make these hosts a cluster in the scenario's layout, without the collection, and start the clients."""

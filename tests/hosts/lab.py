@@ -17,6 +17,7 @@ import time
 import typing as t
 
 import requests
+import urllib3.util.connection
 import yaml
 from framework import layouts
 
@@ -31,6 +32,7 @@ from .traits import Traits
 FILES = pathlib.Path(__file__).resolve().parent / "playbooks"
 PROGRAMS = pathlib.Path(sys.executable).parent
 NETWORK = "192.0.2."
+IPV6_NETWORK = "2001:db8::"
 CLUSTER = "production"
 OURS = "holdfast"
 RECAP = re.compile(r"^(\S+)\s+: ok=\d+\s+changed=(\d+)\s+unreachable=\d+\s+failed=\d+", re.MULTILINE)
@@ -81,6 +83,8 @@ class Lab:
         self.temporary: pathlib.Path | None = None  # The controller's TMPDIR, instead of this machine's.
         self._example: Example | None = None
         self.umask = -1  # The umask of plays, instead of this process's.
+        self.exported: dict[str, str] = {}  # Environment variables that the administrator has set.
+        self._network = NETWORK
         self._traits = Traits(f"{NETWORK}1")
         self._built = 0
         self._key = place / "id_ed25519"
@@ -95,9 +99,16 @@ class Lab:
         machine = Machine("bastion", f"{NETWORK}2", [self.packages.images[suite]], self.place / "bastion", self._key)
         self.bastion = Bastion(machine, self.place)
 
+    def use_ipv6(self) -> None:
+        """Give later machines an IPv6 address instead of an IPv4 address."""
+        call("ip", "address", "replace", f"{IPV6_NETWORK}1/64", "nodad", "dev", BRIDGE)
+        self._network = IPV6_NETWORK
+        # urllib3 tested ::1 when it was imported, and the loopback interface was still down then.
+        urllib3.util.connection.HAS_IPV6 = True
+
     def build(self, name: str, suite: str, traits: t.Sequence[str] = ()) -> Machine:
         """Create a bare machine. If it replaces a lost machine of the same name, it gets that machine's address."""
-        address = self.machines[name].address if name in self.machines else f"{NETWORK}{11 + len(self.machines)}"
+        address = self.machines[name].address if name in self.machines else f"{self._network}{11 + len(self.machines)}"
         self._built += 1
         layers = [self.packages.images[suite]]
         if self.service != OURS and not self.layout:
@@ -166,7 +177,9 @@ class Lab:
         return self.home / "ca.pem" if self.service != OURS else self.holdfast_home / "pki" / "ca.pem"
 
     def url(self, name: str) -> str:
-        return f"{self._scheme}://{self._address(name)}:8200"
+        address = self._address(name)
+        host = f"[{address}]" if ":" in address else address
+        return f"{self._scheme}://{host}:8200"
 
     def request(self, method: str, name: str, path: str, body: t.Any = None) -> requests.Response:
         """Send a request to a server's API, with the root token if there is one yet."""
@@ -356,6 +369,7 @@ class Lab:
             kept["TMPDIR"] = str(self.temporary)
         return {
             **kept,
+            **self.exported,
             "HOME": str(self.home),
             "ANSIBLE_HOME": str(self.home / ".ansible"),
             "ANSIBLE_COLLECTIONS_PATH": str(self.packages.collections_of(self.release)),

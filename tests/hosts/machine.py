@@ -47,7 +47,8 @@ class Machine:
         call("ip", "netns", "add", self.name)
         call("ip", "link", "add", self.name, "type", "veth", "peer", "name", "host0", "netns", self.name)
         call("ip", "link", "set", self.name, "master", BRIDGE, "up")
-        for command in ("link set lo up", f"address add {self.address}/24 dev host0", "link set host0 up"):
+        network = f"{self.address}/64 nodad" if ":" in self.address else f"{self.address}/24"
+        for command in ("link set lo up", f"address add {network} dev host0", "link set host0 up"):
             call("ip", "-n", self.name, *command.split())
 
     def start(self) -> None:
