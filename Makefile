@@ -132,7 +132,7 @@ stop: plays ## Stop one local server, such as NODE=n2; `make cluster` restarts a
 clean: ## Stop the local servers and delete their data and all build output; snapshots are kept
 	@if [ -x $(BIN)/ansible-playbook ]; then \
 	  if [ -d "$(STATE)" ]; then \
-	    $(MAKE) --no-print-directory $(COLLECTION) && ansible-playbook -i $(CLEAN_INVENTORY) playbooks/clean.yml; \
+	    $(MAKE) --silent $(COLLECTION) && ansible-playbook -i $(CLEAN_INVENTORY) playbooks/clean.yml; \
 	  fi; \
 	fi
 	@for state in "$(STATE)" $(wildcard .state/* .state/*/*/cluster); do \

@@ -1264,6 +1264,8 @@ releases:
         of empty files that counted as complete. Programs, backups of the configuration
         and the links that enable units are now synced to disk. ``build`` repairs
         a damaged program, and a damaged archive in the controller's cache.
+      - holdfast_node - a user ID without an entry in ``/etc/passwd`` can run a local
+        cluster.
       - holdfast_node - the error about a secret in ``auto_join`` named a variable
         of AWS for every provider, and ``credentials_file`` of the provider ``gce``
         counted as a secret.
@@ -1322,6 +1324,8 @@ releases:
       - raft_join, raft_peer, raft_step_down - they wait for the election if the leader
         steps down between two requests. The task sometimes failed with ``local node
         not active``.
+      - raft_snapshot - another cluster's snapshot is refused for its unseal keys,
+        also if it is older than the token.
       - raft_snapshot, restore - a restore waited until its timeout for a server that
         had been removed from the cluster but was still running. It now warns of that
         server.
@@ -1333,6 +1337,10 @@ releases:
         unreadable for other accounts.
       - rekey - the seal key was rotated although the members could not be read, so
         one outside the inventory could be overlooked. That is now refused.
+      - restore - no longer advises to delete the replaced keys once you will not
+        roll back. All other snapshots with those keys need that file too. ``clean``
+        now names the keys of the remaining snapshots also if an earlier run has saved
+        them.
       - restore - the name of the backup is shown before the upload. A run that repeats
         an interrupted one names the first run's backup for undoing the restore, and
         names the replaced keys after that backup.
@@ -1490,6 +1498,7 @@ releases:
         restarted since.
     fragments:
     - 0.6.0.yml
+    - keys-of-earlier-snapshots.yml
     - local-cluster.yml
     - restore-removed.yml
     - run-report.yml

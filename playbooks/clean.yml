@@ -101,9 +101,12 @@
                   dest: "{{ item.dest }}"
               loop: "{{ _hf_controller_files.saved }}"
 
-            - name: Show where the keys are
-              ansible.builtin.debug:
-                msg: "{{ _hf_controller_files.saved_note }}"
+        - name: Show where the keys are
+          ansible.builtin.debug:
+            msg: "{{ _hf_controller_files.saved_note }}"
+          when:
+            - _hf_controller_files.saved_note | length > 0
+            - not ansible_check_mode
 
         # They are removed by name, because other clusters may use the same directories.
         - name: Remove the certificates

@@ -520,7 +520,7 @@ def _check_safe(module: AnsibleModule, job: Restore, leader: Client, archive: Ar
     if not (params["force"] and job.shares):  # Another token comes with the snapshot's keys.
         is_allowed = params["force"] if params["allow_newer_token"] is None else params["allow_newer_token"]
         with overrides.checking(overrides.NEWER_TOKEN, is_allowed):
-            api_token.check_survives_restore(leader, params["path"], archive.made)
+            job.check_token(leader, archive.made)
     module_base.mask(module, job.shares)
     for node in job.before:
         if node.removed:

@@ -43,7 +43,8 @@
   ansible.builtin.debug:
     msg: >-
       the unseal keys and the token that were stored here before are in {{ _hf_outcome.old_keys_file }} (mode 0600).
-      To roll back, give this file as holdfast_restore_shares_file. Delete it once you will not roll back
+      To roll back, give this file as holdfast_restore_shares_file. Keep it as long as you keep any snapshot that needs
+      those keys
   when:
     - holdfast_plan.old_plan is undefined  # A migration replaces the keys of an empty cluster.
     - _hf_replaced is undefined  # So does a rebuild.

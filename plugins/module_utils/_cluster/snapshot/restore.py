@@ -24,6 +24,7 @@ from ..._base.errors import (
 from ..._base.products import HOLDFAST, OPENBAO, VAULT, Product
 from ..._base.waiter import Waiter
 from ..._http.client import Client
+from .. import token
 from ..audit import Device
 from ..models import Node
 from ..session import RAFT, Cluster, product_of, read_nodes, try_node
@@ -93,6 +94,16 @@ class Restore:
             compatibility.check_place(self.contents, leader.url, self.same_cluster)
         if self.contents.seal_type != "shamir":
             self._check_recovery_keys(present, leader.url)
+
+    def check_token(self, leader: Client, made: int) -> None:
+        """Raise Refused if the token would be invalid after restoring the snapshot, whose Unix time is `made`."""
+        try:
+            token.check_survives_restore(leader, self.path, made)
+        except Refused:
+            # An older token would not help with another cluster's snapshot, so name the missing keys instead.
+            if self.other_cluster and self.contents.seal_type == "shamir" and not self.shares and not self.force:
+                self._refuse_unopened(leader.url)
+            raise
 
     def has_same_key_counts(self, node: Node) -> bool:
         """Return whether a server has the snapshot's threshold and number of unseal keys."""

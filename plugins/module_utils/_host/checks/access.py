@@ -44,7 +44,10 @@ class Account(t.NamedTuple):
     @classmethod
     def of(cls, options: Options) -> Account:
         if not options["create_user"]:
-            return cls(pwd.getpwuid(os.getuid()).pw_name, os.getuid())
+            try:
+                return cls(pwd.getpwuid(os.getuid()).pw_name, os.getuid())
+            except KeyError:  # A container may run with a user ID that has no name.
+                return cls(str(os.getuid()), os.getuid())
         try:
             return cls(options["user"], pwd.getpwnam(options["user"]).pw_uid)
         except KeyError:
@@ -91,7 +94,10 @@ def log_error(options: Options, file: str, unit: bool) -> str:
         return error
     if account.uid is None or not os.path.isdir(directory):
         return ""
-    gid = pwd.getpwuid(account.uid).pw_gid
+    try:
+        gid = pwd.getpwuid(account.uid).pw_gid
+    except KeyError:
+        gid = os.getgid()
     groups = os.getgrouplist(account.name, gid)
     with contextlib.suppress(KeyError):  # The run may have to create the group.
         groups.append(grp.getgrnam(options["group"] or account.name).gr_gid)

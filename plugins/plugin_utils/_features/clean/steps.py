@@ -23,7 +23,7 @@ from ..._plan.lock import LOCK_FILE
 from ..._plan.modules import RunModule, raft_info
 from ..._plan.plan import RETIRED, Plan
 from ..._plan.playbook import Change
-from ..._plan.result import ModuleResult, Options, PlanResult
+from ..._plan.result import ModuleResult, PlanResult
 from ..servers import firewall
 
 
@@ -110,13 +110,15 @@ def list_controller_files(plan: Plan, run_module: RunModule, earlier: PlanResult
     if paths.certificates.issued_by_us:
         certified = [vars(member) for member in plan.servers(removed_hosts).values()]
     unknown_urls = _unknown_urls(plan, nodes)
-    saved = []
+    needed_keys = []
     if unknown_urls or _has_snapshots(plan):
-        saved = paths.unsaved("clean", [shares, paths.seal_key, paths.previous_seal_key])
+        needed_keys = [shares, paths.seal_key, paths.previous_seal_key]
+    saved = paths.unsaved("clean", needed_keys)
+    backups = [copy["dest"] for copy in saved] + [backup for backup in map(paths.backup_of, needed_keys) if backup]
     return {
         "unknown_urls": unknown_urls,
         "saved": saved,
-        "saved_note": _describe_saved(plan, saved, unknown_urls),
+        "saved_note": _describe_saved(plan, backups, unknown_urls) if backups else "",
         "files": [path for path in files if os.path.lexists(path)],
         "directories": [paths.secrets, paths.home],
         "certified": certified,
@@ -157,8 +159,8 @@ def _unknown_urls(plan: Plan, nodes: t.Iterable[NodeStatus]) -> list[str]:
     return [url for url in urls if url not in stopped_urls]
 
 
-def _describe_saved(plan: Plan, saved: t.Iterable[Options], unknown_urls: t.Sequence[str]) -> str:
-    files = " and ".join(copy["dest"] for copy in saved)
+def _describe_saved(plan: Plan, backups: t.Iterable[str], unknown_urls: t.Sequence[str]) -> str:
+    files = " and ".join(backups)
     if not unknown_urls:
         return f"The remaining snapshots can be opened only with {files}. Delete these keys with the last of them"
     snapshots = ", and with the last of the cluster's snapshots" if _has_snapshots(plan) else ""

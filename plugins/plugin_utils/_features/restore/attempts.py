@@ -48,7 +48,7 @@ def begin_restore(plan: Plan, run_module: RunModule, earlier: PlanResult) -> Mod
         summary = f"an earlier run of this restore has not finished. The state before it is in {backup_of(plan, first)}"
     elif saves_backup and os.access(directory, os.W_OK):
         durable.write(_path(plan), json.dumps(dataclasses.asdict(attempt)).encode())
-        summary = f"any present data is first saved as {backup_of(plan, attempt)}"
+        summary = f"if the snapshot passes its checks, any present data is first saved as {backup_of(plan, attempt)}"
     return {
         "backup_name": backup_name,
         "summary": summary,

@@ -79,9 +79,9 @@ def report_snapshot(plan: Plan, _run_module: RunModule, earlier: PlanResult) -> 
     saved = plan.result
     summary = ""
     if "index" in saved:
-        summary = f"{earlier['snapshot_file']}: index {saved['index']}, {saved['size']} bytes of state"
+        summary = f"saved {earlier['snapshot_file']}: index {saved['index']}, {saved['size']} bytes of state"
     elif "entries" in saved:
-        summary = f"{earlier['snapshot_file']}: {saved['entries']} entries"
+        summary = f"saved {earlier['snapshot_file']}: {saved['entries']} entries"
     return {"summary": summary, "surplus": _surplus(earlier["older"])}
 
 

@@ -197,6 +197,11 @@ class ControllerPaths:
         """Return the path of the previous static seal key, which the servers still accept."""
         return f"{self.secrets}/{PREVIOUS_KEY_FILE}"
 
+    def backup_of(self, path: str) -> str:
+        """Return the copy of a key file in `old_keys`, or an empty string if there is none."""
+        backups = sorted(glob.glob(f"{glob.escape(self.old_keys)}/*")) if os.path.isfile(path) else []
+        return next((backup for backup in backups if same_content(path, backup)), "")
+
     def unsaved(self, occasion: str, paths: t.Collection[str]) -> list[dict[str, str]]:
         """Return the copies to make (`src` and `dest`) so that each key file in `paths` has a backup in `old_keys`.
 
@@ -204,7 +209,6 @@ class ControllerPaths:
         """
         timestamp = time.strftime("%Y%m%dT%H%M%SZ", time.gmtime())
         stem = f"{self.old_keys}/before-{occasion}-{timestamp}"
-        backups = glob.glob(f"{glob.escape(self.old_keys)}/*")
         endings = {
             self.keys.shares_file: "keys.json",
             self.seal_key: "seal.key",
@@ -214,8 +218,7 @@ class ControllerPaths:
         for path in paths:
             if not os.path.isfile(path):
                 continue
-            backup = next((backup for backup in backups if same_content(path, backup)), "")
-            if backup:
+            if backup := self.backup_of(path):
                 durable.sync_existing(backup)
             else:
                 copies.append({"src": path, "dest": f"{stem}.{endings[path]}"})

@@ -744,6 +744,15 @@ def test_a_newer_token_has_its_own_override(lab, cluster, path, override_notices
     assert ["newer_token" in notice for notice in override_notices] == ([] if error else [True])
 
 
+@pytest.mark.usefixtures("dated", "foreign")
+def test_an_earlier_clusters_snapshot_is_refused_for_its_keys_and_not_for_the_token(lab, cluster, path):
+    cluster.state = record("core/cluster/local/info", b"a new cluster") + cluster.state
+    cluster.about_token = {"creation_time": NOW - 3600}
+    with pytest.raises(ModuleFailed, match="was saved from a cluster with other unseal keys"):
+        run(lab.params(cluster, path=str(path), state="restored"))
+    assert sent(cluster) == []
+
+
 def test_a_token_is_renewed_when_it_is_used(lab: Lab, cluster: FakeCluster, path: pathlib.Path) -> None:
     """Otherwise scheduled jobs would fail with 403 once the token's TTL has passed."""
     wish = lab.params(cluster, path=str(path))

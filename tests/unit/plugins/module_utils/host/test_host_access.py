@@ -177,3 +177,10 @@ def test_an_installation_with_a_hidden_python_is_replaced(
     python.unlink()
     python.symlink_to(tmp_path / "home" / "python")
     assert version in host.run("planned", service_manager="systemd")["planned"]
+
+
+def test_a_user_id_without_a_name_can_run_the_server(monkeypatch, tmp_path):
+    monkeypatch.setattr(reach.pwd, "getpwuid", {}.__getitem__)
+    wish = options(create_user=False)
+    assert reach.Account.of(wish) == (str(os.getuid()), os.getuid())
+    assert reach.log_error(wish, str(tmp_path / "audit.log"), unit=False) == ""

@@ -327,8 +327,8 @@ def test_the_plan_reads_a_disabled_seal_as_the_servers_do(value: t.Any, disabled
 @pytest.mark.parametrize(
     ("result", "said"),
     [
-        ({"index": 7, "size": 90}, "/s/a: index 7, 90 bytes of state"),
-        ({"entries": 4}, "/s/a: 4 entries"),
+        ({"index": 7, "size": 90}, "saved /s/a: index 7, 90 bytes of state"),
+        ({"entries": 4}, "saved /s/a: 4 entries"),
         ({"changed": True}, ""),
     ],
     ids=["snapshot", "dump", "check mode"],

@@ -139,6 +139,15 @@ def test_clean_saves_the_keys_of_the_snapshots_that_remain(home, files, variable
     assert home.saved(home.clean(**variables)) == (list(KEYS) if saves else [])
 
 
+def test_clean_names_an_earlier_copy_of_the_keys_that_the_snapshots_need(home):
+    home.add("snapshots/a.snap")
+    home.add("secrets/init.json", text="the keys")
+    earlier_copy = home.add("old-keys/before-restore.snap.keys.json", text="the keys")
+    result = home.clean()
+    assert result["saved"] == []
+    assert f"can be opened only with {earlier_copy}." in result["saved_note"]
+
+
 def test_clean_deletes_the_certificates_of_removed_servers_only(home):
     hosts = {
         "n1": {"_holdfast_node_seen": {"kept": ""}},
