@@ -29,7 +29,8 @@ def preflight_options(plan: Plan) -> Options:
     paths = plan.paths
     audit = plan.variables.value("holdfast_audit")
     audit_devices = None
-    if audit and server_versions(plan) and not plan.reboots:
+    restores_old_units = plan.playbook.name == "adopt" and variables.flag("holdfast_undo_adoption")
+    if audit and server_versions(plan) and not plan.reboots and not restores_old_units:
         audit_devices = json.dumps(audit, default=str)
     allows_older = overrides.OLDER_CERTIFICATES.name in plan.override_names
     return {

@@ -19,6 +19,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import 
 from ansible_collections.holdfast.raft.plugins.plugin_utils._ansible.as_written import Template, Withheld
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.adopt import steps as adopt
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.adopt.rules import check_adoption
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers.options import preflight_options
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import check_limit
 from ansible_collections.holdfast.raft.tests.unit.plugins import clusters
 from ansible_collections.holdfast.raft.tests.unit.plugins.guards import OVERRIDES, all_checks_except, expecting
@@ -315,6 +316,15 @@ def test_a_snapshot_comes_first_and_an_adopted_server_leads_before_the_last_one_
     assert (result["saving_first"], result["handing_over"], result["undoable"]) == (["n1"], ["n3"], ["n1", "n2"])
     with pytest.raises(RaftError, match="the snapshot was not saved: denied"):
         step("adopt", "report_rollback_snapshot")(plan("adopt", result={"msg": "denied"}), Servers(), result)
+
+
+@pytest.mark.parametrize(
+    ("playbook", "undoes", "is_compared"), [("adopt", False, True), ("adopt", True, False), ("build", True, True)]
+)
+def test_an_undo_does_not_compare_the_audit_devices_that_it_does_not_apply(playbook, undoes, is_compared):
+    hosts = {name: {"_holdfast_node_seen": {"server": "OpenBao 2.6.2"}} for name in ALL}
+    run = plan(playbook, hosts=hosts, holdfast_audit=[{"type": "file"}], holdfast_undo_adoption=undoes)
+    assert bool(preflight_options(run)["audit_devices"]) == is_compared
 
 
 def test_a_repeated_run_can_also_roll_back_the_servers_of_the_first():
