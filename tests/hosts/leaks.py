@@ -34,6 +34,9 @@ INSTALLED = (TLS_KEY, SEAL_KEY, CREDENTIAL, JOB_TOKEN)
 ALLOWED: dict[tuple[str, str], Places] = {
     (CONTROLLER, "`HOME/secrets/`"): {f"{HOME}/secrets/*": (KEY_SHARE, ROOT_TOKEN, SEAL_KEY)},
     (CONTROLLER, "`HOME/old-keys/`"): {f"{HOME}/old-keys/*": (KEY_SHARE, ROOT_TOKEN, SEAL_KEY)},
+    (CONTROLLER, "`HOME/unfinished-rebuild/`, until a `rebuild` has finished"): {
+        f"{HOME}/unfinished-rebuild/*": (KEY_SHARE, ROOT_TOKEN)
+    },
     (CONTROLLER, "`HOME/shares/`"): {},
     (CONTROLLER, "`HOME/pki/`"): {f"{HOME}/pki/*": (CA_KEY, TLS_KEY)},
     (CONTROLLER, "`HOME/snapshots/`, `HOME/migration/`"): {},
