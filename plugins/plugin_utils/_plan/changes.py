@@ -221,7 +221,8 @@ def of_shrink(plan: Plan, planned: PlanResult) -> t.Iterator[Change]:
     if planned["leaving"]:
         yield Change(f"removed {', '.join(planned['leaving'])} from the cluster")
     result_name = "_hf_disabled" if plan.service else "_holdfast_node_seen"
-    if stopped := _changed_hosts(plan, planned["wiped"], result_name):
+    finished = [host for host in planned["wiped"] if not plan.registered(host).result(result_name).get("failed")]
+    if stopped := _changed_hosts(plan, finished, result_name):
         yield Change(f"{'stopped' if plan.service else 'wiped'} {', '.join(stopped)}")
     if unscheduled := _changed_hosts(plan, planned["wiped"], "_hf_unscheduled"):
         yield Change(f"removed the snapshot job of {', '.join(unscheduled)}")

@@ -378,6 +378,13 @@ def test_shrink_says_that_it_has_failed_on_a_removed_host(registered, has_failed
     assert ("this run has failed on n4: see the error above" in lines) == has_failed
 
 
+def test_shrink_does_not_call_a_host_wiped_on_which_files_remain():
+    run, planned = begin("shrink", HEALTHY, planned={"wiped": ["n4", "n5"]})
+    removed = {"n4": {"_holdfast_node_seen": CHANGED}, "n5": {"_holdfast_node_seen": {**CHANGED, "failed": True}}}
+    run = dataclasses.replace(run, hostvars={**run.hostvars, **removed})
+    assert run_step(run, "check_result", planned, Servers(raft_info=HEALTHY))["summary"][0] == "wiped n4"
+
+
 def test_a_run_that_leaves_the_cluster_sealed_says_so():
     run, planned = begin("unseal", ALL_SEALED, limit=["n1"], registered=unsealed("n1"), holdfast_cluster_name="prod")
     lines = run_step(run, "check_result", planned, Servers(raft_info=ONE_UNSEALED))["summary"]
