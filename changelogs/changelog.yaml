@@ -1348,6 +1348,8 @@ releases:
       - snapshot_schedule - a snapshot in a directory is synced to disk before its
         checksum is written and older snapshots are deleted. An empty checksum file
         no longer marks a snapshot as complete.
+      - snapshot_schedule - the job no longer ignores a stop that arrives while it
+        starts rclone.
       - status - if ``holdfast_proxy`` is ``ssh`` and a server's name refuses the
         connection, the advice names the host's ``/etc/hosts`` instead of its firewall.
       - status - without systemd, it recognises a server whose configuration is gone
@@ -1498,6 +1500,7 @@ releases:
         restarted since.
     fragments:
     - 0.6.0.yml
+    - job-stop.yml
     - keys-of-earlier-snapshots.yml
     - local-cluster.yml
     - restore-removed.yml

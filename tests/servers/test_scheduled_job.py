@@ -154,6 +154,25 @@ def test_a_failed_upload_deletes_nothing_and_is_repeated(
     assert not job.record.error
 
 
+# Runs the job, and stops it from the hook that Python calls after it has forked for rclone.
+STOP_IN_A_HOOK = """
+import os, runpy, signal, sys, time
+os.register_at_fork(after_in_parent=lambda: (os.kill(os.getpid(), signal.SIGTERM), time.sleep(1)))
+del sys.argv[0]
+runpy.run_path(sys.argv[0], run_name="__main__")
+"""
+
+
+@any_product
+def test_a_stop_is_not_lost_where_python_ignores_exceptions(job: ScheduledJob, store: pathlib.Path) -> None:
+    wrap_rclone(job, 'sleep 1; real "$@"')
+    *python, archive, home = job.command(snapshot=True)
+    command = [*python, "-c", STOP_IN_A_HOOK, archive, home]
+    done = subprocess.run(command, env={"PATH": job.path}, capture_output=True, text=True, check=False)
+    assert (done.returncode, done.stderr) == (1, "the job was stopped before it had finished\n")
+    assert contents(store) == {}
+
+
 @pytest.mark.gate
 @any_product
 def test_a_snapshot_that_another_leader_stores_meanwhile_wins(job: ScheduledJob, store: pathlib.Path) -> None:

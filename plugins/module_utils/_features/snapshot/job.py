@@ -46,6 +46,7 @@ LINEAGE = "lineage-{cluster_id}"
 
 REQUEST_LIFETIME_S = 600  # A request that a killed playbook has left behind ends after this time.
 RENEW_AFTER_S = 3600
+REPEAT_STOP_AFTER_S = 0.1
 TOKEN_ATTEMPTS = 5  # A standby of OpenBao may not know a new token yet.
 # The smaller of these stays free, because the server may use the same disk.
 RESERVED_BYTES = 1 << 30
@@ -359,8 +360,25 @@ def _reason(error: Exception) -> str:
     return str(error)
 
 
-def _interrupt(_number: int, _frame: t.Any) -> None:
-    raise RaftError("the job was stopped before it had finished")
+class _Stopped(RaftError):
+    """The job has received SIGTERM."""
+
+
+def _raise_when_stopped() -> None:
+    """Let SIGTERM raise _Stopped. Python ignores an exception in a destructor or a fork hook, so that is repeated."""
+
+    def interrupt(_number: int, _frame: t.Any) -> None:
+        raise _Stopped("the job was stopped before it had finished")
+
+    def repeat_interruption(ignored: t.Any) -> None:
+        if isinstance(ignored.exc_value, _Stopped):
+            signal.setitimer(signal.ITIMER_REAL, REPEAT_STOP_AFTER_S)
+        else:
+            sys.__unraisablehook__(ignored)
+
+    signal.signal(signal.SIGTERM, interrupt)
+    signal.signal(signal.SIGALRM, interrupt)
+    sys.unraisablehook = repeat_interruption
 
 
 def _verify(download: pathlib.Path) -> None:
@@ -379,7 +397,7 @@ def main() -> int:
     An error is also left in a file, for the playbook that started the job.
     """
     os.umask(0o077)
-    signal.signal(signal.SIGTERM, _interrupt)
+    _raise_when_stopped()
     directory = pathlib.Path(sys.argv[1])
     settings = Settings.read(directory)
     error_file = pathlib.Path(settings.state, ERROR)

@@ -198,7 +198,10 @@ def test_the_program_fails_with_its_reason_in_a_file(site, monkeypatch):
     monkeypatch.setattr(job.sys, "argv", ["job", str(site.state)])
     masks, handlers = [], {}
     monkeypatch.setattr(os, "umask", masks.append)
-    monkeypatch.setattr(job, "signal", types.SimpleNamespace(SIGTERM="TERM", signal=handlers.__setitem__))
+    monkeypatch.setattr(
+        job, "signal", types.SimpleNamespace(SIGTERM="TERM", SIGALRM="ALRM", signal=handlers.__setitem__)
+    )
+    monkeypatch.setattr(job.sys, "unraisablehook", job.sys.unraisablehook)  # The job replaces it.
     site.faults["GET auth/token/lookup-self"] = Forbidden("permission denied", 403, "")
     assert (job.main(), (site.state / job.ERROR).read_text()) == (1, job.DEAD_TOKEN)
     site.faults = {}
