@@ -11,6 +11,7 @@ import socket
 import ssl
 import sys
 import threading
+import weakref
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 
@@ -39,6 +40,15 @@ class HttpStub(ThreadingHTTPServer):
             self.socket.shutdown(socket.SHUT_RDWR)  # This wakes the server's thread at once.
         self.shutdown()
         self.server_close()
+        self._keep_port()
+
+    def _keep_port(self) -> None:
+        """Bind the port without listening, so that no other test's server answers in place of this stopped one."""
+        placeholder = socket.socket()
+        weakref.finalize(self, placeholder.close)
+        placeholder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        with contextlib.suppress(OSError):
+            placeholder.bind(self.server_address)
 
     def __exit__(self, *_error: object) -> None:
         self.stop()
