@@ -178,7 +178,8 @@ class Actions:
 
         - `this`: the checkout
         - `previous`: the last released version, with its own playbooks
-        - `previous_format`: likewise, the one before that, which has an older data format
+        - `previous_format`: likewise, an earlier one with an older data format
+        - `0.5.0`: likewise, the last one with known leaks
         - `next` or `broken`: a modified copy of the checkout
         - `live`: an OpenBao or Vault release file
         - `older`: an earlier version of that product

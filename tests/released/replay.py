@@ -16,7 +16,8 @@ Exchange = dict[str, Any]  # A line of a recording: title, method, path, headers
 ROOT_TOKEN = "@ROOT_TOKEN@"
 # Strings that differ on each server: IDs, tokens, accessors of mounts, times, ciphertexts, serial numbers and keys.
 GENERATED_VALUE = re.compile(
-    r"[0-9a-f]{8}-[0-9a-f]{4}-|(hv)?s\.\w{20}|\w+_[0-9a-f]{8}|\d{4}-\d\d-\d\dT|vault:v\d|(\w\w:){8}|-----BEGIN|ssh-"
+    r"[0-9a-f]{8}-[0-9a-f]{4}-|(hv)?[sb]\.[\w-]{20}|\w+_[0-9a-f]{8}|\d{4}-\d\d-\d\dT"
+    r"|vault:v\d|(\w\w:){8}|-----BEGIN|ssh-"
 )
 GENERATED_FIELDS = ("accessor", "wrapped_accessor", "serial_number")
 MIN_UNIX_TIME = 1_700_000_000

@@ -21,8 +21,7 @@ from facts import Caught, Facts, catch, table
 
 OPTION_KEYS = ("type", "elements", "choices", "default", "required", "aliases")  # of an option
 CONSTRAINTS = ("mutually_exclusive", "required_together", "required_one_of", "required_if", "required_by")
-# The last version that has promised the options and results of its internal modules.
-LAST_WITH_INTERNALS = Path(__file__).with_name("0.5.0") / "surface.json"
+PRIVATE = "Private."
 
 
 def plugins(root: Path, facts: Facts) -> None:
@@ -33,7 +32,7 @@ def plugins(root: Path, facts: Facts) -> None:
     for kind in ("module", "filter", "lookup", "inventory", "callback"):
         for name, about in documentation[kind].items():
             facts.options[f"{kind} {name}"] = _options(about["doc"].get("options") or {})
-            facts.names[f"{kind} {name}, what it returns"] = sorted(_returned(about.get("return") or {}))
+            facts.names[f"{kind} {name}, what it returns"] = sorted(public_results(about.get("return") or {}))
     for name, about in documentation["role"].items():
         for entry, spec in about["entry_points"].items():
             facts.options[f"role {name}, {entry}"] = _options(spec["options"])
@@ -52,32 +51,34 @@ def plugins(root: Path, facts: Facts) -> None:
             [rule, *_words(group)] for rule in CONSTRAINTS for group in _groups(named.get(rule) or ())
         ]
         facts.variables.update(name for item in spec.values() for name in (*item.get("fallback", ()), (), ())[1])
-    promised = json.loads(LAST_WITH_INTERNALS.read_text())
     for name, about in documentation["module"].items():
-        if about["doc"]["short_description"].startswith("Internal. "):
-            remove_private(facts, f"module {name}", promised)
+        remove_private(facts, f"module {name}", about["doc"])
 
 
-def remove_private(facts: Facts, title: str, promised: dict[str, Any]) -> None:
-    """Remove all that an internal module has gained since the surface `promised`."""
-    results = f"{title}, what it returns"
-    if title in promised["options"]:
-        facts.options[title] = _promised_options(facts.options[title], promised["options"][title])
-        facts.names[results] = [name for name in facts.names[results] if name in promised["names"][results]]
-    else:
-        del facts.options[title], facts.names[results]
+def remove_private(facts: Facts, title: str, documentation: dict[str, Any]) -> None:
+    """Remove a module that is marked as private, or else its options that are."""
+    if PRIVATE in documentation["short_description"]:
+        del facts.options[title], facts.names[f"{title}, what it returns"]
         facts.constraints.pop(title, None)
+    else:
+        facts.options[title] = _public_options(facts.options[title], documentation.get("options") or {})
 
 
-def _promised_options(options: dict[str, Any], promised: dict[str, Any]) -> dict[str, Any]:
-    kept = {}
+def _public_options(options: dict[str, Any], documented: dict[str, Any]) -> dict[str, Any]:
+    public = {}
     for name, about in options.items():
-        old_names = [old_name for old_name in (name, *about.get("aliases", ())) if old_name in promised]
-        if old_names or about.get("required"):  # A new required option breaks released calls, so the check must see it.
-            kept[name] = dict(about)
-        if old_names and "options" in about:
-            kept[name]["options"] = _promised_options(about["options"], promised[old_names[0]].get("options", {}))
-    return kept
+        entry = documented.get(name, {})
+        # A new required option breaks released calls, so the check must see it.
+        if _is_private(entry) and not about.get("required"):
+            continue
+        public[name] = dict(about)
+        if "options" in about:
+            public[name]["options"] = _public_options(about["options"], entry.get("suboptions") or {})
+    return public
+
+
+def _is_private(entry: dict[str, Any]) -> bool:
+    return "".join(entry.get("description") or "").startswith(PRIVATE)
 
 
 def _options(spec: dict[str, Any]) -> dict[str, Any]:
@@ -93,10 +94,13 @@ def _options(spec: dict[str, Any]) -> dict[str, Any]:
     return options
 
 
-def _returned(about: dict[str, Any], before: str = "") -> Iterator[str]:
+def public_results(about: dict[str, Any], before: str = "") -> Iterator[str]:
+    """Yield the name and type of each documented result that is not marked as private."""
     for name, value in about.items():
+        if _is_private(value):
+            continue
         yield f"{before}{name} ({value.get('type', 'any')})"
-        yield from _returned(value.get("contains") or {}, f"{before}{name}.")
+        yield from public_results(value.get("contains") or {}, f"{before}{name}.")
 
 
 def _groups(rule: Any) -> Any:

@@ -22,7 +22,7 @@ from check_surface import compare
 from facts import Facts
 from replay import load
 from sets import audit_error
-from surface_collection import remove_private
+from surface_collection import public_results, remove_private
 
 pytestmark = pytest.mark.gate
 
@@ -87,16 +87,27 @@ def test_additions_are_fine() -> None:
     assert changed(add) == []
 
 
-def test_additions_to_internal_modules_are_not_recorded() -> None:
-    results = "module join, what it returns"
-    kept = {"renamed": {"aliases": ["port"]}, "needed": {"required": True}}
+@pytest.mark.parametrize("summary", ["Join a server", "Internal. Join a server"])
+def test_private_options_are_not_recorded(summary: str) -> None:
+    private = {"description": ["Private. For the playbooks."]}
+    documented = {"later": private, "needed": private, "url": {"suboptions": {"later": private}}}
+    kept = {"port": {}, "needed": {"required": True}}
     facts = Facts()
-    facts.options = {"module join": {**kept, "later": {}, "url": {"options": {"later": {}}}}, "module later": {}}
-    facts.names = {results: ["joined (bool)", "later (str)"], "module later, what it returns": []}
-    for title in list(facts.options):
-        remove_private(facts, title, {**SURFACE, "names": {results: ["joined (bool)"]}})
-    assert facts.options == {"module join": {**kept, "url": {"options": {}}}}
-    assert facts.names == {results: ["joined (bool)"]}
+    facts.options = {"module join": {**kept, "later": {}, "url": {"options": {"later": {}, "host": {}}}}}
+    remove_private(facts, "module join", {"short_description": summary, "options": documented})
+    assert facts.options == {"module join": {**kept, "url": {"options": {"host": {}}}}}
+
+
+def test_private_modules_and_results_are_not_recorded() -> None:
+    facts = Facts()
+    facts.options = {"module later": {}}
+    facts.names = {"module later, what it returns": []}
+    remove_private(facts, "module later", {"short_description": "Internal. Private. Reload"})
+    assert (facts.options, facts.names) == ({}, {})
+
+    private = {"description": "Private. For the playbooks."}
+    results = {"later": private, "node": {"type": "dict", "contains": {"later": private, "id": {"type": "str"}}}}
+    assert list(public_results(results)) == ["node (dict)", "node.id (str)"]
 
 
 def faults_of(name: str, tmp_path: Path, change: Callable[[dict[str, Any]], Any]) -> list[str]:

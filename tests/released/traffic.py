@@ -88,9 +88,12 @@ def send_all(proxy: RecordingProxy, folder: Path, other_program: Path) -> None:
     logins = use_logins(client)
     paths = OBJECTS.split() + use_identities(client)
     client.auth.jwt.jwt_login(**logins["auth/jwt/login"], use_token=False)
-    if proxy.target.require("GET", "sys/storage/raft/upgrade").data["format"] >= 5:
+    data_format = proxy.target.require("GET", "sys/storage/raft/upgrade").data["format"]
+    if data_format >= 5:
         use_engines(client)
         paths += ENGINE_OBJECTS.split()
+    if data_format >= 7:
+        paths += use_batch_tokens(client, application)
     proxy.title = "command line"
     run_commands(proxy, folder, proxy.target.program, "own")
     run_commands(proxy, folder, other_program, "other")
@@ -217,6 +220,32 @@ def use_engines(client: hvac.Client) -> None:
     transit.rewrap_data("app", ciphertext)
     transit.decrypt_data("app", ciphertext)
     transit.update_key_configuration("app", min_decryption_version=2)
+
+
+def use_batch_tokens(client: hvac.Client, application: Application) -> list[str]:
+    """Get a batch token in each way, and use it. Return the paths of the objects that ask for such tokens."""
+    application.write("auth/token/roles/jobs", token_type="batch", orphan=True, renewable=False)
+    approle = client.auth.approle
+    approle.create_or_update_approle("jobs", token_policies=["app"], token_ttl="1h", token_type="batch")
+    role_id = approle.read_role_id("jobs")["data"]["role_id"]
+    secret_id = approle.generate_secret_id("jobs")["data"]["secret_id"]
+    client.sys.enable_auth_method("userpass", path="jobs", config={"token_type": "default-batch"})
+    client.auth.userpass.create_or_update_user("job", "example", policies="app", mount_point="jobs")
+    responses = [
+        client.auth.token.create(policies=["app"], ttl="1h", type="batch"),
+        client.auth.token.create(role_name="jobs", policies=["app"], ttl="1h"),
+        approle.login(role_id, secret_id, use_token=False),
+        client.auth.userpass.login("job", "example", use_token=False, mount_point="jobs"),
+    ]
+    for response in responses:
+        token = response["auth"]["client_token"]
+        holder = hvac.Client(application.url, token=token, session=application.session)
+        holder.auth.token.lookup_self()
+        holder.read("apps/data/web")
+        client.sys.get_capabilities(["apps/data/web"], token=token)
+        application.write("auth/token/renew", token=token)  # The server refuses these two.
+        application.write("auth/token/revoke", token=token)
+    return ["auth/token/roles/jobs", "auth/approle/role/jobs", "sys/auth/jobs/tune"]
 
 
 def run_commands(proxy: RecordingProxy, folder: Path, program: Path, name: str) -> None:

@@ -4,7 +4,7 @@ about: the search for leaks finds the unseal keys that version 0.5.0 writes into
 layout: plain
 outage: .inf
 steps:
-  - release: previous
+  - release: 0.5.0
   - hosts: {vault1: bookworm}
   - install: [vault1]
   - upload: init.json

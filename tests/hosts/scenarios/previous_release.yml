@@ -13,42 +13,36 @@ steps:
   - play: build
   - play: snapshot
     variables: {holdfast_snapshot_file: previous.snap}
-  - release: this
+  # Soon after a release, the checkout has the same version, or even the same server. `next` always differs.
+  - release: next
   - play: status
-    prints: &previous_version '(True True 0\.5\.0 .*){3}'
   - play: upgrade
     away: 1
-  - play: status
-    prints: &this_version '(True True (?!0\.5\.0)\d.*){3}'
-  - play: configure
-    variables: &batch_tokens
-      holdfast_config: [{path: auth/token/roles/jobs, data: {token_type: default-batch}}]
-    fails: until the upgrade is finished
+  - shell: &is_next grep -c 'the next release' /opt/holdfast/current/lib/*/site-packages/holdfast/cli/server.py || true
+    host: all
+    prints: ^1$
   - snapshots: 1
     kept: 99
   - release: previous
   - play: upgrade
     away: 1
+  - shell: *is_next
+    host: all
+    prints: ^0$
   - play: status
-    prints: *previous_version
   - snapshots: 1
     kept: 99
-  - release: this
+  - release: next
   - play: upgrade
     variables: {holdfast_finish_upgrade: true}
     away: 1
-  - play: configure
-    variables: *batch_tokens
-  # Now a rollback must fail, and leave every server in service.
-  - release: previous
-  - play: upgrade
-    fails: format
-  - release: this
   - play: build
   - play: build
     changed: 0
   - play: restore
     variables: {holdfast_snapshot_file: previous.snap}
     outage: 10
+  - shell: *is_next
+    host: all
+    prints: ^1$
   - play: status
-    prints: *this_version
