@@ -204,6 +204,12 @@ connections:
   type: dict
   sample: {"https://192.0.2.12:8201": "", "https://192.0.2.13:8201": connection refused}
   version_added: 0.5.0
+standby_setting:
+  description: Private. The value of C(disable_standby_reads) in the configuration, or an empty string.
+  returned: unless there is an RV(error)
+  type: str
+  sample: "true"
+  version_added: 0.7.0
 failed_probes:
   description: The probes that ended with an error, each with its reason.
   returned: always
@@ -231,6 +237,7 @@ from ..module_utils._base.errors import NotPossible
 from ..module_utils._base.results import HostInfo
 from ..module_utils._features.recover_quorum.directory import DataDirectory
 from ..module_utils._host import facts, location, log
+from ..module_utils._host.configuration import standby_reads
 from ..module_utils._host.network.ports import connect_all
 from ..module_utils._host.next_start.trial import Trial
 from ..module_utils._host.probing import Probes
@@ -303,6 +310,7 @@ def inspect(module: AnsibleModule, probes: Probes) -> HostInfo:
         changed=False,
         error="",
         awaits_adoption=server.awaits_adoption,
+        standby_setting=standby_reads.configured_value(server.settings.items),
         pid=server.service.pid,
         node_id=server.node_id,
         data_dir=server.data_dir,

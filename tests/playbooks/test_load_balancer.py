@@ -134,10 +134,22 @@ def test_a_server_with_a_wrong_certificate_is_not_used(built: LocalCluster, tmp_
             balancer.connect()
 
 
+def test_only_the_leader_gets_requests(built: LocalCluster, tmp_path: pathlib.Path) -> None:
+    all_down = dict.fromkeys(HOSTS, "DOWN L7STS")
+    with Balancer(built, tmp_path) as balancer:
+        old_leader = built.leader()
+        until(lambda: balancer.states() == {**all_down, old_leader: "UP L7OK"})
+        assert balancer.request("PUT", "sys/step-down")[0] == 204
+        until(lambda: balancer.states()[old_leader] == "DOWN L7STS")
+        until(lambda: list(balancer.states().values()).count("UP L7OK") == 1)
+        assert [balancer.request("GET", "sys/leader")[1]["is_self"] for _host in HOSTS] == [True] * 3
+
+
 def test_clients_are_served_after_the_leader_is_sealed_and_after_the_next_one_stops(
     built: LocalCluster, tmp_path: pathlib.Path
 ) -> None:
-    with Balancer(built, tmp_path) as balancer, contextlib.ExitStack() as stack:
+    all_servers = {"/v1/sys/health": "/v1/sys/health?standbyok=true"}
+    with Balancer(built, tmp_path, all_servers) as balancer, contextlib.ExitStack() as stack:
         servers = {host: Api(built.url(f"n{host[-1]}"), balancer.token, built.ca_cert) for host in HOSTS}
         until(lambda: balancer.states() == ALL_UP)
         assert balancer.request("POST", "sys/mounts/kv", {"type": "kv"})[0] == 204

@@ -180,6 +180,7 @@ class Inspection(TaskResult, total=False):
     previous_version: str
     change: str
     new_defaults: bool
+    standby_setting: str
     adoption: Adoption
     kept: str
     lacks_rclone: bool
@@ -218,6 +219,7 @@ class HostInfo(TaskResult, total=False):
 
     error: str
     awaits_adoption: bool
+    standby_setting: str
     pid: int
     node_id: str
     data_dir: str

@@ -168,6 +168,7 @@ class PlanResult(t.TypedDict, total=False):
     restarting: list[str]
     waiting: list[str]
     turn: RestartLock
+    standby_setting: str  # the value of disable_standby_reads for the servers that have none of their own yet
     restart_tasks: str  # the task file that restarts one server
     handing_over: list[str]  # the last server with the old configuration, if a server with the new one must lead first
     undoable: list[str]  # the servers that get the new configuration before it

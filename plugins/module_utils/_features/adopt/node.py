@@ -165,7 +165,7 @@ class AdoptingNode(_TransferredNode):
 
     def present(self, switch: bool, always: bool = False, starts: bool = True) -> Inspection:
         report = Adoption(stage=self._stage, obstacles=[], differences=[], outdated=False)
-        start, texts, _digest = Wanted.of(self.instance, self.version.home)
+        start, texts, *_rest = Wanted.of(self.instance, self.version.home)
         if self._stage == "managed":
             return self._unchanged(report)
         if self._stage == "adopted":

@@ -35,6 +35,7 @@ class Probe:
     - `seal_error`: the error from testing its seal now. `seal_metric_fails`: its own periodic test has failed.
     - `client_error`: how a standby fails requests that the leader serves, or "" if it does not. `is_stale`: it works,
       but with other data than the leader.
+    - `serves_reads`: it is a standby of OpenBao that answers reads itself.
     - `file_damage`: the damage in its Raft files that it cannot repair. `file_repairs`: its repairs since it started.
     """
 
@@ -48,6 +49,7 @@ class Probe:
     seal_metric_fails: bool = False
     client_error: str | None = None
     is_stale: bool = False
+    serves_reads: bool = False
     file_damage: str = ""
     file_repairs: int = 0
 
@@ -157,6 +159,7 @@ class Expected:
     - `cluster_addr`: for an unmanaged server, this is a guess, which is good enough to match it with a member.
     - `certificate_expiry`, `certificate_names`: of this host's certificate on the controller.
     - `built_names`: the names in the certificate that the playbook build would install.
+    - `standby_setting`: the value of disable_standby_reads in the inventory or on the host, if standbys answer reads.
     """
 
     url: str
@@ -169,6 +172,7 @@ class Expected:
     certificate_expiry: float | None = None
     certificate_names: t.Sequence[str] | None = None
     built_names: t.Sequence[str] | None = None
+    standby_setting: str = ""
     report: HostReport = dataclasses.field(default_factory=HostReport)
 
 

@@ -70,6 +70,7 @@ def examine(
 
     `timeout` limits each wait for a server, in seconds.
     """
+    observed = _with_standby_reads(observed, nodes, cluster.settings, probes)
     view = observed.view
     subjects = "the log, the seal, the mounts, the standbys"
     if read_metrics:
@@ -108,6 +109,7 @@ def examine(
             mount_probe.try_namespaces(client)
     observed = dataclasses.replace(observed, dead_mounts=mount_probe.dead, plugins=mount_probe.plugins)
     unlisted = _unlisted_standbys(observed, view, nodes, short, probes)
+    observed = _with_standby_reads(observed, unlisted, cluster.settings, probes)
     standby_nodes = _standbys(observed, [*unsealed, *unlisted], probes)
     object_reads = []
     if standby_nodes and read_metrics and leader.product == OPENBAO.name:
@@ -169,6 +171,20 @@ def _standbys(observed: Observation, unsealed: t.Sequence[Node], probes: Probes)
         elif not node.is_leader and not node.removed:
             nodes.append(node)
     return nodes
+
+
+def _with_standby_reads(
+    observed: Observation, nodes: t.Sequence[Node], settings: Settings, probes: Probes
+) -> Observation:
+    """Mark the standbys of OpenBao that answer reads themselves. This needs no token."""
+    settings = dataclasses.replace(settings, timeout=min(settings.timeout, standbys.TIMEOUT_S))
+    for node in nodes:
+        is_standby = not node.sealed and not node.is_leader and node.leader_address
+        if node.product == OPENBAO.name and is_standby and node.cluster_id in ("", observed.cluster_id):
+            with probes.attempt(f"the reads of {node.url}"):
+                serves_reads = not Client(node.url, settings).forwards_reads()
+                observed = observed.with_probe(node.url, serves_reads=serves_reads)
+    return observed
 
 
 def _with_seal(observed: Observation, unsealed: t.Sequence[Node], settings: Settings) -> Observation:

@@ -332,3 +332,30 @@ def snapshot_failing(evidence: Evidence) -> t.Iterator[Diagnosis]:
     job = evidence.observed.snapshots
     if job and job.every and job.error:
         yield Diagnosis("", f"the last run of the snapshot job failed: {job.error}", *_snapshot_remedy(evidence))
+
+
+def standby_reads(evidence: Evidence) -> t.Iterator[Diagnosis]:
+    """Find standbys of OpenBao that answer reads themselves, unless the user has chosen that."""
+    settings_by_url = {server.node.url: server.expected.standby_setting for server in evidence.servers}
+    reading_urls = [url for url, probe in evidence.observed.probes.items() if probe.serves_reads]
+    # A member that the inventory lacks follows the choice for the others.
+    default = "false" if "false" in settings_by_url.values() else ""
+    values = {settings_by_url.get(url, default) for url in reading_urls} - {"false"}
+    if not values:
+        return
+    if values == {"true"} and evidence.managed:
+        remedy = "disable_standby_reads is set, and takes effect when the playbook build has restarted them"
+    elif values == {"true"}:
+        remedy = (
+            "Restart them with `disable_standby_reads = true`. OpenBao 2.5 and 2.6 ignore it if a server has several "
+            "configuration files"
+        )
+    elif evidence.managed:
+        remedy = "Add `disable_standby_reads: true` to holdfast_node_settings, and run build. `false` accepts the risk"
+    else:
+        remedy = (
+            "Add `disable_standby_reads = true` to each server's configuration, and restart it. `false` accepts the "
+            "risk"
+        )
+    cause = "OpenBao's standbys answer reads, so one that was away can serve old secrets and withdrawn permissions"
+    yield Diagnosis("", cause, remedy)

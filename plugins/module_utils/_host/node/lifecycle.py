@@ -64,7 +64,7 @@ class Node:
         inspection = instance.inspect()
         request.check_request(instance, inspection, self._conflict)
         data_move.check(instance, inspection, restarts=switch or always)
-        wanted = Wanted.of(instance, self.version.home)
+        wanted = Wanted.of(instance, self.version.home, self._previous_version())
         start = wanted.start
         texts = wanted.texts
         configuration = texts[instance.paths.configuration]
@@ -134,6 +134,8 @@ class Node:
         instance = self.instance
         request.check_damage(instance, wanted.start.digest, inspection["has_data"])
         inspection["previous_version"] = self._previous_version()
+        if wanted.standby_setting is not None:
+            inspection["standby_setting"] = wanted.standby_setting
         configuration = wanted.texts[instance.paths.configuration]
         old_texts = self._installed_texts(wanted.texts)
         inspection["seal"] = report.describe_seal(instance, old_texts, wanted.texts)

@@ -17,6 +17,7 @@ from ....module_utils._features.adopt import unit
 from ....module_utils._host.configuration import known_settings
 from ....module_utils._host.configuration.diff import has_secret
 from ..._ansible.as_written import TEMPLATE_SYNTAX, Encrypted, Template
+from ..._plan.inventory.references import scalars_in
 
 Values = t.Dict[str, t.Any]
 
@@ -157,15 +158,6 @@ def _take_secrets(variables: Values, source: str) -> Values:
             secrets[name] = value
             variables[name] = Template(f"{{{{ {source}.{name} }}}}")
     return secrets
-
-
-def scalars_in(value: t.Any) -> list[t.Any]:
-    """Return the values at every depth of lists and dictionaries."""
-    if isinstance(value, dict):
-        return scalars_in(list(value.values()))
-    if isinstance(value, list):
-        return [scalar for element in value for scalar in scalars_in(element)]
-    return [value]
 
 
 def is_private(name: str, value: t.Any) -> bool:

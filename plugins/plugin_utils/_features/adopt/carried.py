@@ -13,10 +13,10 @@ from ansible import constants
 
 from ....module_utils._host.configuration.diff import has_secret
 from ..._ansible.as_written import Encrypted, Template, Withheld
-from ..._plan.inventory.templates import referenced_names
+from ..._plan.inventory.references import scalars_in, templates_in, used_by, used_names
 from ..._plan.inventory.values import Variables
 from ..._plan.inventory.variables import LOCATION_VARIABLES, known
-from .adopted import Values, is_private, scalars_in
+from .adopted import Values, is_private
 
 CONNECTION = re.compile(
     r"ansible_(host|port|user|password|connection|timeout|pipelining|remote_tmp|private_key\w*|python_interpreter"
@@ -69,9 +69,9 @@ def _can_be_copied(name: str, value: t.Any) -> bool:
     """Return whether a value has a place. Expressions work only in the inventory, and secrets must stay out of it."""
     if _is_plain(value):
         return True
-    if isinstance(value, Withheld) or _used_by(value) & set(OBSOLETE):
+    if isinstance(value, Withheld) or used_by(value) & set(OBSOLETE):
         return False
-    if is_private(name, value) or has_secret(_templates_in(value)):
+    if is_private(name, value) or has_secret(templates_in(value)):
         return all(_hides_its_secret(scalar) for scalar in scalars_in(value))
     return True
 
@@ -80,25 +80,6 @@ def _hides_its_secret(scalar: t.Any) -> bool:
     if isinstance(scalar, Template):
         return bool(REFERENCE.fullmatch(scalar.text)) and not has_secret(scalar.text)
     return isinstance(scalar, Encrypted)
-
-
-def _templates_in(value: t.Any) -> list[str]:
-    return [scalar.text for scalar in scalars_in(value) if isinstance(scalar, Template)]
-
-
-def _used_by(value: t.Any) -> set[str]:
-    return referenced_names(_templates_in(value))
-
-
-def used_names(written: Variables, names: t.Iterable[str]) -> set[str]:
-    """Return the variables that the templates of these variables use, directly or through others."""
-    used: set[str] = set()
-    pending = list(names)
-    while pending:
-        new_names = _used_by(written.get(pending.pop())) - used
-        used |= new_names
-        pending += new_names
-    return used
 
 
 def missing_names(written: Variables, new_variables: Variables) -> set[str]:

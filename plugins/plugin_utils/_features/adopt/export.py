@@ -15,17 +15,20 @@ from ....module_utils._base.ephemeral import in_execution_environment
 from ....module_utils._base.errors import RaftError
 from ....module_utils._base.results import Adoption, ClusterInfo
 from ....module_utils._cluster import audit
+from ....module_utils._features.status import risks
 from ....module_utils._host.facts import text_of
 from ....module_utils._host.installation.release import Release
 from ..._actions.release import download
 from ..._actions.release.package import Package
 from ..._actions.release.publishers import Version
 from ..._plan import command_line, jobs
+from ..._plan.inventory.references import used_names
 from ..._plan.inventory.values import Variables
 from ..._plan.modules import RunModule, raft_info
 from ..._plan.plan import Plan
 from ..._plan.result import ModuleResult, PlanResult
 from ..servers.role import node_options
+from ..status.evidence import gather
 from . import adopted, carried, steps
 from .adopted import Values
 
@@ -66,6 +69,10 @@ def write_inventory(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> 
     lines = [f"{'would write' if plan.check_mode else 'wrote'} {file}" for file in reversed(texts)]
     lines += [f"WARNING: {obstacle}" for obstacle in obstacles]
     lines += [f"WARNING: {host}: {note}" for host, server in servers.items() for note in server.get("notes", ())]
+    for risk in risks.standby_reads(gather(plan, info, plan.described())):
+        lines.append(
+            f"WARNING: {risk.cause}. After the adoption, add `disable_standby_reads: true` to holdfast_node_settings"
+        )
     if any(_changes_directory(written[host], hosts[host], path) for host in hosts):
         lines.append("WARNING: its templates use inventory_dir. Move it beside the old inventory, or correct them")
     left_out = {name for host in hosts for name in carried.missing_names(written[host], hosts[host])}
@@ -121,7 +128,7 @@ def _plain(data: t.Any) -> t.Any:
 
 def _changes_directory(written: Variables, new_variables: Values, path: str) -> bool:
     """Return whether a copied template uses inventory_dir, and would get another value in the inventory at `path`."""
-    if "inventory_dir" not in carried.used_names(written, new_variables):
+    if "inventory_dir" not in used_names(written, new_variables):
         return False
     return os.path.realpath(str(written.get("inventory_dir"))) != os.path.realpath(os.path.dirname(path))
 

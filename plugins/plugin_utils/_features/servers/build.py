@@ -25,7 +25,7 @@ from ..._plan.plan import REBOOT_LOCK_S, RESTART_LOCK_S, Plan
 from ..._plan.result import ModuleResult, Options, PlanResult
 from ..configure.rules import check_new_mounts
 from ..status import leaders
-from . import firewall, ports, restarts, seal_check, switchover, version_change
+from . import firewall, ports, restarts, seal_check, standby_setting, switchover, version_change
 from .options import ca_key, new_cluster, pki_options, preflight_hosts, preflight_options, server_versions
 
 
@@ -63,6 +63,7 @@ def build(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResult
     return {
         **_restart_entries(plan, preflight),
         **seal_check.plan_test(plan, preflight),
+        **standby_setting.plan_value(plan, run_module, preflight["initialized"]),
         **version_change.plan_safeguards(plan, run_module, preflight, [*stopped, *fresh], restarting),
         **restarts.hand_over(plan, restarting),
         "fresh": fresh,
@@ -273,6 +274,7 @@ def rolling_restart(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> 
     return {
         **_restart_entries(plan, preflight),
         **seal_check.plan_test(plan, preflight),
+        **standby_setting.plan_value(plan, run_module, preflight["initialized"]),
         **version_change.plan_safeguards(plan, run_module, preflight, [], updating or reinstallable),
         **restarts.hand_over(plan, updating),
         "checking_programs": preflight["restarting"] if checks_programs else [],
@@ -306,7 +308,11 @@ def check_recovery(plan: Plan, run_module: RunModule, hosts: list[Options], keyl
     preflight = raft_preflight(run_module, **options, hosts=hosts, recovery=True)
     if plan.active_zone and (error := zones.product_error(plan, preflight["product"], preflight["versions"])):
         raise RaftError(error)
-    return {"pki": pki, "certificates_due": preflight["certificates_due"]}
+    return {
+        **standby_setting.plan_value(plan, run_module, initialized=True),
+        "pki": pki,
+        "certificates_due": preflight["certificates_due"],
+    }
 
 
 def _restart_entries(plan: Plan, preflight: Preflight) -> PlanResult:

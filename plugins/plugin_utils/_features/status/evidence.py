@@ -16,9 +16,11 @@ from ....module_utils._cluster.models import Node
 from ....module_utils._features.status.connections import can_test, cluster_url
 from ....module_utils._features.status.evidence import Controller, Evidence, Expected, Observation
 from ....module_utils._features.status.host_report import HostReport
+from ....module_utils._host.configuration import standby_reads
 from ....module_utils._host.facts import certificates
 from ....module_utils._host.pki.x509 import describe_certificate
 from ..._plan import addresses
+from ..._plan.inventory.references import value_without_lookups
 from ..._plan.plan import Plan
 from ..._plan.result import MemberEntry, Options, PlanResult
 
@@ -55,10 +57,25 @@ def gather(plan: Plan, info: ClusterInfo, earlier: PlanResult, with_reports: boo
         wrong_keys=earlier.get("wrong_keys", ()),
         old_keys=plan.paths.old_keys if glob.glob(f"{glob.escape(plan.paths.old_keys)}/*") else "",
     )
+    observed = Observation.from_dict(info["observed"])
+    has_standby_reads = any(probe.serves_reads for probe in observed.probes.values())
     expected = [_expected(plan, member, with_reports or plan.playbook.diagnoses) for member in members]
-    return Evidence(
-        Observation.from_dict(info["observed"]), [nodes[member["url"]] for member in members], expected, controller
+    if has_standby_reads:
+        expected = [_with_standby_setting(plan, server) for server in expected]
+    return Evidence(observed, [nodes[member["url"]] for member in members], expected, controller)
+
+
+def _with_standby_setting(plan: Plan, server: Expected) -> Expected:
+    """Add the value of disable_standby_reads from the inventory, or else from the host."""
+    written = plan.as_written(server.host)
+    settings = value_without_lookups(written, plan.hostvars[server.host], "holdfast_node_settings")
+    plain_hcl = value_without_lookups(written, plan.hostvars[server.host], "holdfast_node_hcl")
+    value = standby_reads.explicit_value(
+        settings if isinstance(settings, t.Mapping) else {}, plain_hcl if isinstance(plain_hcl, str) else ""
     )
+    registered = plan.registered(server.host)
+    value = value or registered.inspection.get("standby_setting") or registered.host_info.get("standby_setting")
+    return dataclasses.replace(server, standby_setting=value or "")
 
 
 def _expected(plan: Plan, member: MemberEntry, with_report: bool) -> Expected:

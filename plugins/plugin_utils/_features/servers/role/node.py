@@ -182,6 +182,11 @@ class NodeTask:
         if inspection.get("digest") == digest and settled and options["state"] == "present" and not self._adoption:
             return {**inspection, "changed": False, "done": []}
         controller_inputs.update(self._type_check(options))
+        plan = self.task_vars.get("holdfast_plan") or {}
+        if self._adoption:
+            controller_inputs["standby_setting"] = ""
+        elif "standby_setting" in plan:
+            controller_inputs["standby_setting"] = plan["standby_setting"]
         # If the inspection has shown that the archive is needed, the host is not asked again.
         if inspection.get("archive_for") and not dry_run:
             result = inspection
@@ -202,7 +207,6 @@ class NodeTask:
             else:
                 break
             result = self._call(arguments)
-        plan = self.task_vars.get("holdfast_plan") or {}
         if result.get("lacks_rclone") and plan.get("schedule") == "present" and plan["builds"]:
             self.host.check_offered("rclone")
         self._announce(options, result)

@@ -731,6 +731,11 @@ CASES = {
     "a CA expires": (valid(ca=(-300, 29), crl=(-1, 2)), ["ca_expiring "], []),
     "a short-lived CA is new, and its CRL is about to be rebuilt": (valid(ca=(-3, 20), crl=(-2.51, 0.49)), [], []),
     "a login CRL is out of date": (login_crl(NOW - 1), ["login_crl_outdated "], []),
+    "two standbys answer reads": (
+        {name: {"probe": {"serves_reads": True}} for name in ("n2", "n3")},
+        ["standby_reads "],
+        [],
+    ),
     "a login CRL is current": (login_crl(NOW + 1), [], []),
     "a CRL expires": (valid(ca=(-300, 31), crl=(-2.8, 0.2)), ["crl_expiring "], []),
     "a CA and its CRL have expired": (valid(ca=(-300, -9), crl=(-9, -6)), ["ca_expiring "], []),
