@@ -3,14 +3,12 @@
 
 from __future__ import annotations
 
-import dataclasses
 import re
 
 import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._features.status import risks
 from ansible_collections.holdfast.raft.plugins.modules import raft_info
-from ansible_collections.holdfast.raft.plugins.plugin_utils._ansible.as_written import Template
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status.evidence import gather
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.modules.test_holdfast_node import Host
@@ -125,11 +123,9 @@ def test_the_standbys_are_asked_if_a_limit_leaves_out_their_hosts(lab, standby_r
     assert planned_value([], servers, limit=["n3"]) == expected
 
 
-def remedies(lab, info, variables, written=None):
+def remedies(lab, info, variables):
     hosts = {name: {"holdfast_node_api_addr": lab.nodes[name].url, **variables} for name in HOSTS}
     run = plan("status", hosts=hosts)
-    if written:
-        run = dataclasses.replace(run, as_written=lambda _host: written)
     return [risk.remedy for risk in risks.standby_reads(gather(run, info, run.described()))]
 
 
@@ -154,12 +150,3 @@ def test_one_warning_unless_the_user_has_accepted_the_risk(lab, variables, remed
 
 def test_no_warning_if_the_standbys_forward(lab):
     assert remedies(lab, read_info(lab, standby_reads=False), {}) == []
-
-
-def test_the_warning_runs_no_lookup(lab):
-    written = {
-        "holdfast_node_settings": {SETTING: False, "ui": Template("{{ has_ui }}")},
-        "has_ui": Template("{{ lookup('pipe', 'ask') }}"),
-    }
-    evaluated = {"holdfast_node_settings": {SETTING: "must not be read"}}
-    assert remedies(lab, read_info(lab, standby_reads=True), evaluated, written) == []

@@ -13,6 +13,7 @@ import typing as t
 from ....module_utils._base import durable, versions
 from ....module_utils._base.ephemeral import in_execution_environment
 from ....module_utils._base.errors import RaftError
+from ....module_utils._base.products import OPENBAO
 from ....module_utils._base.results import Adoption, ClusterInfo
 from ....module_utils._cluster import audit
 from ....module_utils._features.status import risks
@@ -69,10 +70,7 @@ def write_inventory(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> 
     lines = [f"{'would write' if plan.check_mode else 'wrote'} {file}" for file in reversed(texts)]
     lines += [f"WARNING: {obstacle}" for obstacle in obstacles]
     lines += [f"WARNING: {host}: {note}" for host, server in servers.items() for note in server.get("notes", ())]
-    for risk in risks.standby_reads(gather(plan, info, plan.described())):
-        lines.append(
-            f"WARNING: {risk.cause}. After the adoption, add `disable_standby_reads: true` to holdfast_node_settings"
-        )
+    lines += _standby_warnings(plan, info)
     if any(_changes_directory(written[host], hosts[host], path) for host in hosts):
         lines.append("WARNING: its templates use inventory_dir. Move it beside the old inventory, or correct them")
     left_out = {name for host in hosts for name in carried.missing_names(written[host], hosts[host])}
@@ -83,6 +81,14 @@ def write_inventory(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> 
         template = command_line.template_name("adoption plan", plan.variables)
         command = f"replace the repository's inventory with {path}, and launch {template}"
     return {"changed": changed, "summary": [*lines, "next:", command]}
+
+
+def _standby_warnings(plan: Plan, info: ClusterInfo) -> list[str]:
+    """Return the warning of standbys that answer reads. Its remedy must wait, as an adoption keeps the settings."""
+    if not any(node.get("product") == OPENBAO.name for node in info["nodes"]):
+        return []
+    remedy = "After the adoption, add `disable_standby_reads: true` to holdfast_node_settings, and run build"
+    return [f"WARNING: {risk.cause}. {remedy}" for risk in risks.standby_reads(gather(plan, info, plan.described()))]
 
 
 def setting_errors(server: Variables, variables: Values) -> list[str]:

@@ -6,10 +6,13 @@
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import glob
 import os
 import typing as t
+
+from ansible.errors import AnsibleError
 
 from ....module_utils._base.results import ClusterInfo, HostInfo
 from ....module_utils._cluster.models import Node
@@ -20,7 +23,7 @@ from ....module_utils._host.configuration import standby_reads
 from ....module_utils._host.facts import certificates
 from ....module_utils._host.pki.x509 import describe_certificate
 from ..._plan import addresses
-from ..._plan.inventory.references import value_without_lookups
+from ..._plan.inventory.values import RunVariables
 from ..._plan.plan import Plan
 from ..._plan.result import MemberEntry, Options, PlanResult
 
@@ -67,12 +70,13 @@ def gather(plan: Plan, info: ClusterInfo, earlier: PlanResult, with_reports: boo
 
 def _with_standby_setting(plan: Plan, server: Expected) -> Expected:
     """Add the value of disable_standby_reads from the inventory, or else from the host."""
-    written = plan.as_written(server.host)
-    settings = value_without_lookups(written, plan.hostvars[server.host], "holdfast_node_settings")
-    plain_hcl = value_without_lookups(written, plan.hostvars[server.host], "holdfast_node_hcl")
-    value = standby_reads.explicit_value(
-        settings if isinstance(settings, t.Mapping) else {}, plain_hcl if isinstance(plain_hcl, str) else ""
-    )
+    variables = RunVariables(plan.hostvars[server.host])
+    value = None
+    with contextlib.suppress(AnsibleError):  # The settings may need a variable that this playbook lacks.
+        settings = variables.value("holdfast_node_settings")
+        if not isinstance(settings, t.Mapping):
+            settings = {}
+        value = standby_reads.explicit_value(settings, variables.text("holdfast_node_hcl"))
     registered = plan.registered(server.host)
     value = value or registered.inspection.get("standby_setting") or registered.host_info.get("standby_setting")
     return dataclasses.replace(server, standby_setting=value or "")

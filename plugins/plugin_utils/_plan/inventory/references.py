@@ -2,21 +2,15 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The variables and lookups that a host's templates refer to, found without evaluating them."""
+"""The variables that a host's templates refer to, found without evaluating them."""
 
 from __future__ import annotations
 
-import contextlib
 import typing as t
 
-from ansible.errors import AnsibleError
-
-from ..._ansible.as_written import Template, Withheld
+from ..._ansible.as_written import Template
 from .templates import referenced_names
 from .values import Variables
-
-# The last two lead to variables that the template does not name.
-LOOKUP_NAMES = {"lookup", "query", "q", "hostvars", "vars"}
 
 
 def scalars_in(value: t.Any) -> list[t.Any]:
@@ -47,17 +41,3 @@ def used_names(written: Variables, names: t.Iterable[str]) -> set[str]:
         used |= new_names
         pending += new_names
     return used
-
-
-def may_run_lookup(written: Variables, name: str) -> bool:
-    """Return whether evaluating a variable may run a lookup, which can prompt, log an access or generate a secret."""
-    names = {name, *used_names(written, [name])}
-    return bool(names & LOOKUP_NAMES) or any(isinstance(written.get(other), Withheld) for other in names)
-
-
-def value_without_lookups(written: Variables, values: Variables, name: str) -> t.Any:
-    """Return a host's variable from its `values`, or as it is `written` if evaluating it may run a lookup, or fails."""
-    if not may_run_lookup(written, name):
-        with contextlib.suppress(AnsibleError):
-            return values.get(name)
-    return written.get(name)
