@@ -84,8 +84,9 @@
 
     - name: Send the snapshot or the dump
       block:
-        - name: Restore
-          holdfast.raft.raft_snapshot:
+        # Ansible shows a task's warnings only at its end, and never if it is interrupted.
+        - name: Warn of what the restore will undo, and of the servers that will miss it
+          holdfast.raft.raft_snapshot: &restore
             token: "{{ holdfast_api.token or omit }}"
             token_file: "{{ holdfast_plan.restore_token.token_file }}"
             token_command: "{{ holdfast_plan.restore_token.token_command }}"
@@ -101,6 +102,7 @@
             backup: "{{ holdfast_plan.backup }}"
             backup_dir: "{{ holdfast_plan.snapshots }}"
             backup_name: "{{ _hf_begun.backup_name }}"
+            first_backup: "{{ _hf_begun.first_backup }}"
             keys_were_stored: "{{ _hf_replaced is defined }}"
             allow_ephemeral: "{{ _hf_allow_ephemeral }}"
             shares_file: "{{ holdfast_plan.other_shares }}"
@@ -111,6 +113,17 @@
             reseal_standbys: false  # That follows once the snapshot's keys are stored.
             key_dirs: ["{{ holdfast_plan.old_keys }}", "{{ holdfast_plan.snapshots }}"]
             wait_timeout: "{{ _hf_restore_timeout }}"
+          check_mode: true
+          diff: false
+          changed_when: false
+          failed_when: false  # The next task makes the same checks.
+          when:
+            - not holdfast_plan.in_database
+            - not ansible_check_mode
+            - _hf_replaced is undefined  # The empty cluster of a rebuild has nothing to lose.
+
+        - name: Restore
+          holdfast.raft.raft_snapshot: *restore
           register: _hf_restored
           # The tasks below report a failure after the upload.
           failed_when: _hf_restored is failed and _hf_restored is not changed
@@ -149,6 +162,7 @@
             step: forget_attempt
             result:
               backup_name: "{{ _hf_begun.backup_name }}"
+              was_unfinished: "{{ _hf_begun.was_unfinished }}"
           when: "[_hf_restored, _hf_loaded | default({})] | select('failed') | reject('changed') | list | length > 0"
 
     - name: Read the outcome

@@ -11,6 +11,7 @@
   tasks:
     - name: Seal and unseal the standbys, one at a time
       holdfast.raft.standby_reload:
+        listed: "{{ _hf_restored.standby_obstacles | default(omit) }}"
         seal_key_file: "{{ holdfast_plan.stored_seal_key or omit }}"
         wait_timeout: "{{ _hf_wait_timeout }}"
       register: _hf_standbys

@@ -16,7 +16,9 @@ description:
     is left unchanged. Overwriting a snapshot of another cluster requires O(force).
   - A file that is not recognised is moved to C(PATH.replaced-TIME), with a warning. The task's own key, token and
     certificate files are refused, even with O(force).
-  - A restore replaces all of the cluster's data. The module waits until every reachable server has applied it.
+  - A restore replaces all of the cluster's data. The module waits until every reachable server has applied it. It
+    warns of a follower that fails meanwhile, and goes on without it.
+  - Ansible shows warnings only when a task has ended. To see beforehand what a restore undoes, use check mode.
   - OpenBao's standbys keep answering from the old state, so the module then seals and unseals them one at a time. See
     O(reseal_standbys) for what that needs.
   - Restoring another cluster's snapshot needs O(force) and that cluster's unseal keys. The restore seals all servers,
@@ -146,6 +148,11 @@ options:
     type: str
     default: ""
     version_added: 0.6.0
+  first_backup:
+    description: Private. The backup that an unfinished earlier attempt at this restore has saved.
+    type: str
+    default: ""
+    version_added: 0.7.0
   keys_were_stored:
     description: Private. The snapshot's unseal keys are those that the operator has stored, so do not warn of them.
     type: bool
@@ -326,13 +333,26 @@ backup_file:
   type: str
   sample: /var/backups/holdfast/before-restore-20261126T061736Z.snap
 stale_standbys:
-  description: The API addresses of the OpenBao standbys that still answer from the state before the restore. Restart
-    and unseal them, one at a time. A server without an address of its own is named by its node ID.
+  description: The API addresses of the OpenBao standbys that may still answer from the state before the restore.
+    Restart and unseal them, one at a time. A server without an address of its own is named by its node ID.
   returned: when restored
   type: list
   elements: str
   sample: [https://10.0.0.2:8200]
   version_added: 0.6.0
+standby_obstacles:
+  description: Private. For each of RV(stale_standbys), the reason why it cannot be resealed, or an empty string.
+  returned: when restored
+  type: dict
+  sample: {"https://10.0.0.2:8200": ""}
+  version_added: 0.7.0
+lost:
+  description: Private. The API addresses of the servers that have failed during the restore.
+  returned: when restored
+  type: list
+  elements: str
+  sample: [https://10.0.0.3:8200]
+  version_added: 0.7.0
 retired_keys:
   description: Whether the snapshot predates a rekey of this cluster. If so, the keys that the rekey retired are valid
     again.
@@ -385,7 +405,7 @@ from ..module_utils._cluster.raft import standbys
 from ..module_utils._cluster.seal.key_parser import share_bytes
 from ..module_utils._cluster.seal.key_sources import seal_key_from_file
 from ..module_utils._cluster.session import Cluster, authorised, product_of
-from ..module_utils._cluster.snapshot import compatibility, conversion, overwriting, saving
+from ..module_utils._cluster.snapshot import compatibility, conversion, overwriting, saving, stalls
 from ..module_utils._cluster.snapshot.archive import Archive, as_saved
 from ..module_utils._cluster.snapshot.completion import Completion
 from ..module_utils._cluster.snapshot.keys import StoredKeys
@@ -502,6 +522,7 @@ def _prepare(module: AnsibleModule, cluster: Cluster, snapshot: Snapshot) -> Res
         waiter=module_base.waiter_of(module),
         leave_sealed=params["leave_sealed"],
         take_over=params["take_over"],
+        first_backup=params["first_backup"],
     )
 
 
@@ -525,11 +546,9 @@ def _check_safe(module: AnsibleModule, job: Restore, leader: Client, archive: Ar
     for node in job.before:
         if node.removed:
             module.warn(f"{node.url} was removed from the cluster, and does not get the restored data")
-    for url in job.left_out():
-        warning = f"{url} is sealed or does not respond; the restore does not wait for it"
-        if target == OPENBAO:
-            warning += ". It will come back with the old state in memory. Once it has caught up, restart it again"
-        module.warn(warning)
+    for name in job.left_out():
+        advice = stalls.missed_restore_advice(target)
+        module.warn(f"{name} is sealed or does not respond; the restore does not wait for it. {advice}")
 
 
 def _check_permitted(module: AnsibleModule, leader: Client) -> None:
@@ -546,19 +565,22 @@ def _check_permitted(module: AnsibleModule, leader: Client) -> None:
 
 def _perform_restore(module: AnsibleModule, job: Restore, leader: Client, target: Product | None) -> Effects:
     """Back up the present state, send the snapshot, and wait until the servers have it."""
+    listed = _list_standbys(module, job, target)
     if module.params["backup"]:
         job.keep_present(leader, _backup_dir(module), module.params["backup_name"])
     losses = job.find_losses(leader)
-    stale = _expected_stale_standbys(module, job, target)
+    stale = _expected_stale_standbys(module, job, listed)
     with job.explaining_failures():
         job.send(leader)
         for warning in losses.warnings:
             module.warn(warning)
         if module.params["wait"]:
             Completion(job).wait(leader)
+        for url in job.lost:
+            module.warn(stalls.describe_loss(url, target))
         _warn_of_changed_keys(module, job)
         if module.params["wait"] and target == OPENBAO:
-            stale = _reseal_standbys(module, job)
+            stale = _reseal_standbys(module, job, listed)
     return losses, stale
 
 
@@ -579,12 +601,16 @@ def _warn_of_changed_keys(module: AnsibleModule, job: Restore) -> None:
         )
 
 
-def _expected_stale_standbys(module: AnsibleModule, job: Restore, target: Product | None) -> standbys.Standbys:
-    """Return the standbys that this task would leave with the old state."""
+def _list_standbys(module: AnsibleModule, job: Restore, target: Product | None) -> standbys.Standbys:
+    """Return the standbys that must load the restored data. Call it before the upload."""
     seals_them = job.other_cluster and job.contents.seal_type == "shamir"
     if target != OPENBAO or seals_them:
         return {}
-    obstacles = standbys.find(job.cluster, _standby_keys(module, job), job.waiter)
+    return standbys.find(job.cluster, _standby_keys(module, job), job.waiter)
+
+
+def _expected_stale_standbys(module: AnsibleModule, job: Restore, obstacles: standbys.Standbys) -> standbys.Standbys:
+    """Return the standbys that this task would leave with the old state."""
     if job.takes_over_unsealed:
         return dict.fromkeys(obstacles, standbys.TAKEOVER)
     if not module.params["wait"] or not module.params["reseal_standbys"]:
@@ -592,12 +618,12 @@ def _expected_stale_standbys(module: AnsibleModule, job: Restore, target: Produc
     return {name: obstacle for name, obstacle in obstacles.items() if obstacle}
 
 
-def _reseal_standbys(module: AnsibleModule, job: Restore) -> standbys.Standbys:
+def _reseal_standbys(module: AnsibleModule, job: Restore, listed: standbys.Standbys) -> standbys.Standbys:
     """Make the standbys load the restored state, and return those that keep the old one."""
     if job.sealing:
         return {}
     keys = _standby_keys(module, job)
-    stale = standbys.find(job.cluster, keys, job.waiter)
+    stale = standbys.find(job.cluster, keys, job.waiter, listed)
     if job.takes_over_unsealed:
         return dict.fromkeys(stale, standbys.TAKEOVER)
     if not module.params["reseal_standbys"]:
@@ -628,6 +654,8 @@ def _report(
         "diff": {"before": {"state": "that of the cluster"}, "after": after},
         "undone_revocations": losses.revocations,
         "stale_standbys": list(stale),
+        "standby_obstacles": stale,
+        "lost": list(job.lost),
         "foreign": job.foreign,
         "retired_keys": job.revives_keys,
         "backup_file": job.backup_file,
@@ -655,7 +683,7 @@ def _predict_restore(module: AnsibleModule, job: Restore, leader: Client, target
     if module.params["backup"]:
         saving.check_writable(_backup_dir(module))
     losses = job.find_losses(leader)
-    stale = _expected_stale_standbys(module, job, target)
+    stale = _expected_stale_standbys(module, job, _list_standbys(module, job, target))
     for warning in losses.warnings:
         module.warn(warning)
     return losses, stale
@@ -700,6 +728,7 @@ def main() -> None:
         "backup": {"type": "bool", "default": True},
         "backup_dir": {"type": "path"},
         "backup_name": {"type": "str", "default": ""},
+        "first_backup": {"type": "str", "default": ""},
         "keys_were_stored": {"type": "bool", "default": False},
         "convert": {"type": "bool", "default": False},
         **conversion.SPEC,

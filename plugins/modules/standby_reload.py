@@ -30,6 +30,10 @@ options:
   seal_key_file:
     description: The file with the key of the C(static) seal, to verify the recovery keys.
     type: path
+  listed:
+    description: Private. The standbys that the restore has listed, as in its result C(standby_obstacles).
+    type: dict
+    version_added: 0.7.0
   restarted:
     description: The API address of a standby that has been restarted. The module then only waits until it serves.
     type: str
@@ -63,6 +67,13 @@ stale:
   returned: without O(restarted)
   type: dict
   sample: {"https://10.0.0.3:8200": no unseal keys were given}
+lost:
+  description: Private. The API addresses of the standbys that were sealed or stopped during the restore.
+  returned: without O(restarted)
+  type: list
+  elements: str
+  sample: [https://10.0.0.4:8200]
+  version_added: 0.7.0
 key_error:
   description: The reason why the keys are not known to be the cluster's, or an empty string.
   returned: without O(restarted)
@@ -75,10 +86,12 @@ import contextlib
 from ansible.module_utils.basic import AnsibleModule
 
 from ..module_utils._base.errors import KeyStoreError, RaftError
+from ..module_utils._base.products import OPENBAO
 from ..module_utils._cluster import module_base
 from ..module_utils._cluster.raft import standbys
 from ..module_utils._cluster.seal.key_sources import seal_key_from_file
 from ..module_utils._cluster.snapshot.present import read_start
+from ..module_utils._cluster.snapshot.stalls import describe_loss
 from ..module_utils._http.client import Client
 
 
@@ -106,19 +119,30 @@ def run(module: AnsibleModule) -> dict[str, object]:
         return {"changed": False}
 
     keys = read_keys(module, cluster.leader())
-    obstacles = standbys.find(cluster, keys, waiter)
+    obstacles = standbys.find(cluster, keys, waiter, module.params["listed"])
     if module.check_mode:
         stale = {name: obstacle for name, obstacle in obstacles.items() if obstacle}
     else:
         stale = standbys.reseal_all(cluster, obstacles, keys, waiter)
     resealed = [name for name in obstacles if name not in stale]
-    return {"changed": bool(resealed), "resealed": resealed, "stale": stale, "key_error": keys.proof_error()}
+    lost = [name for name, obstacle in stale.items() if obstacle == standbys.LOST]
+    for url in lost:
+        module.warn(describe_loss(url, OPENBAO))
+        del stale[url]
+    return {
+        "changed": bool(resealed),
+        "resealed": resealed,
+        "stale": stale,
+        "lost": lost,
+        "key_error": keys.proof_error(),
+    }
 
 
 def main() -> None:
     options: module_base.Spec = {
         **module_base.shares(),
         "seal_key_file": {"type": "path", "no_log": False},
+        "listed": {"type": "dict"},
         "restarted": {"type": "str"},
         "wait_timeout": {"type": "int", "default": 120},
     }

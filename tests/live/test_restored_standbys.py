@@ -6,6 +6,7 @@ from __future__ import annotations
 import contextlib
 import re
 import shutil
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from framework import ROOT
@@ -13,6 +14,7 @@ from framework.installed import Installed
 from framework.oracle import Mismatch, Oracle
 from framework.products import IS_VAULT, LIVE
 from framework.single_server import Api, transit_seal
+from framework.waiting import until
 
 from ansible_collections.holdfast.raft.plugins.modules import raft_rekey, raft_snapshot
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import run_module
@@ -109,6 +111,16 @@ def test_static_seal(tmp_path):
                 cluster.oracle.compare(cluster.servers, lag=0)
             finish = cluster.typed(re.search(r"access to the hosts, run: (.*? --limit [\w,]+)", run.text)[1])
             assert finish.status == 0, finish.text
+
+
+def test_a_standby_that_reboots_during_the_restore(tmp_path):
+    with running(tmp_path) as cluster, cluster.restoring(), ThreadPoolExecutor() as pool:
+        rebooted = next(host for host in cluster.hosts if host != cluster.leader())
+        del cluster.servers[rebooted]
+        restore = pool.submit(cluster.succeeds, "restore")
+        until(lambda: restore.done() or any(tmp_path.glob("home/snapshots/before-restore-*.snap")))
+        cluster.systemctl("restart", rebooted)
+        restore.result()
 
 
 def test_another_clusters_snapshot_with_a_key_service(tmp_path):

@@ -188,13 +188,21 @@ def _unsealed_hosts(plan: Plan, planned: PlanResult) -> list[str]:
     return [host for host, member in planned["members"].items() if member["url"].rstrip("/") in urls]
 
 
+def lost_in_restore(plan: Plan) -> list[str]:
+    """Return the API addresses of the servers that have failed during this run's restore."""
+    return [*_result(plan, "_hf_restored").get("lost", ()), *_result(plan, "_hf_standbys").get("lost", ())]
+
+
 def of_restore(plan: Plan, planned: PlanResult) -> t.Iterator[Change]:
     """Yield the restore, which reaches every running server, even with --limit."""
     before = planned["before"]
     unsealed = [] if before["leaders"] else before["sealed"]  # It finishes an interrupted restore.
     path = _result(plan, "_hf_fetched").get("file") or planned.get("restored_file")
     snapshot = os.path.basename(path) if path else "the snapshot"
-    yield Change(f"replaced the data with that of {snapshot}", started=unsealed, updated=plan.wanted)
+    # The run has warned of these, as of the servers that were down before it.
+    lost_urls = lost_in_restore(plan)
+    updated = [host for host in plan.wanted if plan.members[host].url not in lost_urls]
+    yield Change(f"replaced the data with that of {snapshot}", started=unsealed, updated=updated)
 
 
 def of_migration(plan: Plan, planned: PlanResult) -> t.Iterator[Change]:

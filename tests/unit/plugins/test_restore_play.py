@@ -179,6 +179,22 @@ def test_a_restore_fails_at_its_end_unless_the_standbys_load_it(here: Controller
     assert not any(node.stale or node.sealed for node in here.lab.nodes.values())
 
 
+def test_an_unfinished_restore_and_its_losses_are_reported_until_it_is_repeated(here: Controller, monkeypatch) -> None:
+    here.cluster.standby_reads = True
+    path = here.saved(here.cluster, "a.snap")
+    here.cluster.state += record("logical/1234/revoked/3f-0a", b"revoked")
+    here.cluster.denied.add("sys/seal")
+    for is_repeated in (False, True):
+        log = here.home / f"{is_repeated}.log"  # It has the warnings and the tasks in their order.
+        monkeypatch.setenv("ANSIBLE_LOG_PATH", str(log))
+        status, text = here.play("restore", holdfast_snapshot_file=path)
+        assert (status == 0) is is_repeated, text
+        assert re.search(r"3f:0a.*TASK \[Restore\]", log.read_text(), re.DOTALL)
+        _status, text = here.play("status", holdfast_status_hosts=False)
+        assert ("a restore from this controller has not finished" in text) is not is_repeated
+        here.cluster.denied.clear()
+
+
 def test_decommission_is_refused_without_keys_for_the_last_snapshot(here: Controller) -> None:
     """The controller has a token but no unseal keys. A configured key command is not proof that they exist."""
     (here.home / "token").write_text(here.cluster.token)

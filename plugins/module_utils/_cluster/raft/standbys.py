@@ -21,10 +21,12 @@ from ..._base.text import grouped
 from ..._base.waiter import Waiter
 from ..._http.client import Client
 from .. import capabilities
-from ..models import ClusterView, Node, Server
+from ..models import ClusterView, Node, Server, is_port_closed
 from ..seal.unseal import SHAMIR, add
-from ..session import Cluster, check_not_removed, read_node, read_nodes, routes
+from ..session import Cluster, check_not_removed, read_node, read_nodes, routes, try_node
 from ..snapshot.metadata import SnapshotContents
+from ..snapshot.stalls import OUTAGE_S
+from ..workers import within
 from .membership import informed_view
 from .replication import ENTRY
 
@@ -32,6 +34,11 @@ from .replication import ENTRY
 Standbys = t.Dict[str, str]
 
 UNSEAL_TIMEOUT_S = 60.0  # A sealed standby gets this time, even if the task has none left.
+HEALTH_LAG_S = 15.0  # For this long, autopilot may be wrong about a server that has stopped or installed a snapshot.
+NO_ADDRESS = "it cannot be reached at an address of its own"
+SILENT = "it no longer responds, but may still be running"
+LOST = "it was sealed or stopped during the restore"
+BEHIND = "it has not received the snapshot"
 EFFECT = (
     "OpenBao's standbys use the mounts, policies and transit keys from before a restore until they are unsealed again"
 )
@@ -74,36 +81,81 @@ class Keys:
         return ""
 
 
-def find(cluster: Cluster, keys: Keys, waiter: Waiter) -> Standbys:
-    """Return the unsealed standbys that a restore leaves with the old state."""
-    return waiter.retry(lambda: _find(cluster, keys, waiter), "the list of the standbys", (Unreachable, ApiError))
+class _Lost(RaftError):
+    """A standby has stopped responding."""
 
 
-def _find(cluster: Cluster, keys: Keys, waiter: Waiter) -> Standbys:
+def find(cluster: Cluster, keys: Keys, waiter: Waiter, listed: Standbys | None = None) -> Standbys:
+    """Return the standbys that a restore leaves with the old state.
+
+    After the upload, `listed` is the result from before it. Those standbys remain, unless they now lead or forward.
+    """
+    tolerated = (Unreachable, ApiError)
+    return waiter.retry(lambda: _find(cluster, keys, waiter, listed), "the list of the standbys", tolerated)
+
+
+def _find(cluster: Cluster, keys: Keys, waiter: Waiter, listed: Standbys | None) -> Standbys:
     leader = cluster.leader()
     if read_node(leader).product != OPENBAO.name:
         return {}
     given_urls = list(dict.fromkeys(url.rstrip("/") for url in cluster.settings.user_urls))
     try:
         view = informed_view(cluster, waiter)
-    except Forbidden:
-        return _find_without_membership(cluster, given_urls)
+        urls = addresses(view, given_urls)
+    except Forbidden:  # The restore may have removed the token.
+        view = None
+        urls = given_urls if len(given_urls) > 1 else cluster.urls
+    listed_urls = [name for name, obstacle in (listed or {}).items() if obstacle != NO_ADDRESS]
+    nodes = read_nodes(list(dict.fromkeys([*urls, *listed_urls])), within(cluster.settings, Waiter(OUTAGE_S)))
 
-    nodes = read_nodes(addresses(view, given_urls), cluster.settings)
     stale_nodes = [node for node in nodes if _answers_itself(cluster, node)]
-    denial = _permission_error(leader) if stale_nodes else ""
-    standbys = {node.url: keys.reseal_error(node) or denial for node in stale_nodes}
-    for server in out_of_reach(view, nodes):
-        name = server.api_address if _has_own_address(view, server) else server.node_id
-        standbys[name] = "it cannot be reached at an address of its own"
+    if view is None:
+        standbys = {node.url: "the token is not valid, or may not read the membership" for node in stale_nodes}
+    else:
+        denial = _permission_error(leader) if stale_nodes else ""
+        standbys = {node.url: keys.reseal_error(node) or denial for node in stale_nodes}
+
+    if listed is not None:
+        may_run = view is None or bool(out_of_reach(view, nodes, given_urls))
+        standbys.update(_out_of_sight(listed, nodes, may_run))
+    elif view is not None:
+        view = _confirmed_view(cluster, nodes, given_urls, waiter)
+        for server in out_of_reach(view, nodes, given_urls):
+            name = server.api_address.rstrip("/") if _has_own_address(view, server) else server.node_id
+            standbys[name] = NO_ADDRESS
     return standbys
 
 
-def _find_without_membership(cluster: Cluster, given_urls: t.Sequence[str]) -> Standbys:
-    """Return the standbys among the addresses that the task knows. The restore may have removed its token."""
-    urls = given_urls if len(given_urls) > 1 else cluster.urls
-    nodes = [node for node in read_nodes(urls, cluster.settings) if _answers_itself(cluster, node)]
-    return {node.url: "the token is not valid, or may not read the membership" for node in nodes}
+def _out_of_sight(listed: Standbys, nodes: t.Sequence[Node], may_run: bool) -> Standbys:
+    """Return the `listed` standbys that are sealed or do not respond.
+
+    With `may_run`, the leader may still reach a server that this task does not.
+    """
+    node_at = {node.url: node for node in nodes}
+    standbys = {}
+    for name, obstacle in listed.items():
+        node = node_at.get(name)
+        if node is None or (not node.reachable and obstacle == NO_ADDRESS):
+            standbys[name] = NO_ADDRESS
+        elif not node.reachable and not is_port_closed(node.error) and may_run:
+            standbys[name] = SILENT
+        elif not node.reachable or node.sealed:
+            standbys[name] = LOST
+    return standbys
+
+
+def _confirmed_view(
+    cluster: Cluster, nodes: t.Sequence[Node], given_urls: t.Sequence[str], waiter: Waiter
+) -> ClusterView:
+    """Return the membership, once autopilot agrees with the `nodes` about who is down, or has had the time to."""
+
+    def agrees(view: ClusterView) -> bool:
+        if _covers_all(view, nodes, given_urls):
+            return not out_of_reach(view, nodes, given_urls)
+        return all(server.healthy is not False for server in _unmatched(view, nodes))
+
+    patience = Waiter(min(HEALTH_LAG_S, waiter.left() / 3))  # Most of the time is for the restore.
+    return patience.poll(cluster.view, agrees)
 
 
 def addresses(view: ClusterView, given_urls: t.Sequence[str]) -> list[str]:
@@ -111,7 +163,7 @@ def addresses(view: ClusterView, given_urls: t.Sequence[str]) -> list[str]:
 
     Through a load balancer, the unseal keys could reach another server than the sealed one.
     """
-    own_urls = [server.api_address.rstrip("/") for server in view.servers if _has_own_address(view, server)]
+    own_urls = _own_urls(view)
     if len(given_urls) == len(view.servers):
         return list(given_urls)  # They may lead through a tunnel.
     if len(given_urls) > len(view.servers) and not set(own_urls) & set(given_urls):
@@ -119,13 +171,33 @@ def addresses(view: ClusterView, given_urls: t.Sequence[str]) -> list[str]:
     return own_urls
 
 
-def out_of_reach(view: ClusterView, nodes: t.Sequence[Node]) -> list[Server]:
-    """Return the followers that receive the leader's log, and that are not among the responding `nodes`."""
-    responding = [node.url for node in nodes if node.reachable and node.initialized and not node.is_leader]
-    followers = [server for server in view.servers if server.healthy and not server.leader]
-    if len(responding) >= len(followers):
+def out_of_reach(view: ClusterView, nodes: t.Sequence[Node], given_urls: t.Sequence[str]) -> list[Server]:
+    """Return the followers that are not among the responding `nodes`, and that are not known to be down."""
+    responding = [node for node in nodes if node.reachable and node.initialized and not node.is_leader]
+    if len(responding) >= len(view.servers) - 1:
         return []
-    return [server for server in followers if server.api_address.rstrip("/") not in responding]
+    running = [server for server in _unmatched(view, nodes) if server.healthy is not False]
+    if _covers_all(view, nodes, given_urls):
+        running = [server for server in running if server.healthy]
+    # Through a tunnel or behind a load balancer, the servers can only be counted.
+    own_urls = _own_urls(view)
+    unidentified = [node for node in responding if not node.sealed and node.url not in own_urls]
+    return running if len(running) > len(unidentified) else []
+
+
+def _unmatched(view: ClusterView, nodes: t.Sequence[Node]) -> list[Server]:
+    """Return the followers that have not responded at an address of their own."""
+    urls = {node.url for node in nodes if node.reachable and node.initialized}.intersection(_own_urls(view))
+    return [server for server in view.servers if not server.leader and server.api_address.rstrip("/") not in urls]
+
+
+def _covers_all(view: ClusterView, nodes: t.Sequence[Node], given_urls: t.Sequence[str]) -> bool:
+    """Return whether each member was asked at an address that works, or that the user expects to work."""
+    return sum(node.reachable or node.url in given_urls for node in nodes) >= len(view.servers)
+
+
+def _own_urls(view: ClusterView) -> list[str]:
+    return [server.api_address.rstrip("/") for server in view.servers if _has_own_address(view, server)]
 
 
 def _has_own_address(view: ClusterView, server: Server) -> bool:
@@ -154,28 +226,60 @@ def _permission_error(leader: Client) -> str:
 def reseal_all(cluster: Cluster, standbys: Standbys, keys: Keys, waiter: Waiter) -> Standbys:
     """Seal and unseal the standbys, one at a time, and return those that keep the old state.
 
-    Raise RaftError if one does not come back.
+    Raise RaftError if one responds but does not come back, because the next one might do the same.
     """
     remaining = dict(standbys)
-    for name, obstacle in standbys.items():
-        try:
-            remaining[name] = obstacle or _reseal(cluster, name, keys, waiter)
-        except RaftError as exc:
-            raise RaftError(
-                f"the snapshot is restored, but {name} has not loaded it: {exc}. {EFFECT}. Restart and unseal "
-                f"{', '.join(remaining)}, one at a time",
-                stale_standbys=list(remaining),
-            ) from exc
-        if not remaining[name]:
-            del remaining[name]
+    pending = [name for name, obstacle in standbys.items() if obstacle not in (NO_ADDRESS, SILENT, LOST)]
+    if not pending:
+        return remaining
+    leader = waiter.retry(lambda: read_node(cluster.leader()), "a leader", (Unreachable, ApiError))
+    for _round in waiter.rounds():
+        for url in pending:
+            try:
+                remaining[url] = _reload(cluster, url, standbys[url], keys, waiter, leader.committed_index or 0)
+            except _Lost as exc:
+                remaining[url] = LOST if is_port_closed(str(exc)) else SILENT
+            except RaftError as exc:
+                raise RaftError(
+                    f"the snapshot is restored, but {url} has not loaded it: {exc}. {EFFECT}. Restart and unseal "
+                    f"{', '.join(remaining)}, one at a time",
+                    stale_standbys=list(remaining),
+                ) from exc
+            if not remaining[url]:
+                del remaining[url]
+        pending = [url for url in pending if remaining.get(url) == BEHIND]
+        if not pending:
+            break
     return remaining
+
+
+def _read_standby(client: Client) -> Node:
+    """Return a standby's status. Raise _Lost if it stays silent."""
+    patience = Waiter(OUTAGE_S)
+    node = patience.poll(lambda: try_node(client), lambda node: not node.silent)
+    if node.silent:
+        raise _Lost(node.error)
+    if not node.reachable:
+        raise Unreachable(node.error)
+    return node
+
+
+def _reload(cluster: Cluster, url: str, obstacle: str, keys: Keys, waiter: Waiter, restored_index: int) -> str:
+    """Reseal a standby that is ready for it and has no `obstacle`. Return "", or why it keeps the old state."""
+    client = Client(url, cluster.settings)
+    node = waiter.retry(lambda: _read_standby(client), f"{url} to respond", (Unreachable,))
+    if node.is_leader:  # A new leader loads everything again.
+        return ""
+    if node.sealed:
+        return LOST
+    if (node.applied_index or 0) < restored_index:  # It would only load the old state again.
+        return BEHIND
+    return obstacle or _reseal(cluster, url, keys, waiter)
 
 
 def _reseal(cluster: Cluster, url: str, keys: Keys, waiter: Waiter) -> str:
     """Reseal one standby, and return "", or the reason why it was left unsealed."""
     client = Client(url, cluster.settings)
-    if read_node(client).is_leader:  # A new leader loads everything again.
-        return ""
     refusal = "it stays unsealed"
     try:
         client.put("sys/seal", {})
@@ -183,30 +287,32 @@ def _reseal(cluster: Cluster, url: str, keys: Keys, waiter: Waiter) -> str:
         refusal = str(exc)
 
     patience = Waiter(max(waiter.left(), UNSEAL_TIMEOUT_S))
-    node = patience.retry(lambda: read_node(client), f"{url} to respond", (Unreachable, ApiError))
+    node = patience.retry(lambda: _read_standby(client), f"{url} to respond", (Unreachable, ApiError))
     if not node.sealed:
         return f"it cannot be sealed: {refusal}"
     progress.record(f"sealed {url}")
 
     def submit_keys() -> Node:
-        current = read_node(client)
+        current = _read_standby(client)
         if current.sealed:
             add(client, current, list(dict.fromkeys(keys.shares)), afresh=bool(current.progress))
         return read_node(client)
 
     patience.until(submit_keys, lambda now: not now.sealed, f"{url} to be unsealed", (Unreachable, ApiError))
-    wait_until_serving(cluster, url, patience)
+    wait_until_serving(cluster, url, patience, lambda _client: submit_keys())  # It may reboot meanwhile.
     return ""
 
 
-def wait_until_serving(cluster: Cluster, url: str, waiter: Waiter) -> None:
-    """Wait until a server has caught up with a leader, and both serve requests."""
+def wait_until_serving(
+    cluster: Cluster, url: str, waiter: Waiter, read: t.Callable[[Client], Node] = read_node
+) -> None:
+    """Wait until a server has caught up with a leader, and both serve requests. `read` returns its status."""
     client = Client(url, cluster.settings)
     target_index = 0
 
     def obstacle() -> str:
         nonlocal target_index
-        node = read_node(client)
+        node = read(client)
         check_not_removed(node)
         if node.sealed:
             return "it is sealed"

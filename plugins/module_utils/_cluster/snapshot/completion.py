@@ -14,7 +14,7 @@ import typing as t
 from ..._base.errors import ApiError, KeyStoreError, RaftError, SharesRefused, Unreachable
 from ..._base.waiter import Waiter
 from ..._http.client import Client
-from ..models import Node
+from ..models import Node, is_port_closed
 from ..seal.unseal import unseal
 from ..session import read_nodes, routes, try_node
 from ..workers import for_each, within
@@ -28,16 +28,17 @@ KEY_RELOAD_TIMEOUT_S = 5.0  # seconds for a leader to load the keys of the state
 
 @dataclasses.dataclass
 class Completion:
-    """The wait for a snapshot that `job` has sent. It sets the job's fields `sealing` and `opened`."""
+    """The wait for a snapshot that `job` has sent. It sets the job's fields `sealing`, `opened` and `lost`."""
 
     job: Restore
     silent_since: float = 0.0  # the monotonic time since which the leader has not responded
     target: int | None = None  # the index at which a server has applied the restore
+    failing_since: dict[tuple[str, str], float] = dataclasses.field(default_factory=dict)  # by address and fault
 
     def wait(self, leader: Client) -> list[Node]:
         """Wait until every server that was in service is back in service with the restored state.
 
-        Raises TimedOut otherwise.
+        Followers that fail meanwhile are left out. Raises TimedOut if the others do not get there.
 
         Servers that the restore seals are unsealed with the snapshot's keys.
         """
@@ -56,7 +57,7 @@ class Completion:
             self._open_followers([url for url in urls if url != leader.url], leader.url)
         return self.job.waiter.until(
             lambda: self._read_and_reopen(urls, leader.url),
-            self._settled,
+            lambda nodes: self._settled(nodes, leader.url),
             "every server to hold the restored state",
             tolerate=(Unreachable, ApiError),
             describe=self._missing,
@@ -71,6 +72,8 @@ class Completion:
 
         def left_behind(url: str) -> Node | None:
             def is_decided(node: Node) -> bool:
+                if self._gives_up_on(node):
+                    return True
                 return node.reachable and (node.sealed or self._has_other_id(node) or not patience.left())
 
             if self.job.sealing and not self.job.holdfast:
@@ -85,6 +88,38 @@ class Completion:
 
         if nodes := [node for node in for_each(urls, left_behind) if node]:
             raise stalls.followers_left_behind(nodes, leader)
+
+    def _gives_up_on(self, node: Node) -> bool:
+        """Note a server's status, and return whether it has failed for so long that the restore goes on without it."""
+        # Another cluster's data seals the servers, and those that it leaves behind need a repair.
+        is_own_data = not self.job.sealing and not self.job.takes_over_unsealed
+        is_sealed = node.reachable and node.sealed
+        is_behind = not node.sealed and bool(self._behind([node]))
+        faults = (
+            ("stopped", is_port_closed(node.error), stalls.OUTAGE_S),
+            ("silent", not node.reachable, self._allowing_for_size(stalls.OUTAGE_S)),
+            ("sealed", is_own_data and is_sealed, stalls.OUTAGE_S),
+            ("behind", is_own_data and is_behind, self._allowing_for_size(stalls.FOLLOWER_WAIT_S)),
+        )
+        now = time.monotonic()
+        is_lost = False
+        for fault, is_present, limit in faults:
+            if not is_present:
+                self.failing_since.pop((node.url, fault), None)
+            elif now - self.failing_since.setdefault((node.url, fault), now) >= limit:
+                is_lost = True
+        return is_lost
+
+    def _without_lost(self, nodes: t.Sequence[Node], leader: str) -> list[Node]:
+        """Return the servers to wait for. Raise RaftError if the snapshot may have been lost with its `leader`."""
+        has_successor = any(node.is_leader and node.url != leader for node in nodes)
+        candidates = [node for node in nodes if node.url != leader or has_successor]
+        lost = [node.url for node in candidates if self._gives_up_on(node)]
+        # holdfast has committed a restore when it confirms the upload.
+        if leader in lost and self.target is None and not self.job.holdfast:
+            raise stalls.lost_leader(leader)
+        self.job.lost = lost
+        return [node for node in nodes if node.url not in lost]
 
     def _allowing_for_size(self, seconds: float) -> float:
         return seconds + os.path.getsize(self.job.file) / stalls.BYTES_PER_S
@@ -107,7 +142,8 @@ class Completion:
 
     def _read_and_reopen(self, urls: t.Sequence[str], leader: str) -> list[Node]:
         """Read the servers' states, and unseal any that has sealed again after it accepted the snapshot's keys."""
-        nodes = read_nodes(urls, within(self.job.cluster.settings, self.job.waiter))
+        settings = within(self.job.cluster.settings, self.job.waiter.at_most(stalls.OUTAGE_S))
+        nodes = read_nodes(urls, settings)
         for node in nodes:
             if node.url == leader:
                 self._watch(node)
@@ -122,7 +158,7 @@ class Completion:
             raise stalls.sealed_leader(leader)
         if self.job.foreign and self.job.shares:
             for_each([node.url for node in nodes if node.reachable and node.sealed], self._open)
-        return nodes
+        return self._without_lost(nodes, leader)
 
     def _has_sealed(self, leader: Client) -> bool:
         """Wait for the restore on the leader, and return whether it sealed it, and so will seal all other servers.
@@ -153,13 +189,15 @@ class Completion:
         """Unseal a server with the snapshot's keys, first waiting for the restore to seal it if necessary.
 
         Rejected keys are submitted again, because the server may still be loading the restored state. With `patient`,
-        that continues until the module's timeout, and otherwise only briefly.
+        that continues until the module's timeout or the server's loss, and otherwise only briefly.
         """
         retry_period = self.job.waiter if patient else self.job.waiter.at_most(KEY_RELOAD_TIMEOUT_S)
 
         def attempt() -> bool:
             client = self._client(url)
             node = try_node(client)
+            if patient and self._gives_up_on(node):
+                return True
             if not node.reachable:
                 return False
             if not node.sealed:
@@ -194,17 +232,18 @@ class Completion:
             needs_restart=True,
         )
 
-    def _settled(self, nodes: t.Sequence[Node]) -> bool:
+    def _settled(self, nodes: t.Sequence[Node], first_leader: str) -> bool:
         """Return whether all servers are unsealed and have the restored state, and a leader serves requests again."""
         leaders = [node for node in nodes if node.is_leader]
-        if not leaders or any(_describe_outage(node) for node in nodes):
+        out_of_service = [node.url for node in nodes if _describe_outage(node)]
+        if not leaders or first_leader in out_of_service:
             return False
         leader = leaders[0]
         if not routes(self._client(leader.url)):
             return False
         if self.target is None:
             self.target = self._past_restore(leader)
-        return self.target is not None and not self._behind(nodes)
+        return self.target is not None and not out_of_service and not self._behind(nodes)
 
     def _past_restore(self, leader: Node) -> int | None:
         """Return the leader's commit index if it has finished restoring the snapshot, or None.

@@ -99,6 +99,13 @@ class Losses:
         """Return the result for states that could not be compared."""
         return cls([UNKNOWN.format(reason)])
 
+    def merged(self, other: Losses) -> Losses:
+        """Return the losses of both, each one once."""
+        revocations = dict(self.revocations)
+        for mount, serials in other.revocations.items():
+            revocations[mount] = sorted({*revocations.get(mount, ()), *serials})
+        return Losses(list(dict.fromkeys([*self.warnings, *other.warnings])), revocations)
+
     def add(self, effect: str, items: t.Sequence[str], advice: str) -> None:
         """Add a warning, unless there are no items."""
         if items:

@@ -26,13 +26,13 @@ from ..._base.waiter import Waiter
 from ..._http.client import Client
 from .. import token
 from ..audit import Device
-from ..models import Node
+from ..models import Node, Server
 from ..session import RAFT, Cluster, product_of, read_nodes, try_node
 from . import archive, audit, compatibility, leader_lock, losses, stalls
 from .keys import StoredKeys
 from .metadata import KEYS_ADVICE, SnapshotContents
 from .present import present_state, read_whole
-from .saving import backup_path, save
+from .saving import backup_path, describe_backups, save
 
 # Vault's and OpenBao's error for a snapshot whose sealed checksums this cluster cannot decrypt.
 OTHER_CLUSTER = "could not verify hash file"
@@ -57,8 +57,11 @@ class Restore:
     other_recovery_keys: bool = False
     unproven: str = ""  # the reason why the snapshot's recovery keys could not be verified
     before: t.Sequence[Node] = ()
+    members: t.Sequence[Server] = ()
+    lost: t.Sequence[str] = ()  # the addresses of the servers that have failed meanwhile
     foreign: bool = False
     backup_file: str = ""
+    first_backup: str = ""  # that of an unfinished earlier attempt at this restore
     holdfast: bool = False
     audit_advice: str = ""  # for a timeout or a sealed leader that an audit device may have caused
     sealing: bool = False  # whether the restore seals the servers
@@ -69,7 +72,7 @@ class Restore:
         settings = self.cluster.settings
         leader = self.cluster.leader()
         with contextlib.suppress(ApiError):
-            self.cluster.view_at(leader)  # learns the addresses of all servers
+            self.members = self.cluster.view_at(leader).servers  # also learns the addresses of all servers
         self.before = read_nodes(self.cluster.urls, settings)
         return leader
 
@@ -125,13 +128,20 @@ class Restore:
     def find_losses(self, leader: Client) -> losses.Losses:
         """Return the revocations and keys that the restore undoes, or the reason why they are unknown.
 
-        Call it before `send`.
+        That includes what an unfinished attempt has undone already. Call it before `send`.
         """
+        own_losses = self._losses_of(leader, self.backup_file)
+        if not self.first_backup:
+            return own_losses
+        return self._losses_of(leader, self.first_backup).merged(own_losses)
+
+    def _losses_of(self, leader: Client, backup: str) -> losses.Losses:
+        """Compare the snapshot with the file `backup`, or without one, with the leader's state."""
         present = losses.KeyRecords(leader.url)
         restored = losses.KeyRecords(self.path)
         try:
-            if self.backup_file:
-                archive.check(self.backup_file, present.feed)
+            if backup:
+                archive.check(backup, present.feed)
             else:
                 read_whole(leader, present)
             if present.mounts:
@@ -140,7 +150,7 @@ class Restore:
                 for state in (present, restored):
                     state.unlock([self.shares, self.keys.cluster_shares()], seal_keys)
         except RaftError as exc:
-            return losses.Losses.unknown(f"the present state cannot be read ({exc})")
+            return losses.Losses.unknown(f"{backup or 'the present state'} cannot be read ({exc})")
         return losses.compare(present, restored)
 
     def _check_seal_key(self) -> None:
@@ -258,8 +268,8 @@ class Restore:
             if self.opened:
                 exc.details["opened"] = True
             advice = ""
-            if self.backup_file:
-                advice += f"; the state before the restore is in {self.backup_file}"
+            if self.first_backup or self.backup_file:
+                advice += f"; {describe_backups(self.first_backup, self.backup_file)}"
             if self.audit_advice and isinstance(exc, (TimedOut, stalls.SealedLeader)):
                 advice += f". {self.audit_advice}"
             if not advice:
@@ -268,8 +278,16 @@ class Restore:
             raise RaftError(f"{exc}{advice}", **details) from exc
 
     def left_out(self) -> list[str]:
-        """Return the members that were sealed or unreachable before the restore, and so are not waited for."""
-        return [node.url for node in self.before if not node.removed and (node.sealed or not node.reachable)]
+        """Return the members that were sealed or unreachable before the restore, and so are not waited for.
+
+        One without a known address is named by its node ID.
+        """
+        nodes = [node for node in self.before if not node.removed]
+        names = [node.url for node in nodes if node.sealed or not node.reachable]
+        if len(nodes) < len(self.members):
+            failing = [member for member in self.members if member.healthy is False]
+            names += [member.node_id for member in failing if member.api_address.rstrip("/") not in names]
+        return names
 
     def is_vault(self, url: str) -> bool:
         return any(node.url == url and node.product == VAULT.name for node in self.before)

@@ -93,6 +93,14 @@ def backup_path(directory: str, ending: str, name: str = "") -> str:
     return overwriting.unused_path(os.path.join(directory, BEFORE_RESTORE), f".{ending}")
 
 
+def describe_backups(first_backup: str, own_backup: str) -> str:
+    """Say where the state before a restore is. In a repeated restore, only the first attempt's backup has it."""
+    description = f"the state before the restore is in {first_backup or own_backup}"
+    if first_backup and own_backup and first_backup != own_backup:
+        description += f" (saved by an earlier run), and the state before this run is in {own_backup}"
+    return description
+
+
 def check_writable(directory: str) -> None:
     """Raise KeyStoreError if `directory` is not writable."""
     if not os.access(directory, os.W_OK):

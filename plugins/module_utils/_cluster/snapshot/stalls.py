@@ -12,11 +12,45 @@ from __future__ import annotations
 import typing as t
 
 from ..._base.errors import RaftError
+from ..._base.products import HOLDFAST, OPENBAO, Product
 from ..models import Node
 
 FOLLOWER_WAIT_S = 30.0  # after the leader has opened, for a follower to seal
 SILENCE_S = 60.0  # after the upload, for a leader that does not respond
 BYTES_PER_S = 2_000_000  # A larger snapshot adds time to both.
+OUTAGE_S = 5.0  # A restore goes on without a follower that is out of service for this long.
+
+
+def missed_restore_advice(product: Product | None) -> str:
+    """Return what a server needs if it misses a restore."""
+    if product == HOLDFAST:
+        return "It gets the restored data when it is back"
+    advice = (
+        "A server that misses a restore may be locked out, and must then be wiped and joined again. When it is back, "
+        "run the playbook status"
+    )
+    if product == OPENBAO:
+        advice += (
+            ". Without disable_standby_reads, it serves the old state: keep clients away, and restart it again if it "
+            "catches up"
+        )
+    return advice
+
+
+def describe_loss(url: str, product: Product | None) -> str:
+    """Return the warning about a server that has failed during a restore."""
+    return (
+        f"{url} was sealed, stopped or cut off during the restore, which went on without it. "
+        f"{missed_restore_advice(product)}"
+    )
+
+
+def lost_leader(url: str) -> RaftError:
+    """Return the error for a leader that another one has replaced before the restore was confirmed."""
+    return RaftError(
+        f"{url} has accepted the snapshot and stopped responding, and another server leads now. It is unknown which "
+        "data the servers have. Bring that server back if you can, and restore again"
+    )
 
 
 def followers_left_behind(nodes: t.Sequence[Node], leader: str) -> RaftError:

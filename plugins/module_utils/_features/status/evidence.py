@@ -189,6 +189,8 @@ class Controller:
     - `server_name`: the name that is expected in every certificate, instead of the server's address.
     - `missing_files`: the CA and token files that are needed and do not exist.
     - `wrong_keys`: the stored keys that the cluster does not accept. `old_keys`: the directory of earlier keys.
+    - `unfinished_restore`: the path of the record of a restore that has not finished.
+    - `changes_cluster`: this run may have changed the members' health for a moment.
     - `retired_leaders`: the retired or removed hosts that lead a copy of the cluster. If there is one, `retired` has
       the node ID of every retired or removed host.
     """
@@ -205,6 +207,8 @@ class Controller:
     missing_files: t.Sequence[str] = ()
     wrong_keys: t.Sequence[str] = ()
     old_keys: str = ""
+    unfinished_restore: str = ""
+    changes_cluster: bool = False
     active_zone: str = ""
     retired_leaders: t.Sequence[str] = ()
     retired: t.Mapping[str, str] = dataclasses.field(default_factory=dict, hash=False)

@@ -181,13 +181,17 @@ def dead_member(evidence: Evidence) -> t.Iterator[Diagnosis]:
     for member in evidence.unmatched:
         if member.healthy is not False:
             continue
-        if evidence.has_inventory and not candidates:
+        # A server that is down, and that matches no member, is the cause.
+        is_explained = any(server.name in candidates and not server.unsealed for server in evidence.servers)
+        if evidence.controller.changes_cluster and not is_explained:
+            cause = f"the member {member.node_id} ({member.address}) is not healthy, and matches no host"
+            yield Diagnosis(member.node_id, cause, "After a change, that can pass. Run the playbook status")
+        elif evidence.has_inventory and not candidates:
             cause = f"the member {member.node_id} ({member.address}) is dead, and is not in the inventory"
             yield Diagnosis(
                 member.node_id, cause, "Remove it", [module("raft_peer", node_ids=[member.node_id], state="absent")]
             )
-        elif not any(server.name in candidates and not server.unsealed for server in evidence.servers):
-            # Otherwise that one is the cause.
+        elif not is_explained:
             remedy = (
                 "If it is one of the inventory's hosts, set that host's holdfast_node_id. If it is gone, remove it "
                 "with shrink"

@@ -189,6 +189,7 @@ RULES = (
     ),
     Rule("snapshot_failing", "warning", risks.snapshot_failing, ("snapshot_overdue",)),
     Rule("standby_reads", "warning", risks.standby_reads),
+    Rule("restore_unfinished", "warning", startup.restore_unfinished),
     Rule("files_repaired", "warning", _each(damage.files_repaired), ("damaged_files",)),
     Rule("restart_in_doubt", "warning", _each(startup.restart_in_doubt), ("restart_would_fail",)),
     Rule("one_way_connection", "warning", connections.one_way_connection, (*_FAILING, "old_address", "no_log")),

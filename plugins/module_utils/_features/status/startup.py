@@ -93,6 +93,17 @@ def adoption_unfinished(evidence: Evidence) -> t.Iterator[Diagnosis]:
         yield Diagnosis("", cause, remedy, [playbook("adopt", confirm=evidence.controller.cluster_name)])
 
 
+def restore_unfinished(evidence: Evidence) -> t.Iterator[Diagnosis]:
+    """Find a restore that this controller has begun, and that has failed or was interrupted."""
+    if record := evidence.controller.unfinished_restore:
+        cause = "a restore from this controller has not finished, so servers may still use the data from before it"
+        remedy = (
+            "Repeat the restore, which loses all writes since. To keep the leader's data instead, run the playbook "
+            f"rolling_restart. If you have finished the restore in another way, delete {record}"
+        )
+        yield Diagnosis("", cause, remedy)
+
+
 def restart_in_doubt(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
     """Find a running server that may not come back, such as after a reboot."""
     doubts = [fault for fault in server.report.obstacles if fault["kind"] == "warning"]

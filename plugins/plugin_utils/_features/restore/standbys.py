@@ -9,17 +9,19 @@ In both steps, `result` is that of the module standby_reload. That does not run 
 
 from __future__ import annotations
 
+import functools
 import shlex
 import typing as t
 
 from ....module_utils._base.products import OPENBAO, VAULT
 from ....module_utils._base.results import NodeStatus
-from ....module_utils._cluster.raft.standbys import EFFECT, TAKEOVER, Standbys, describe
+from ....module_utils._cluster.raft.standbys import BEHIND, EFFECT, TAKEOVER, Standbys, describe
 from ....module_utils._cluster.seal.unseal import SHAMIR, takes_shares
+from ....module_utils._cluster.snapshot.stalls import OUTAGE_S
 from ....module_utils._features.status import remedies
 from ....module_utils._features.status.evidence import Evidence, ServerFacts
 from ....module_utils._features.status.startup import restart_obstacles
-from ..._plan import command_line
+from ..._plan import changes, command_line
 from ..._plan.modules import RunModule, raft_info
 from ..._plan.plan import Plan
 from ..._plan.result import ModuleResult, PlanResult, kept
@@ -42,6 +44,13 @@ def keeps_cluster_keys(nodes: t.Sequence[NodeStatus]) -> bool:
     """
     seal_types = {node.get("seal_type", SHAMIR) for node in nodes if node.get("product") in (OPENBAO.name, VAULT.name)}
     return bool(seal_types - {SHAMIR})
+
+
+def without_lost_servers(plan: Plan, run_module: RunModule) -> RunModule:
+    """Return a runner that does not ask the servers that the restore has lost. Each timeout would delay the reload."""
+    lost_urls = changes.lost_in_restore(plan)
+    urls = [url for url in plan.api()["url"] if url not in lost_urls]
+    return functools.partial(run_module, url=urls) if lost_urls and urls else run_module
 
 
 def warn_of_standbys(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
@@ -104,6 +113,8 @@ def _choose_restarts(
         server = servers.get(name)
         if server is None:
             obstacles[name] = f"{reseal_error}, and it is not in the inventory"
+        elif reseal_error == BEHIND:
+            obstacles[server.name] = f"{BEHIND}, and must catch up first: the playbook status shows the cause"
         elif error := _restart_error(plan, evidence, server, key_error):
             obstacles[server.name] = ", and ".join(dict.fromkeys([reseal_error, error]))
         else:
@@ -118,7 +129,9 @@ def _choose_restarts(
 def _inspect(plan: Plan, run_module: RunModule, earlier: PlanResult) -> Evidence:
     """Return the state of the servers, with the reports that their hosts have just given."""
     token = {name: earlier["api"][name] for name in ("token_file", "token_command")}
-    info = raft_info(run_module, probe=False, token=plan.variables.text("holdfast_token") or None, **token)
+    info = raft_info(
+        run_module, probe=False, status_timeout=OUTAGE_S, token=plan.variables.text("holdfast_token") or None, **token
+    )
     return gather(plan, info, earlier, with_reports=True)
 
 

@@ -19,6 +19,8 @@ from ....module_utils._base.secret_files import same_content
 from ....module_utils._cluster.backup.choice import LATEST
 from ....module_utils._cluster.backup.names import BEFORE_RESTORE, TIME_FORMAT
 from ....module_utils._cluster.models import NON_VOTER, VOTER
+from ....module_utils._cluster.snapshot.saving import describe_backups
+from ....module_utils._cluster.snapshot.stalls import OUTAGE_S
 from ..._plan import command_line
 from ..._plan.inventory.registered import Registered
 from ..._plan.modules import RunModule, cluster_id_of, raft_info
@@ -28,7 +30,7 @@ from ..._plan.validation import snapshot_given
 from ..servers import failure
 from ..status import leaders
 from . import attempts
-from .standbys import keeps_cluster_keys
+from .standbys import keeps_cluster_keys, without_lost_servers
 
 
 def plan_start(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
@@ -58,12 +60,12 @@ def restore(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResul
     variables = plan.variables
     keys = plan.paths.keys
     # The CA or the token may be missing. The tasks that need them report that.
-    info = raft_info(run_module, probe=False, tolerate=True)
+    info = raft_info(run_module, probe=False, status_timeout=OUTAGE_S, tolerate=True)
     uses_root_token = False
     # Never bypass a policy that denies access.
     if keys.has_separate_token and info.get("leader") and not info.get("token_known", True):
         root_token = _token_options(plan.api(root_token=True))
-        root_info = raft_info(run_module, probe=False, tolerate=True, token="", **root_token)
+        root_info = raft_info(run_module, probe=False, status_timeout=OUTAGE_S, tolerate=True, token="", **root_token)
         if root_info.get("members"):
             uses_root_token = True
             info = root_info
@@ -177,9 +179,7 @@ def report_restore(plan: Plan, _run_module: RunModule, earlier: PlanResult) -> M
     first_backup = attempts.first_backup(plan, earlier)
     backup_file = first_backup or own_backup
     is_repeated = first_backup not in ("", own_backup)
-    summary = f"the state before the restore is in {backup_file}"
-    if is_repeated and own_backup:
-        summary += f" (saved by an earlier run), and the state before this run is in {own_backup}"
+    summary = describe_backups(first_backup, own_backup)
     if backup_file and (undo_command := command_line.restore_by_make(backup_file)):
         summary += f"\nto undo the restore: {undo_command}"
     # The backup of a resumed restore already holds the snapshot's data, so the replaced keys do not open it.
@@ -216,7 +216,7 @@ def plan_report(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanR
     Two leaders stop a run only before it has changed anything.
     """
     warnings = leaders.rival_warnings(plan, run_module, [*plan.wanted, *plan.leavers])
-    restore_plan = restore(plan, run_module, earlier)
+    restore_plan = restore(plan, without_lost_servers(plan, run_module), earlier)
     has_stale_standbys = bool(plan.result.get("stale_standbys"))
     reloads = (has_stale_standbys or restore_plan["restarts_all"]) and not plan.check_mode
     return {

@@ -16,6 +16,7 @@ from ....module_utils._cluster.raft.split_brain import rival_leaders
 from ....module_utils._features.status.availability import outage
 from ....module_utils._features.status.evidence import Evidence
 from ....module_utils._features.status.rules import diagnose
+from ..._plan import restore_record
 from ..._plan.changes import describe, of_run, summary_of, timeout_error
 from ..._plan.modules import ANONYMOUS, RunModule, raft_info
 from ..._plan.plan import Plan, old_plan
@@ -66,6 +67,8 @@ def check_result(
     changes = of_run(plan, earlier)
     run = _describe_run(plan, earlier, changes)
     state_lines = [] if run.is_exempt else _wait(plan, run_module, earlier, run, changes)
+    if restore_record.is_unfinished(plan) and restore_record.is_finished_by(plan, earlier):
+        restore_record.set_warning(plan, False)
 
     summary = summary_of(plan, earlier)
     fingerprints = summary.get("fingerprints", [])

@@ -22,7 +22,7 @@ from ....module_utils._features.status.host_report import HostReport
 from ....module_utils._host.configuration import standby_reads
 from ....module_utils._host.facts import certificates
 from ....module_utils._host.pki.x509 import describe_certificate
-from ..._plan import addresses
+from ..._plan import addresses, restore_record
 from ..._plan.inventory.values import RunVariables
 from ..._plan.plan import Plan
 from ..._plan.result import MemberEntry, Options, PlanResult
@@ -57,6 +57,8 @@ def gather(plan: Plan, info: ClusterInfo, earlier: PlanResult, with_reports: boo
         certificate_days=days,
         server_name=addresses.server_name(plan),
         missing_files=missing_files(earlier["api"]),
+        unfinished_restore=_unfinished_restore(plan, earlier),
+        changes_cluster=plan.playbook.changes is not None and not plan.check_mode,
         wrong_keys=earlier.get("wrong_keys", ()),
         old_keys=plan.paths.old_keys if glob.glob(f"{glob.escape(plan.paths.old_keys)}/*") else "",
     )
@@ -80,6 +82,13 @@ def _with_standby_setting(plan: Plan, server: Expected) -> Expected:
     registered = plan.registered(server.host)
     value = value or registered.inspection.get("standby_setting") or registered.host_info.get("standby_setting")
     return dataclasses.replace(server, standby_setting=value or "")
+
+
+def _unfinished_restore(plan: Plan, earlier: PlanResult) -> str:
+    """Return the path of the record of an unfinished restore, or "" if there is none or this run finishes it."""
+    if "restored_file" in earlier or not restore_record.is_unfinished(plan):
+        return ""
+    return "" if restore_record.is_finished_by(plan, earlier) else restore_record.path_of(plan)
 
 
 def _expected(plan: Plan, member: MemberEntry, with_report: bool) -> Expected:

@@ -20,12 +20,13 @@ from ansible.errors import AnsibleError
 from ....module_utils._base.products import HOLDFAST, KINDS, Product
 from ....module_utils._base.results import ClusterInfo
 from ....module_utils._base.waiter import Waiter
+from ....module_utils._cluster.raft.standbys import HEALTH_LAG_S
 from ....module_utils._features.status.availability import outage
 from ....module_utils._features.status.finding import Finding, Shell
 from ....module_utils._features.status.rules import diagnose
 from ....module_utils._http.proxy.connect import has_routes
 from ..._actions.controller import with_api_defaults
-from ..._plan import changes, command_line, shell_file
+from ..._plan import changes, command_line, restore_record, shell_file
 from ..._plan.inventory.values import flag
 from ..._plan.modules import ANONYMOUS, RunModule, cluster_id_of, raft_info
 from ..._plan.plan import Plan
@@ -35,6 +36,8 @@ from .evidence import gather, missing_files, needed_files, uninspected, unread_e
 
 STATUS_TIMEOUT_S = 1.5  # A dead host must not delay the playbook status for long.
 POLL_INTERVAL_S = 0.5
+# The rules that rely only on autopilot, which is wrong for some seconds after a restore or a restart.
+LAGGING_RULES = ("unhealthy", "dead_member", "low_tolerance")
 
 
 def show(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
@@ -139,10 +142,28 @@ def _serving(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ClusterI
         info = read_cluster(plan, run_module, read_metrics=False)
         cause = "" if plan.check_mode else outage(gather(plan, info, earlier))
         if not cause:
-            return info
+            return _with_settled_health(plan, run_module, earlier, info)
     if flag(plan.result.get("check_follows"), False):
         return info
     raise changes.timeout_error(plan.name, [cause], changes.of_run(plan, earlier))
+
+
+def _with_settled_health(plan: Plan, run_module: RunModule, earlier: PlanResult, info: ClusterInfo) -> ClusterInfo:
+    """Return `info`, or a later state if autopilot may not have caught up with this run's changes."""
+
+    def is_settled(state: ClusterInfo) -> bool:
+        return not any(finding.rule in LAGGING_RULES for finding in diagnose(gather(plan, state, earlier)))
+
+    if plan.check_mode or is_settled(info):
+        return info
+    has_changed = any(change.started or change.updated for change in changes.of_run(plan, earlier))
+    if not has_changed and not restore_record.is_unfinished(plan):
+        return info
+    for _round in Waiter(min(HEALTH_LAG_S, plan.wait_timeout)).rounds(POLL_INTERVAL_S):
+        info = read_cluster(plan, run_module, read_metrics=False)
+        if is_settled(info):
+            break
+    return info
 
 
 def _commands(plan: Plan, earlier: PlanResult) -> Shell:

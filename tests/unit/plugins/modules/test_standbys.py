@@ -109,6 +109,108 @@ def test_a_standby_that_does_not_respond_counts_if_the_leader_reaches_it(lab, cl
     assert not lab.nodes["n2"].stale
 
 
+def after(node, method, effect):
+    """Call `effect` after each call of a fake server's method."""
+    original = getattr(node, method)
+
+    def call(*arguments):
+        result = original(*arguments)
+        effect()
+        return result
+
+    setattr(node, method, call)
+
+
+def share_one_address(lab):
+    leader = lab.nodes["n1"]
+    rows = [{**row, "api_address": leader.url} for row in leader._ha_nodes()]
+    leader._ha_nodes = lambda: rows
+    return [leader.url]
+
+
+def set_health(cluster, healthy):
+    for name in ("n2", "n3"):
+        cluster.members[name].healthy = healthy
+
+
+def break_server(node, fault):
+    if fault == "sealed":
+        node.sealed = True
+    elif fault == "stopped":
+        node.stop()
+    else:
+        status = {**node.leader(), "raft_applied_index": 1}
+        node.leader = lambda: status
+
+
+@pytest.mark.parametrize("health", ["drops", "is denied", "has just dropped"])
+def test_standbys_behind_a_load_balancer_are_returned_whatever_their_health(lab, cluster, restore, warnings, health):
+    urls = share_one_address(lab)
+    if health == "drops":
+        after(lab.nodes["n1"], "_restore", lambda: set_health(cluster, False))
+    elif health == "is denied":
+        cluster.denied.add("sys/storage/raft/autopilot/state")
+    else:
+        set_health(cluster, False)
+        after(lab.nodes["n1"], "_autopilot_state", lambda: set_health(cluster, len(lab.clock.pauses) > 3))
+    result = restore(url=urls)
+    assert result["stale_standbys"] == ["n2", "n3"]
+    assert "n2, n3 (it cannot be reached" in warnings[-1]
+    options = lab.params(cluster, url=urls, shares=cluster.shares, listed=result["standby_obstacles"])
+    assert list(run_module(standby_reload.main, options)["stale"]) == ["n2", "n3"]
+
+
+def test_a_sealed_standby_does_not_hide_one_that_is_out_of_reach(lab, cluster, restore):
+    lab.nodes["n2"].sealed = True
+    cluster.members["n2"].healthy = False
+    lab.nodes["n3"].stop()
+    assert restore()["stale_standbys"] == [lab.nodes["n3"].url]
+
+
+@pytest.mark.parametrize("is_rekeyed", [False, True])
+@pytest.mark.parametrize("standby_reads", [True, False])
+@pytest.mark.parametrize("fault", ["sealed", "stopped", "cut off"])
+def test_a_restore_goes_on_without_a_failed_standby(lab, cluster, restore, warnings, fault, standby_reads, is_rekeyed):
+    cluster.standby_reads = standby_reads
+    shares = cluster.replace_shares() if is_rekeyed else cluster.shares
+    failed = lab.nodes["n2"]
+    failed.after_force_unsealable = 10_000  # It never gets the snapshot, and so rejects its keys.
+    after(lab.nodes["n1"], "_restore", lambda: break_server(failed, fault))
+    result = restore(wait_timeout=60, shares=shares, force=is_rekeyed)
+    assert result["lost"] == [failed.url]
+    assert result["stale_standbys"] == stale_urls(lab) == ([failed.url] if standby_reads else [])
+    assert any(text.startswith(failed.url) and "run the playbook status" in text for text in warnings)
+
+
+def test_a_standby_that_stops_during_its_reseal_does_not_keep_the_next_one_stale(lab, cluster, restore):
+    listed = restore(reseal_standbys=False)["standby_obstacles"]
+    after(lab.nodes["n2"], "unseal", lab.nodes["n2"].stop)
+    result = run_module(standby_reload.main, lab.params(cluster, shares=cluster.shares, listed=listed))
+    assert (result["lost"], result["resealed"]) == ([lab.nodes["n2"].url], [lab.nodes["n3"].url])
+
+
+def test_a_restore_whose_leader_is_lost_names_the_next_step_and_the_first_backup(lab, cluster, restore):
+    first_backup = restore()["backup_file"]
+
+    def fail_over():
+        lab.nodes["n1"].stop()
+        cluster.leader = "n2"
+
+    after(lab.nodes["n1"], "_restore", fail_over)
+    with pytest.raises(ModuleFailed, match=f"restore again; the state before the restore is in {first_backup} "):
+        restore(first_backup=first_backup)
+
+
+@pytest.mark.parametrize("has_address", [True, False])
+def test_check_mode_names_a_member_that_may_be_locked_out(lab, cluster, restore, warnings, has_address):
+    options = {} if has_address else {"url": share_one_address(lab)}
+    lab.nodes["n3"].stop()
+    cluster.members["n3"].healthy = False
+    restore(check=True, **options)
+    assert warnings[0].startswith(lab.nodes["n3"].url if has_address else "n3")
+    assert "joined again" in warnings[0]
+
+
 def test_no_other_standby_is_sealed_after_one_stays_sealed(lab, cluster, restore):
     lab.nodes["n2"].after_force_unsealable = 1
     with pytest.raises(ModuleFailed, match=r"the snapshot is restored, but.*the state before the restore") as failure:

@@ -460,6 +460,11 @@ CASES = {
         ["dead_member n3"],
         ["ansible localhost -m holdfast.raft.raft_peer"],
     ),
+    "a member that seems dead after this run's change": (
+        {"hosts": ["n1", "n2"], "n3": LOST, "controller": {"changes_cluster": True}},
+        ["dead_member n3"],
+        [],
+    ),
     "a dead member, without an inventory": ({"inventory": False, "hosts": ["n1"], "n3": LOST}, ["dead_member n3"], []),
     "a stopped server, without an inventory": (
         {"inventory": False, "n3": STOPPED},
@@ -535,6 +540,7 @@ CASES = {
         [],
         [],
     ),
+    "an interrupted restore": ({"controller": {"unfinished_restore": "/record"}}, ["restore_unfinished "], []),
     "half adopted": (
         {"n3": {"report": {"awaits_adoption": True}}},
         ["adoption_unfinished "],

@@ -9,6 +9,7 @@ import pathlib
 import pytest
 
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.restore import attempts
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import restore_record
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import Servers, plan, step
 
 
@@ -17,13 +18,13 @@ def restore(tmp_path, monkeypatch):
     """Provide a function that runs a restore up to a point, and returns its backup and its messages."""
     monkeypatch.setattr(attempts.closing, "check_result", lambda *_arguments: {})
 
-    def run(until="upload", file="/a.snap", stored="", **variables):
+    def run(until="upload", file="/a.snap", stored="", saves=True, **variables):
         source = {"snapshot": stored, "cluster_id": "1a2b3c4d"}
-        earlier = {"source": source, "restored_file": file, "backup": True, "resumed": False}
+        earlier = {"source": source, "restored_file": file, "backup": saves, "resumed": False}
         variables.update(holdfast_snapshot_dir=str(tmp_path), holdfast_home=str(tmp_path / "prod"))
         begun = step("restore", "begin_restore")(plan("restore", **variables), Servers(), earlier)
         backup = tmp_path / begun["backup_name"]
-        if until != "refusal":
+        if saves and until != "refusal":
             backup.touch()
         if until == "refusal after the backup":
             step("restore", "forget_attempt")(plan("restore", result=begun, **variables), Servers(), earlier)
@@ -75,6 +76,27 @@ def test_a_refused_repetition_keeps_the_first_attempt(restore):
     assert restore()[2]["backup_file"] == first
 
 
+@pytest.mark.parametrize(
+    ("runs", "is_unfinished"),
+    [
+        ([{}], True),
+        ([{"saves": False}], True),
+        ([{}, {"until": "refusal after the backup"}], True),
+        ([{}, {"until": "refusal after the backup", "file": "/b.snap"}], True),
+        ([{}, {"until": "end", "check_mode": True}], True),
+        ([{}, {"until": "end"}], False),
+        ([{}, {"_hf_nested": True, "saves": False}], False),
+        ([{"until": "refusal"}], False),
+        ([{"until": "refusal after the backup", "saves": False}], False),
+        ([{"check_mode": True}], False),
+    ],
+)
+def test_runs_that_leave_a_restore_unfinished(restore, tmp_path, runs, is_unfinished):
+    for options in runs:
+        restore(**options)
+    assert restore_record.is_unfinished(plan("status", holdfast_snapshot_dir=str(tmp_path))) is is_unfinished
+
+
 def test_an_attempt_of_yesterday_is_not_repeated(restore, tmp_path):
     restore()
     (note,) = tmp_path.glob(".unfinished-restore-*")
@@ -112,3 +134,11 @@ def test_only_another_clusters_data_starts_a_history(tmp_path, id_before, lineag
     calls = [list(options) for module, options in servers.asked if module == "snapshot_history"]
     assert calls == ([[option]] if option else [])
     assert bool(result["history"]) == (option == "started")
+
+
+def test_a_lost_server_is_not_asked_before_the_standbys_reload():
+    hosts = {"n1": {"_hf_restored": {"lost": ["https://n2:8200"]}}, "n2": {}}
+    run = plan("restore", hosts=hosts, result={"cluster_id": "1a2b3c4d", "lineage": []})
+    servers = Servers(raft_info={})
+    step("restore", "keep_history")(run, servers, {})
+    assert [options["url"] for _module, options in servers.asked] == [["https://n1:8200"]]

@@ -11,6 +11,7 @@ import pytest
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.adopt.steps import ADVICE
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status import closing, leaders, show
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import restore_record
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import old_plan
 from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.runner import run_step
 from ansible_collections.holdfast.raft.tests.unit.plugins.clusters import (
@@ -108,6 +109,8 @@ def check(playbook, before, after, **options):
         ("shrink", HEALTHY, N3_DEAD, {"holdfast_remove": "n3"}),
         ("recover_quorum", DEAD, SPLIT, {"holdfast_remove": "n3", **RECOVERS}),
         ("restore", N3_DEAD, N3_DEAD, {}),
+        ("restore", HEALTHY, N3_DEAD, {"registered": {"_hf_restored": {"lost": [URL["n3"]]}}}),
+        ("restore", HEALTHY, N3_DEAD, {"registered": {"_hf_standbys": {"lost": [URL["n3"]]}}}),
         ("restore", HEALTHY, ALL_SEALED, {"holdfast_leave_sealed": True}),
         ("restore", DEAD, DEAD, UNUSED_DATABASE),
         ("rolling_restart", N3_STALE, HEALTHY, RESTARTS),
@@ -458,3 +461,30 @@ def test_later_plans_keep_the_state_before_the_run_and_the_next_import_does_not(
     run, planned = begin("unseal", ALL_SEALED)
     assert run_step(run, "verify", planned, Servers(statuses=HEALTHY))["before"]["leaders"] == []
     assert run_step(run, "read", planned, Servers(statuses=HEALTHY))["before"]["leaders"] == ["n1"]
+
+
+@pytest.mark.parametrize(("playbook", "waits"), [("restore", True), ("build", False)])
+def test_the_summary_of_a_change_waits_for_autopilot(playbook, waits):
+    lagging = cluster(n3={"member": {"healthy": False}})
+    run, planned = begin(playbook, HEALTHY)
+    servers = Servers(raft_info=[lagging, lagging, HEALTHY])
+    assert show._serving(run, servers, planned) == (HEALTHY if waits else lagging)
+    assert show._serving(run, Servers(raft_info=lagging), planned) == lagging
+
+
+@pytest.mark.parametrize(
+    ("playbook", "before", "planned", "remains"),
+    [
+        ("build", HEALTHY, {}, True),
+        ("build", DEAD, {"initialized": False}, False),
+        ("rolling_restart", HEALTHY, {"restarting": ["n2"]}, True),
+        ("rolling_restart", HEALTHY, {"restarting": ["n2", "n3"]}, False),
+        ("rolling_restart", N3_DEAD, {"restarting": NAMES}, True),
+    ],
+)
+def test_runs_that_end_the_warning_of_an_unfinished_restore(tmp_path, playbook, before, planned, remains):
+    run, planned = begin(playbook, before, planned, holdfast_snapshot_dir=str(tmp_path))
+    restore_record.write(run, restore_record.Attempt("a.snap", "", "", [], needs_warning=True))
+    assert bool(show.gather(run, HEALTHY, planned).controller.unfinished_restore) is remains
+    run_step(run, "check_result", planned, Servers(raft_info=HEALTHY))
+    assert restore_record.is_unfinished(run) is remains

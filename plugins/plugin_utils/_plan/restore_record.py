@@ -1,0 +1,95 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The controller's record of a restore that has not finished."""
+
+from __future__ import annotations
+
+import dataclasses
+import json
+import os
+
+from ...module_utils._base import durable
+from ...module_utils._cluster.backup import names
+from . import changes
+from .plan import Plan
+from .result import PlanResult
+
+
+@dataclasses.dataclass(frozen=True)
+class Attempt:
+    """A restore of `snapshot` that has not finished, with the backup, the ID and the lineage from before it.
+
+    If `needs_warning` is None, the backup decides: a restore changes nothing until it has saved that.
+    """
+
+    snapshot: str
+    backup_name: str
+    cluster_id: str
+    lineage: list[str]
+    needs_warning: bool | None = None
+
+
+def path_of(plan: Plan) -> str:
+    return f"{plan.paths.snapshots}/.unfinished-restore-{names.file_safe(plan.name)}"
+
+
+def backup_of(plan: Plan, attempt: Attempt) -> str:
+    return os.path.join(plan.paths.snapshots, attempt.backup_name)
+
+
+def read(plan: Plan) -> Attempt | None:
+    try:
+        with open(path_of(plan), encoding="utf-8") as stream:
+            return Attempt(**json.load(stream))
+    except (OSError, ValueError, TypeError):
+        return None
+
+
+def write(plan: Plan, attempt: Attempt) -> None:
+    if _may_write(plan):
+        durable.write(path_of(plan), json.dumps(dataclasses.asdict(attempt)).encode())
+
+
+def remove(plan: Plan) -> None:
+    if _may_write(plan):
+        durable.remove(path_of(plan))
+
+
+def set_warning(plan: Plan, needs_warning: bool) -> None:
+    """Turn the warning of a recorded restore on or off. The file keeps the time of the first attempt."""
+    attempt = read(plan)
+    if attempt and _may_write(plan):
+        began = os.path.getmtime(path_of(plan))
+        write(plan, dataclasses.replace(attempt, needs_warning=needs_warning))
+        os.utime(path_of(plan), (began, began))
+
+
+def is_unfinished(plan: Plan) -> bool:
+    """Return whether a recorded restore may have left servers with different data."""
+    attempt = read(plan)
+    if attempt is None:
+        return False
+    if attempt.needs_warning is None:
+        return os.path.isfile(backup_of(plan, attempt))
+    return attempt.needs_warning
+
+
+def is_finished_by(plan: Plan, planned: PlanResult) -> bool:
+    """Return whether this run has built a new cluster, or has restarted every standby.
+
+    A server that was down does not count, because it gets the snapshot only after it has loaded its old data.
+    """
+    if plan.check_mode or "before" not in planned:
+        return False
+    if not planned.get("initialized", True):
+        return True
+    before = planned["before"]
+    started = {host for change in changes.of_run(plan, planned) for host in change.started}
+    restarted = started.intersection(before["serving"])
+    return bool(restarted) and set(plan.wanted) <= restarted.union(before["leaders"])
+
+
+def _may_write(plan: Plan) -> bool:
+    return not plan.check_mode and os.access(plan.paths.snapshots, os.W_OK)
