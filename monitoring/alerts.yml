@@ -6,10 +6,29 @@
 # OpenBao and Vault keep exporting the last value of a gauge that they no longer update, for example after losing
 # leadership or removing a member. Several rules therefore check that the value is current. Only holdfast exports
 # holdfast_build_info.
+#
+# An OpenBao standby with disable_standby_reads forwards a scrape with a token, so several targets return the leader's
+# metrics. The rules that join holdfast:target merge these copies into one alert, whose instance is the leader's
+# node ID.
 ---
 groups:
   - name: holdfast
     rules:
+      - record: holdfast:target
+        # One series for each target, with its instance as holdfast_server. Targets that return the same server's
+        # metrics have its node ID there and as peer_id. They have no zone, because any of them may be that server.
+        # A restart of Prometheus can leave a second series for some minutes, so the joins use topk.
+        expr: >-
+          group by (job, instance, peer_id, holdfast_server) (label_replace(
+            vault_raft_storage_stats_applied_index{job=~"holdfast.*"}
+            and on (job, peer_id)
+            count by (job, cluster, peer_id) (vault_raft_storage_stats_applied_index{job=~"holdfast.*"}) > 1,
+            "holdfast_server", "$1", "peer_id", "(.*)"
+          ))
+          or on (job, instance) group by (job, instance, holdfast_zone, holdfast_server) (
+            label_replace(up{job=~"holdfast.*"}, "holdfast_server", "$1", "instance", "(.*)")
+          )
+
       - alert: HoldfastServerDown
         # Vault's standbys redirect a scrape with a token, so it fails although they are healthy. If only the leader of
         # an OpenBao or Vault cluster can be scraped, use its view of the members instead, with the node ID as the
@@ -50,8 +69,12 @@ groups:
 
       - alert: HoldfastSealFails
         expr: >-
-          vault_seal_unreachable_time{job=~"holdfast.*"} > 0
-          and on (job, instance) (vault_core_active{job=~"holdfast.*"} == 1 or holdfast_build_info{job=~"holdfast.*"})
+          max without (holdfast_server) (label_replace(max without (instance) ((
+            vault_seal_unreachable_time{job=~"holdfast.*"} > 0
+            and on (job, instance) (vault_core_active{job=~"holdfast.*"} == 1 or holdfast_build_info{job=~"holdfast.*"})
+          ) * on (job, instance) group_left (holdfast_server, holdfast_zone)
+          topk by (job, instance) (1, holdfast:target{job=~"holdfast.*"})),
+          "instance", "$1", "holdfast_server", "(.*)"))
         for: 5m
         labels: {severity: critical}
         annotations:
@@ -72,9 +95,13 @@ groups:
 
       - alert: HoldfastNoFailureTolerance
         expr: >-
-          vault_autopilot_failure_tolerance{job=~"holdfast.*"} == 0
-          and on (job, instance) vault_raft_peers{job=~"holdfast.*"} > 1
-          and on (job, instance) vault_core_active{job=~"holdfast.*"} == 1
+          max without (holdfast_server) (label_replace(max without (instance) ((
+            vault_autopilot_failure_tolerance{job=~"holdfast.*"} == 0
+            and on (job, instance) vault_raft_peers{job=~"holdfast.*"} > 1
+            and on (job, instance) vault_core_active{job=~"holdfast.*"} == 1
+          ) * on (job, instance) group_left (holdfast_server, holdfast_zone)
+          topk by (job, instance) (1, holdfast:target{job=~"holdfast.*"})),
+          "instance", "$1", "holdfast_server", "(.*)"))
         for: 5m
         labels: {severity: critical}
         annotations:
@@ -83,9 +110,13 @@ groups:
 
       - alert: HoldfastMemberUnhealthy
         expr: >-
-          vault_autopilot_node_healthy{job=~"holdfast.*"} == 0
-          and on (job, instance) vault_core_active{job=~"holdfast.*"} == 1
-          unless on (job, instance) vault_autopilot_healthy{job=~"holdfast.*"} == 1
+          max without (holdfast_server) (label_replace(max without (instance) ((
+            vault_autopilot_node_healthy{job=~"holdfast.*"} == 0
+            and on (job, instance) vault_core_active{job=~"holdfast.*"} == 1
+            unless on (job, instance) vault_autopilot_healthy{job=~"holdfast.*"} == 1
+          ) * on (job, instance) group_left (holdfast_server, holdfast_zone)
+          topk by (job, instance) (1, holdfast:target{job=~"holdfast.*"})),
+          "instance", "$1", "holdfast_server", "(.*)"))
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -95,12 +126,16 @@ groups:
       - alert: HoldfastFollowerBehind
         # The time since the last contact stops changing when a member is removed.
         expr: >-
-          vault_raft_storage_follower_applied_index_delta{job=~"holdfast.*"} > 1000
-          and on (job, instance) vault_core_active{job=~"holdfast.*"} == 1
-          unless on (job, instance, peer_id) (
-            changes(vault_raft_storage_follower_last_heartbeat_ms{job=~"holdfast.*"}[3m]) == 0
-            unless on (job) holdfast_build_info{job=~"holdfast.*"}
-          )
+          max without (holdfast_server) (label_replace(max without (instance) ((
+            vault_raft_storage_follower_applied_index_delta{job=~"holdfast.*"} > 1000
+            and on (job, instance) vault_core_active{job=~"holdfast.*"} == 1
+            unless on (job, instance, peer_id) (
+              changes(vault_raft_storage_follower_last_heartbeat_ms{job=~"holdfast.*"}[3m]) == 0
+              unless on (job) holdfast_build_info{job=~"holdfast.*"}
+            )
+          ) * on (job, instance) group_left (holdfast_server, holdfast_zone)
+          topk by (job, instance) (1, holdfast:target{job=~"holdfast.*"})),
+          "instance", "$1", "holdfast_server", "(.*)"))
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -109,31 +144,62 @@ groups:
 
       - alert: HoldfastNoStandby
         # A standby is outside the leader's zone, has the leader's log of two minutes ago, and is not unhealthy.
+        # Forwarded scrapes hide the leader's zone. Then two zones must respond, and more members must keep up with the
+        # leader than respond in any one zone.
         expr: >-
-          vault_core_active{job=~"holdfast.*", holdfast_zone!=""} == 1
-          unless on (job) (
-            vault_raft_storage_stats_applied_index{job=~"holdfast.*"} >= on (job) group_left () max by (job) (
-              min_over_time(vault_raft_storage_stats_applied_index{job=~"holdfast.*"}[2m])
-              and on (job, instance) vault_core_active{job=~"holdfast.*"} == 1
+          max without (holdfast_server) (label_replace(max without (instance) ((
+            vault_core_active{job=~"holdfast.*", holdfast_zone!=""} == 1
+            unless on (job) (
+              vault_raft_storage_stats_applied_index{job=~"holdfast.*"} >= on (job) group_left () max by (job) (
+                min_over_time(vault_raft_storage_stats_applied_index{job=~"holdfast.*"}[2m])
+                and on (job, instance) vault_core_active{job=~"holdfast.*"} == 1
+              )
+              unless on (job, holdfast_zone) vault_core_active{job=~"holdfast.*"} == 1
+              unless on (job, peer_id) label_replace(
+                vault_autopilot_node_healthy{job=~"holdfast.*"} == 0
+                and on (job, instance) vault_core_active{job=~"holdfast.*"} == 1,
+                "peer_id", "$1", "node_id", "(.*)"
+              )
             )
-            unless on (job, holdfast_zone) vault_core_active{job=~"holdfast.*"} == 1
-            unless on (job, peer_id) label_replace(
-              vault_autopilot_node_healthy{job=~"holdfast.*"} == 0
-              and on (job, instance) vault_core_active{job=~"holdfast.*"} == 1,
-              "peer_id", "$1", "node_id", "(.*)"
+            unless on (job) (
+              vault_raft_peers{job=~"holdfast.*"} - on (job, instance) (
+                count by (job, instance) (
+                  changes(vault_raft_storage_follower_last_heartbeat_ms{job=~"holdfast.*"}[3m]) > 0
+                  and on (job, instance, peer_id) (
+                    label_replace(
+                      vault_autopilot_node_healthy{job=~"holdfast.*"} == 0, "peer_id", "$1", "node_id", "(.*)"
+                    )
+                    or vault_raft_storage_follower_applied_index_delta{job=~"holdfast.*"}
+                    > on (job, instance) group_left ()
+                    max by (job, instance) (delta(vault_raft_storage_stats_applied_index{job=~"holdfast.*"}[2m]))
+                  )
+                )
+                or on (job, instance) 0 * up{job=~"holdfast.*"}
+              ) > on (job) group_left () max by (job) (sum by (job, holdfast_zone) (up{job=~"holdfast.*"}))
+              and on (job, instance) holdfast:target{job=~"holdfast.*", peer_id!=""}
+              and on (job) count by (job) (sum by (job, holdfast_zone) (up{job=~"holdfast.*"}) > 0) > 1
             )
-          )
+          ) * on (job, instance) group_left (holdfast_server, holdfast_zone)
+          topk by (job, instance) (1, holdfast:target{job=~"holdfast.*"})),
+          "instance", "$1", "holdfast_server", "(.*)"))
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "No server outside the zone {{ $labels.holdfast_zone }} is seen to receive the log"
+          summary: No server outside the zone {{ or $labels.holdfast_zone "of the leader" }} is seen to receive the log
           description: The loss of that zone would lose data. Run the playbook status.
 
       - alert: HoldfastLeaderChanges
-        # A leader that is killed counts no loss, and without Raft nobody counts a gain.
+        # A leader that is killed counts no loss, and without Raft nobody counts a gain. Forwarded counters jump with
+        # each new leader, so only the leaders' terms count there.
         expr: >-
-          sum by (job) (increase(vault_raft_state_leader{job=~"holdfast.*"}[15m])) > 5
-          or sum by (job) (increase(vault_core_leadership_lost_count{job=~"holdfast.*"}[15m])) > 5
+          (
+            sum by (job) (increase(vault_raft_state_leader{job=~"holdfast.*"}[15m])) > 5
+            or sum by (job) (increase(vault_core_leadership_lost_count{job=~"holdfast.*"}[15m])) > 5
+          ) unless on (job) max_over_time(holdfast:target{job=~"holdfast.*", peer_id!=""}[15m])
+          or changes(max by (job) (
+            vault_raft_storage_stats_term{job=~"holdfast.*"}
+            and on (job, instance) vault_core_active{job=~"holdfast.*"} == 1
+          )[15m:15s]) > 5
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.job }} has changed its leader more than 5 times in 15 minutes"
@@ -150,7 +216,12 @@ groups:
           description: Read the log of the leader.
 
       - alert: HoldfastSlow
-        expr: vault_core_handle_request{job=~"holdfast.*", quantile="0.9"} > 500
+        expr: >-
+          max without (holdfast_server) (label_replace(max without (instance) ((
+            vault_core_handle_request{job=~"holdfast.*", quantile="0.9"} > 500
+          ) * on (job, instance) group_left (holdfast_server, holdfast_zone)
+          topk by (job, instance) (1, holdfast:target{job=~"holdfast.*"})),
+          "instance", "$1", "holdfast_server", "(.*)"))
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -158,12 +229,29 @@ groups:
           description: Look at its disk and at its processor.
 
       - alert: HoldfastAuditFails
+        # The label peer_id keeps the forwarded counters of two successive leaders apart.
         expr: >-
-          increase(vault_audit_log_request_failure{job=~"holdfast.*"}[5m]) > 0
-          or increase(vault_audit_log_response_failure{job=~"holdfast.*"}[5m]) > 0
+          max without (holdfast_server) (label_replace(max without (instance) ((
+            increase((
+              vault_audit_log_request_failure{job=~"holdfast.*"}
+              * on (job, instance) group_left (peer_id) topk by (job, instance) (1,
+                group by (job, instance, peer_id) (vault_raft_storage_stats_applied_index{job=~"holdfast.*"})
+                or on (job, instance) up{job=~"holdfast.*"}
+              )
+            )[5m:15s]) > 0
+            or increase((
+              vault_audit_log_response_failure{job=~"holdfast.*"}
+              * on (job, instance) group_left (peer_id) topk by (job, instance) (1,
+                group by (job, instance, peer_id) (vault_raft_storage_stats_applied_index{job=~"holdfast.*"})
+                or on (job, instance) up{job=~"holdfast.*"}
+              )
+            )[5m:15s]) > 0
+          ) * on (job, instance) group_left (holdfast_server, holdfast_zone)
+          topk by (job, instance) (1, holdfast:target{job=~"holdfast.*"})),
+          "instance", "$1", "holdfast_server", "(.*)"))
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} has no audit device that records its requests"
+          summary: "{{ or $labels.peer_id $labels.instance }} has no audit device that records its requests"
           description: Read its log, and free disk space for the audit log.
 
       - alert: HoldfastSnapshotOld

@@ -16,6 +16,7 @@ import yaml
 MONITORING = Path(__file__).parents[2] / "monitoring"
 ALERTS = MONITORING / "alerts.yml"
 SNAPSHOT_JOB = re.compile(r'holdfast_snapshot_(stored_timestamp|interval)_seconds\{cluster!=""\}')
+RECORDED = re.compile(r"holdfast:\w+\{job=[^}]*\}")
 
 
 def promtool(*arguments: str | Path, text: str = "") -> subprocess.CompletedProcess[str]:
@@ -29,7 +30,8 @@ def promtool(*arguments: str | Path, text: str = "") -> subprocess.CompletedProc
 
 def rules() -> list[dict[str, Any]]:
     """Return the alerting rules."""
-    return [rule for group in yaml.safe_load(ALERTS.read_text())["groups"] for rule in group["rules"]]
+    groups = yaml.safe_load(ALERTS.read_text())["groups"]
+    return [rule for group in groups for rule in group["rules"] if "alert" in rule]
 
 
 def queries(job: str = "holdfast") -> list[str]:
@@ -42,6 +44,6 @@ def queries(job: str = "holdfast") -> list[str]:
 def selectors(query: str) -> list[str]:
     """Return the series selectors in a query. Each has at least the label `job`.
 
-    Those of the snapshot job are left out, because no server exports them.
+    Those of the snapshot job and of the recording rule are left out, because no server exports them.
     """
-    return re.findall(r"\w*\{[^}]*\}", SNAPSHOT_JOB.sub("", query))
+    return re.findall(r"\w*\{[^}]*\}", SNAPSHOT_JOB.sub("", RECORDED.sub("", query)))

@@ -20,6 +20,8 @@ import typing as t
 import pytest
 import requests
 import yaml
+from framework.broken_clusters import Victim
+from framework.products import IS_VAULT
 from framework.waiting import until
 
 from tools.live_server import release
@@ -32,6 +34,8 @@ pytestmark = [
     ),
 ]
 HOSTS = ("n1", "n2", "n3")
+# The hosts with disable_standby_reads in each cluster of OpenBao.
+FORWARDING_HOSTS = {"live": ()} if IS_VAULT else {"live": (), "live-forwarding": HOSTS, "live-mixed": ("n1", "n2")}
 FROM_NODE_EXPORTER = "Age of the newest stored snapshot"  # A local cluster has no snapshot job.
 DASHBOARD = json.loads((ROOT / "monitoring" / "dashboard.json").read_text())
 
@@ -44,7 +48,8 @@ def eventually(read: t.Callable[[], object], expected: object) -> None:
 class Prometheus:
     """The query API of a Prometheus that scrapes `cluster`. Its results name servers by their hosts."""
 
-    def __init__(self, address: str, cluster: LocalCluster) -> None:
+    def __init__(self, address: str, cluster: LocalCluster, has_token: bool) -> None:
+        self.forwarding_hosts = set(cluster.variables.get("forwarding_hosts", ()) if has_token else ())
         self.url = f"http://{address}"
         self.hosts = {cluster.url(host).removeprefix("https://"): host for host in HOSTS}
         self.session = requests.Session()
@@ -61,8 +66,8 @@ class Prometheus:
         assert response.ok, response.text
         return [series["metric"] for series in response.json()["data"]["result"]]
 
-    def servers(self, expression: str) -> list[str]:
-        return sorted(self.hosts.get(labels["instance"], labels["instance"]) for labels in self.query(expression))
+    def servers(self, expression: str, label: str = "instance") -> list[str]:
+        return sorted(self.hosts.get(labels[label], labels[label]) for labels in self.query(expression))
 
     def alerts(self) -> set[str]:
         """Return the names of the pending and firing alerts."""
@@ -93,9 +98,12 @@ def scraping(cluster: LocalCluster, place: pathlib.Path, token: str) -> t.Iterat
     configuration = {**yaml.safe_load(example), "global": {"evaluation_interval": "2s"}}
     with socket.create_server(("127.0.0.1", 0)) as free:
         address = f"127.0.0.1:{free.getsockname()[1]}"
-    prometheus = Prometheus(address, cluster)
+    prometheus = Prometheus(address, cluster, bool(token))
     (job,) = configuration["scrape_configs"]
-    job.update(scrape_interval="3s", static_configs=[{"targets": list(prometheus.hosts)}])
+    targets = [{"targets": [target]} for target in prometheus.hosts]
+    if prometheus.forwarding_hosts:  # HoldfastNoStandby has another condition for them.
+        targets = [{**entry, "labels": {"holdfast_zone": host}} for entry, host in zip(targets, HOSTS)]
+    job.update(scrape_interval="3s", static_configs=targets)
     if token:
         (place / "holdfast.token").write_text(token)
     else:
@@ -117,10 +125,12 @@ def scraping(cluster: LocalCluster, place: pathlib.Path, token: str) -> t.Iterat
             process.kill()
 
 
-@pytest.fixture(scope="module", params=["holdfast", pytest.param("live", marks=pytest.mark.live)])
+@pytest.fixture(
+    scope="module", params=["holdfast", *(pytest.param(name, marks=pytest.mark.live) for name in FORWARDING_HOSTS)]
+)
 def cluster(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> t.Iterator[LocalCluster]:
     """Provide a cluster that is not built yet."""
-    place, live = tmp_path_factory.mktemp("monitored"), request.param == "live"
+    place, live = tmp_path_factory.mktemp("monitored"), request.param != "holdfast"
     if live and not os.environ.get("BAO_BIN"):
         pytest.skip("BAO_BIN names no OpenBao or Vault")
     found = LocalCluster(
@@ -128,6 +138,11 @@ def cluster(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFac
     )
     found.variables = {"holdfast_audit": [{"type": "file", "options": {"file_path": f"{place}/audit/requests.log"}}]}
     found.variables["holdfast_node_storage_settings"] = {"performance_multiplier": 2}
+    found.variables["holdfast_node_settings"] = {}
+    if live and not IS_VAULT:
+        found.variables["forwarding_hosts"] = FORWARDING_HOSTS[request.param]
+        forwards = "{{ inventory_hostname in forwarding_hosts }}"
+        found.variables["holdfast_node_settings"]["disable_standby_reads"] = forwards
     yield found
     found.archive = ""
     found.clean()
@@ -182,24 +197,36 @@ def check_dashboard(prometheus: Prometheus, is_holdfast: bool, empty: t.Collecti
     eventually(lambda: [query for query in queries if not prometheus.query(query)], [])
 
 
+def panel_servers(prometheus: Prometheus, title: str) -> list[str]:
+    """Return the servers that a panel of the dashboard shows."""
+    (panel,) = (panel for panel in DASHBOARD["panels"] if panel["title"] == title)
+    return prometheus.servers(panel["targets"][0]["expr"].replace("$job", "holdfast"), "peer_id")
+
+
 def check_healthy(cluster: LocalCluster, prometheus: Prometheus, scraped: int) -> None:
     """Check that Prometheus shows only the real leader, can scrape this many servers, and has no alert."""
     eventually(lambda: len(prometheus.query("up")), 3)
-    eventually(lambda: prometheus.servers("vault_core_active == 1") == leaders(cluster) != [], True)
+    eventually(lambda: panel_servers(prometheus, "Leader") == leaders(cluster) != [], True)
+    leader_targets = sorted(prometheus.forwarding_hosts.union(leaders(cluster)))
+    eventually(lambda: prometheus.servers("vault_core_active == 1"), leader_targets)
+    eventually(lambda: len(panel_servers(prometheus, "Memory")), scraped - len(leader_targets) + 1)
     eventually(lambda: len(prometheus.query("up == 1")), scraped)
     eventually(
         lambda: len(
             prometheus.query("vault_autopilot_failure_tolerance == 1 and on (instance) vault_core_active == 1")
         ),
-        1,
+        len(leader_targets),
     )
     prometheus.await_rules()
     eventually(prometheus.alerts, set())
-    assert len(prometheus.query("vault_core_active == 1")) == 1
+    assert prometheus.servers("vault_core_active == 1") == leader_targets
 
 
 def check_failures(cluster: LocalCluster, prometheus: Prometheus, scraped: int, sealed_alert: str) -> None:
-    """Check a failover, a stopped standby, a sealed leader and a lost quorum. Leave two servers stopped."""
+    """Check a failover, a stopped and a sealed standby, a sealed leader and a lost quorum.
+
+    Leave two servers stopped.
+    """
     first = cluster.leader()
     for _attempt in range(5):  # The same server may be elected again.
         post(cluster, "sys/step-down")
@@ -214,6 +241,12 @@ def check_failures(cluster: LocalCluster, prometheus: Prometheus, scraped: int, 
     cluster.stop(standby)
     eventually(prometheus.alerts, {"HoldfastServerDown", "HoldfastMemberUnhealthy", "HoldfastNoFailureTolerance"})
     assert prometheus.servers('ALERTS{alertname="HoldfastServerDown"}') == [standby]
+    eventually(lambda: len(prometheus.query("ALERTS")), 3)
+    Victim(cluster).supervisor("again", standby)
+    until(lambda: cluster.get("sys/seal-status", standby)["sealed"])
+    prometheus.await_rules()
+    eventually(lambda: prometheus.servers(f'ALERTS{{alertname="{sealed_alert}"}}'), [standby])
+    cluster.stop(standby)
     cluster.session().post(f"{cluster.url(leader)}/v1/sys/seal", timeout=60).raise_for_status()
     eventually(lambda: leader in prometheus.servers(f'ALERTS{{alertname="{sealed_alert}"}}'), True)
     cluster.stop(leader)  # A sealed holdfast server still votes.
@@ -243,7 +276,7 @@ def test_scraping_without_a_token_and_with_a_custom_telemetry_block(
     cluster: LocalCluster, tmp_path: pathlib.Path
 ) -> None:
     cluster.variables["holdfast_node_listener_settings"] = {"telemetry": {"unauthenticated_metrics_access": True}}
-    cluster.variables["holdfast_node_settings"] = {"telemetry": {"disable_hostname": True, "usage_gauge_period": "5s"}}
+    cluster.variables["holdfast_node_settings"]["telemetry"] = {"disable_hostname": True, "usage_gauge_period": "5s"}
     cluster.play("build")
     use(cluster)
     with scraping(cluster, tmp_path, "") as prometheus:

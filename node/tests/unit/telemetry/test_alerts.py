@@ -182,6 +182,41 @@ SHAPES = {
     "Vault with a token": (LEADER_ONLY, LEADER_ONLY_CASES),
 }
 
+# OpenBao with a token and disable_standby_reads. The leader's node ID is "first".
+_INDEX = 'vault_raft_storage_stats_applied_index{peer_id="first"}'
+_TERM = 'vault_raft_storage_stats_term{peer_id="first"}'
+_B_LACKS = 'vault_raft_storage_follower_applied_index_delta{peer_id="b"}'
+FORWARDED = OTHERS | {_INDEX: "0+60x120", _TERM: "3x120"}
+_FAILOVER = {
+    _INDEX: "0+60x86 stale",
+    _TERM: "3x86 stale",
+    _INDEX.replace("first", "second"): "_x87 5220+60x30",
+    _TERM.replace("first", "second"): "_x87 4x30",
+    "vault_core_leadership_lost_count{}": "0x86 9x30",
+    "vault_raft_state_leader{}": "11x86 10x30",
+    "vault_audit_log_request_failure{}": "2x86 7x30",
+}
+FORWARDED_CASES = {name: case for name, case in SHARED_CASES.items() if "site" not in name} | {
+    "a standby is down": CASES["a standby is down"],
+    "elections": ({_TERM: "0+1x120", "vault_core_leadership_lost_count{}": "0+1x120"}, {"LeaderChanges"}),
+    "leaders are killed": ({_TERM: "0+1x120"}, {"LeaderChanges"}),
+    "a new leader has other counters": (_FAILOVER, set()),
+    "a new leader cannot audit": (_FAILOVER | CASES["answers unaudited"][0], {"AuditFails"}),
+}
+_C_STOPS = {name.replace('"b"', '"c"'): row for name, row in _B_STOPS.items()} | {
+    'vault_raft_storage_follower_last_heartbeat_ms{peer_id="c"}': "0+60000x120"
+}
+_STOPPED_ALERTS = {"ServerDown", "MemberUnhealthy", "NoFailureTolerance"}
+FORWARDED_SITE_CASES: dict[str, tuple[dict[str, str], set[str]]] = {
+    "two sites": ({}, set()),
+    "two idle sites": ({_INDEX: "7x120", _B_LACKS: "0x120"}, set()),
+    "two sites and a removed member": SHARED_CASES["a dead member was removed"],
+    "the west gets no log": ({_B_LACKS: "0x78 0+60x40"}, {"NoStandby"}),
+    "the west is unhealthy": (CASES["unhealthy"][0], {"NoStandby", "MemberUnhealthy"}),
+    "the west stops": (_B_STOPS, {"NoStandby", *_STOPPED_ALERTS}),
+    "a server in the east stops": (_C_STOPS, _STOPPED_ALERTS),
+}
+
 # The snapshot job's series, for any product: the interval, the stored time on each host, and the alerts that fire.
 # No server has saved a snapshot for two days, which must raise no second alert.
 SCHEDULED = {
@@ -253,6 +288,64 @@ def test_scheduled_snapshots_have_their_own_alert(tmp_path: Path) -> None:
     _check(series, checks, tmp_path)
 
 
+def _forwarded(rows: dict[str, str], targets: str) -> dict[str, str]:
+    """Return the series of a cluster in which the `targets` respond with the metrics of its leader, server a."""
+    forwarded = {}
+    for name, row in rows.items():
+        if name.startswith("up"):
+            forwarded[name] = row
+        elif "instance" not in name:
+            forwarded |= {name.replace("{", f'{{instance="{target}",'): row for target in targets}
+        elif not re.search(f'instance="[{targets}]"', name):
+            forwarded[name] = row
+    return forwarded
+
+
+def _in_zones(rows: dict[str, str]) -> dict[str, str]:
+    """Put server b into the west, and the others into the east."""
+    zoned = {}
+    for name, row in rows.items():
+        zone = "west" if 'instance="b"' in name else "east"
+        zoned[name.replace("{", f'{{holdfast_zone="{zone}",')] = row
+    return zoned
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("targets", ["abc", pytest.param("ab", marks=pytest.mark.gate)], ids=["all", "one standby"])
+def test_forwarded_metrics_raise_each_alert_once(targets: str, tmp_path: Path) -> None:
+    """The cases run separately, because together they exceed promtool's limit of samples."""
+    for name, (changed, firing) in (FORWARDED_CASES | FORWARDED_SITE_CASES).items():
+        rows = _forwarded(FORWARDED | changed, targets)
+        series = _series(f"holdfast: {name}", _in_zones(rows) if name in FORWARDED_SITE_CASES else rows)
+        query = f'count by (alertname) (ALERTS{{job="holdfast: {name}",alertstate="firing"}})'
+        checks = [
+            _expect(query, [f'{{alertname="Holdfast{alert}"}}' for alert in firing]),
+            _expect('ALERTS{alertname!="HoldfastServerDown",instance!~"first|second|"}', []),
+        ]
+        _check(series, checks, tmp_path)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("targets", ["a", "ab", "abc"])
+def test_the_dashboard_counts_forwarded_metrics_once(targets: str, tmp_path: Path) -> None:
+    counters = (
+        "vault_core_handle_request_count",
+        "vault_core_handle_login_request_count",
+        "vault_route_read_kv__count",
+        "vault_audit_log_request_failure",
+        "vault_audit_log_response_failure",
+        "process_cpu_seconds_total",
+    )
+    gauges = ("vault_core_in_flight_requests", "process_resident_memory_bytes", "process_open_fds", "process_max_fds")
+    rows = FORWARDED | {f"{name}{{}}": "0+60x120" for name in counters} | {f"{name}{{}}": "1x120" for name in gauges}
+    series = _series("holdfast", _forwarded(rows, targets))
+    checks = []
+    for part in (*counters, *gauges, "((vault_core_active", "deriv("):
+        (query,) = (query for query in queries() if part.removesuffix("read_kv__count") in query)
+        checks.append(_expect(f"round(sum({query.replace('[1m]', '[4m]')}))", ["{}"]))
+    _check(series, checks, tmp_path)
+
+
 def _check(series: list[dict[str, str]], checks: list[dict[str, Any]], tmp_path: Path) -> None:
     """Evaluate the alert rules on these series, and assert that promtool's checks pass."""
     tests = [{"interval": "1m", "input_series": series, "promql_expr_test": checks}]
@@ -274,7 +367,8 @@ def test_every_series_is_named_with_its_job() -> None:
     for query in (*queries(), *(rule["expr"] for rule in rules())):
         assert all("job=" in selector for selector in selectors(query))
         assert not re.search(
-            r"(vault|holdfast|process)_|\bup\b", re.sub(r'\w*\{[^}]*\}|"[^"]*"|on \([\w, ]*\)', "", query)
+            r"(vault|holdfast|process)_|\bup\b",
+            re.sub(r'\w*\{[^}]*\}|"[^"]*"|(on|by|without|group_left) \([\w, ]*\)', "", query),
         ), query
 
 
