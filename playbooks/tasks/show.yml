@@ -10,6 +10,10 @@
           check_follows: "{{ _hf_nested is undefined }}"
       register: _hf_summary
       run_once: true
+
+    - name: Find out why a server does not receive the log
+      ansible.builtin.include_tasks: show_with_logs.yml
+      when: _hf_summary.log_hosts | length > 0
   rescue:
     - name: Fail with the errors in the logs
       ansible.builtin.import_tasks: fail.yml

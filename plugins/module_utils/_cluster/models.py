@@ -127,9 +127,7 @@ class ClusterView:
         names = ", ".join(server.node_id for server in self.voters if server.behind)
         if not names:
             return ""
-        return (
-            f"{names} responds but does not receive the Raft log: check that the leader can reach its cluster address"
-        )
+        return f"{names} responds but does not receive the Raft log: the playbook status looks for the cause"
 
     @property
     def silence(self) -> str:

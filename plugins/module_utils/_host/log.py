@@ -18,6 +18,7 @@ EXIT_LINES = 8  # the last lines of a server that has exited, including those th
 MAX_ERRORS = 2
 MAX_QUOTE = 600  # characters
 SETUP_FAILED = "post-unseal setup failed"  # OpenBao and Vault log this when an elected server cannot become active.
+UNKNOWN_KEY = "unrecognized name"  # Their TLS error if the other member lacks this key of the cluster port.
 CAUSES = (SETUP_FAILED, "failed to unseal", "seal does not work", "panic")  # These count even as a warning.
 # A healthy server logs these while another one is down.
 SYMPTOMS = (
@@ -48,6 +49,11 @@ class Entry(t.NamedTuple):
 def entries_of(lines: t.Sequence[str]) -> list[str]:
     """Return the entries of a log, each with the lines that continue it."""
     return ENTRY_END.split("\n".join(lines))
+
+
+def names_address(entry: str, addresses: t.Iterable[str]) -> bool:
+    """Return whether an entry has one of these addresses, and not just a longer one that contains it."""
+    return any(re.search(rf"(?<![\w.-]){re.escape(address)}(?!\d)", entry) for address in addresses)
 
 
 def errors_in(lines: t.Sequence[str], now: float) -> list[str]:

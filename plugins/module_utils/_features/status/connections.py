@@ -70,6 +70,15 @@ def broken_connections(evidence: Evidence) -> list[BrokenConnection]:
     return broken
 
 
+def failure_from_leader(evidence: Evidence, server: ServerFacts) -> str:
+    """Return how the leader's connection to a server has failed, or "" if no test has shown that."""
+    view = evidence.observed.view
+    for connection in broken_connections(evidence):
+        if view and connection.origin == view.leader_id and connection.server == server.name:
+            return connection.cause
+    return ""
+
+
 def _node_id(server: ServerFacts) -> str:
     return server.member.node_id if server.member else server.expected.node_id
 

@@ -10,7 +10,7 @@ import dataclasses
 import typing as t
 
 from ..._base.results import NextStart, Obstacle
-from ..._host.log import entries_of, one_line
+from ..._host.log import entries_of, names_address, one_line
 
 
 @dataclasses.dataclass(frozen=True)
@@ -48,3 +48,8 @@ class HostReport:
             if any(phrase in entry.lower() for phrase in phrases):
                 return one_line(entry)
         return ""
+
+    def logged_about(self, address: str) -> str:
+        """Return the last log entry that names a cluster address, or ""."""
+        entries = [entry for entry in entries_of(self.log) if names_address(entry, [address])]
+        return one_line(entries[-1]) if entries else ""

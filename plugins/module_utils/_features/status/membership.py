@@ -9,8 +9,10 @@ from __future__ import annotations
 import typing as t
 
 from ..._base.address import endpoint
-from ..._base.products import HOLDFAST
-from . import remedies
+from ..._base.products import HOLDFAST, OPENBAO
+from ..._cluster.models import ClusterView, Server
+from ..._host.log import UNKNOWN_KEY, names_address
+from . import connections, remedies
 from .evidence import Evidence, ServerFacts
 from .finding import Command, Diagnosis, module, only_if, playbook
 
@@ -115,15 +117,36 @@ def _is_failing(server: ServerFacts) -> bool:
     return server.unsealed and server.member is not None and server.member.healthy is False
 
 
+def _lacks_cluster_key(evidence: Evidence, server: ServerFacts, member: Server) -> bool:
+    """Return whether the logs show that a member and the leader have different keys for the cluster port.
+
+    Only the side that connects logs the error, and a member may never try. An entry about a third member, or one that a
+    later entry has superseded, proves nothing.
+    """
+    for leader in evidence.servers:
+        if leader.member and leader.member.leader and (entry := leader.report.logged_about(member.address)):
+            return UNKNOWN_KEY in entry
+    view = evidence.observed.view or ClusterView(())
+    followers = [other.address for other in view.servers if not other.leader and other.node_id != member.node_id]
+    errors = [line for line in server.report.log if UNKNOWN_KEY in line]
+    return any(not names_address(error, followers) for error in errors)
+
+
 def locked_out(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
     """Find a member of OpenBao or Vault that missed a restore, and so lacks the current keys of the cluster port."""
-    if not _is_failing(server) or not server.report.logged("unrecognized name"):
+    if server.member is None or not _is_failing(server) or not _lacks_cluster_key(evidence, server, server.member):
         return None
     cause = (
-        f"{server.label} is locked out: the other members reject its cluster certificate, as happens if it misses a "
-        "restore"
+        f"{server.label} is locked out: it and the leader have different keys for the cluster port, as happens if it "
+        "misses a restore"
     )
-    return Diagnosis(server.name, cause, REJOIN, _rejoin(evidence, server))
+    remedy = "Stop it now: it cannot catch up"
+    if evidence.product == OPENBAO.name:
+        remedy += ", and may still serve old secrets to old tokens"
+    remedy += ". Then remove it from the cluster, move its data aside, and let it join again"
+    stop = remedies.systemctl(server, "stop")
+    later_commands = [command for command in _rejoin(evidence, server) if command != stop]
+    return Diagnosis(server.name, cause, remedy, [stop, *later_commands])
 
 
 def old_address(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
@@ -143,13 +166,23 @@ def old_address(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
     return Diagnosis(server.name, cause, REJOIN, _rejoin(evidence, server))
 
 
-def no_log(_evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
+def no_log(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
     """Find a member that responds, but that the leader's log does not reach."""
     is_behind = server.member.behind if server.member else server.probe.behind
     if not is_behind:
         return None
     address = f", {server.member.address}" if server.member else ""
-    remedy = f"Let the leader reach its cluster address{address}: open that port in the firewall"
+    remedy = f"The leader's log has the cause. Check whether the leader can reach its cluster address{address}"
+    if failure := connections.failure_from_leader(evidence, server):
+        remedy = (
+            f"{failure}. Let the leader reach that address{address}: open that port in the firewall, or correct "
+            "the server's listener"
+        )
+    elif evidence.product != HOLDFAST.name:
+        remedy += (
+            f". If that log says '{UNKNOWN_KEY}', the server has missed a restore: stop it, and let it join again "
+            "without its data (docs/operate/troubleshooting.md)"
+        )
     return Diagnosis(server.name, f"{server.label} responds, but does not receive the Raft log", remedy)
 
 

@@ -10,9 +10,13 @@ import re
 import typing as t
 
 from ....module_utils._base.errors import RaftError
+from ....module_utils._features.status.rules import diagnose
+from ....module_utils._host.log import UNKNOWN_KEY
 from ..._plan.modules import RunModule
 from ..._plan.plan import Plan
 from ..._plan.result import ModuleResult, PlanResult
+from ..status.evidence import gather
+from ..status.show import read_cluster
 from . import rollback
 
 # A refusal explains itself. These failures do not, because only the server knows their cause.
@@ -31,13 +35,28 @@ def find_logs(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> Modul
     return {"fault": error, "inspecting": list(plan.initial_hosts) if reads_logs else []}
 
 
-def fail(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> ModuleResult:
+def fail(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
     """Raise RaftError with the error that `find_logs` has returned, and with the errors in the logs.
 
     The controller first gets back the certificates of the servers that the change has not reached.
     """
     message = with_logs(plan, plan.result["fault"], plan.result["inspecting"])
-    raise RaftError(". ".join([message, *rollback.restore_certificates(plan)]))
+    notes = rollback.restore_certificates(plan)
+    raise RaftError(". ".join([message, *notes, *_describe_lockouts(plan, run_module, earlier)]))
+
+
+def _describe_lockouts(plan: Plan, run_module: RunModule, earlier: PlanResult) -> list[str]:
+    """Return the cause and the remedy for each member that the logs show to be locked out."""
+    logs = [plan.registered(host).host_info.get("log") or () for host in plan.result["inspecting"]]
+    if not any(UNKNOWN_KEY in line for log in logs for line in log):
+        return []
+    try:
+        info = read_cluster(plan, run_module, read_metrics=False)
+    except RaftError:
+        return []  # This must not replace the run's own error.
+    findings = diagnose(gather(plan, info, earlier, with_reports=True))
+    lockouts = [finding for finding in findings if finding.rule == "locked_out"]
+    return [f"{finding.cause}. {finding.remedy}. The playbook status prints the commands" for finding in lockouts]
 
 
 def with_logs(plan: Plan, message: str, inspected: t.Iterable[str]) -> str:

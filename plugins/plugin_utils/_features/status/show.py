@@ -22,6 +22,7 @@ from ....module_utils._base.results import ClusterInfo
 from ....module_utils._base.waiter import Waiter
 from ....module_utils._cluster.raft.standbys import HEALTH_LAG_S
 from ....module_utils._features.status.availability import outage
+from ....module_utils._features.status.evidence import Evidence
 from ....module_utils._features.status.finding import Finding, Shell
 from ....module_utils._features.status.rules import diagnose
 from ....module_utils._http.proxy.connect import has_routes
@@ -44,11 +45,12 @@ def show(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult
     """Return the summary (`said`), any errors, and the new content of the shell file (`shell`) if it has to change.
 
     The closing check prints the summary, after the run's changes. With `ends_run`, the run does not get that far.
+    If the logs of the hosts in `log_hosts` may explain a finding, the playbook reads them and repeats this step.
     """
     info = earlier["info"] if earlier.get("settled") else _serving(plan, run_module, earlier)
     # After a removal, the shell file may name a host that has left.
     writes_shell = plan.playbook.builds or (plan.playbook.removes_servers and os.path.isfile(plan.paths.environment))
-    evidence = gather(plan, info, earlier)
+    evidence = gather(plan, info, earlier, with_reports=flag(plan.result.get("has_logs"), False))
     commands = _commands(plan, earlier)
     product = KINDS.get(evidence.product, HOLDFAST)
     shell = _shell(plan, earlier, product) if writes_shell and not plan.check_mode else ""
@@ -91,6 +93,7 @@ def show(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult
         "fingerprints": due.fingerprints if summary.is_built(info, run) else [],
         "seal_type": _seal_type(info),
         "findings": [finding.as_dict(commands) for finding in findings],
+        "log_hosts": hosts_to_inspect(plan, evidence, findings),
         "fault": "",
         "key_fault": key_error,
         "shell": shell,
@@ -105,6 +108,16 @@ def show(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult
     if info["initialized"]:
         result["ansible_stats"] = _workflow_stats(info)
     return result
+
+
+def hosts_to_inspect(plan: Plan, evidence: Evidence, findings: t.Sequence[Finding]) -> list[str]:
+    """Return the hosts whose logs would show that a member is locked out. The playbook status has read them already."""
+    if plan.playbook.diagnoses or evidence.product == HOLDFAST.name:
+        return []
+    behind = [finding.server for finding in findings if finding.rule == "no_log"]
+    if not behind or not plan.variables.flag("holdfast_status_hosts", True):
+        return []
+    return [server.name for server in evidence.servers if server.name in behind or server.node.is_leader]
 
 
 def as_message(lines: list[str]) -> str | list[str]:

@@ -521,7 +521,7 @@ CASES = {
     "locked out": (
         {"n3": {**BEHIND, "report": {"log": ["remote error: tls: unrecognized name"]}}},
         ["locked_out n3"],
-        REJOIN,
+        ["systemctl stop holdfast", LEAVE, MOVE, "build"],
     ),
     "one of three has no vote": ({"n3": NON_VOTER}, ["needed_vote n3"], ["build"]),
     "one of three has no vote, without an inventory": ({"inventory": False, "n3": NON_VOTER}, ["two_voters "], []),
