@@ -22,6 +22,9 @@ KV = "oracle-kv"
 TRANSIT = "oracle-transit"
 KEY = "key"
 POLICY = "oracle"
+USERPASS = "oracle-users"
+GROUP = "identity/group/name/oracle"
+GROUP_POLICY = "oracle-group"
 LATEST = f"{KV}/latest"
 WRITTEN = f"{KV}/written"
 PLAINTEXT = base64.b64encode(b"oracle").decode()
@@ -68,6 +71,7 @@ class Model:
     written: frozenset[str] = frozenset()  # The acknowledged keys below WRITTEN.
     ciphertexts: tuple[str, ...] = ()  # One for each version of the transit key.
     token: str = ""  # The one token that is not revoked.
+    member_token: str = ""  # The token of the one user in the group. Those of former members stay valid.
 
 
 class Oracle:
@@ -80,6 +84,7 @@ class Oracle:
     def __init__(self) -> None:
         self.model = Model()
         self._history: list[Model] = []
+        self._user_tokens: list[str] = []
         self._acknowledged: set[str] = set()
         self._write_numbers = itertools.count()
 
@@ -87,6 +92,15 @@ class Oracle:
         """Change every part of the data, and then use it at every server, which fills their caches."""
         self._change(leader_of(servers.values()))
         self.compare(servers)
+
+    def replace_member(self, leader: Api) -> None:
+        """Make a new user the group's only member. No mount or policy changes, and no token is revoked."""
+        user = f"user-{len(self._user_tokens)}"
+        leader.call(f"auth/{USERPASS}/users/{user}", password=user)
+        login = leader.call(f"auth/{USERPASS}/login/{user}", password=user)["auth"]
+        leader.call(GROUP, policies=[GROUP_POLICY], member_entity_ids=[login["entity_id"]])
+        self._user_tokens.append(login["client_token"])
+        self.model = dataclasses.replace(self.model, member_token=login["client_token"])
 
     def write(self, server: Api) -> None:
         """Try to write a new secret, as a client does during a playbook. Expect it if it was acknowledged."""
@@ -134,6 +148,8 @@ class Oracle:
             leader.call(f"sys/mounts/{KV}", type="kv")
             leader.call(f"sys/mounts/{TRANSIT}", type="transit")
             leader.call(f"{TRANSIT}/keys/{KEY}", type="aes256-gcm96")
+            leader.call(f"sys/auth/{USERPASS}", type="userpass")
+            leader.call(f"sys/policies/acl/{GROUP_POLICY}", policy=_policy(LATEST))
         if old.token:
             leader.call("auth/token/revoke", token=old.token)
 
@@ -147,6 +163,7 @@ class Oracle:
         token = leader.call("auth/token/create", policies=[POLICY])["auth"]["client_token"]
         self.model = Model(mount, secret, secrets, old.written, (*old.ciphertexts, ciphertext), token)
         self._history.append(self.model)
+        self.replace_member(leader)
         self.write(leader)
 
     def _differences(self, server: Api, model: Model, listings: list[Listing]) -> list[Probe]:
@@ -158,6 +175,7 @@ class Oracle:
                 self._probe_secrets(client, model),
                 self._probe_transit(client, model),
                 self._probe_tokens(client, model),
+                self._probe_group(client, model),
                 *(_probe_listing(client, listing) for listing in listings),
             )
             try:
@@ -202,6 +220,11 @@ class Oracle:
         for number, past in enumerate(self._history):
             status = client.ask("GET", "auth/token/lookup-self", token=past.token)
             yield Probe("tokens", f"the lookup of token {number}", status, 200 if past.token == model.token else 403)
+
+    def _probe_group(self, client: _Client, model: Model) -> t.Iterator[Probe]:
+        for number, token in enumerate(self._user_tokens):
+            status = client.ask("GET", LATEST, token=token)
+            yield Probe("groups", f"a read by user {number}", status, 200 if token == model.member_token else 403)
 
 
 class _Client(t.NamedTuple):

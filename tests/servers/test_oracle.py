@@ -4,13 +4,13 @@
 from __future__ import annotations
 
 import pytest
-from framework.oracle import KEY, LATEST, POLICY, TRANSIT, WRITTEN, Listing, Mismatch, Model, Oracle
+from framework.oracle import GROUP, KEY, LATEST, POLICY, TRANSIT, WRITTEN, Listing, Mismatch, Model, Oracle
 from framework.single_server import Api
 
 pytestmark = pytest.mark.slow
 
 SNAPSHOT = "sys/storage/raft/snapshot"
-ALL_PARTS = {"mounts", "policies", "secrets", "transit keys", "tokens", "writes"}
+ALL_PARTS = {"mounts", "policies", "secrets", "transit keys", "tokens", "groups", "writes"}
 WIDE_POLICY = 'path "*" { capabilities = ["read"] }'
 
 
@@ -46,6 +46,7 @@ def mismatch(oracle, servers, **options):
         ("POST", "oracle-kv/0", {"value": "0"}, "secrets", "'0' instead of 404"),
         ("POST", f"{TRANSIT}/keys/{KEY}/rotate", {}, "transit keys", "encrypts gives 3 instead of 2"),
         ("POST", f"{TRANSIT}/keys/{KEY}/config", {"min_decryption_version": 2}, "transit keys", "0 gives 400"),
+        ("POST", GROUP, {"member_entity_ids": []}, "groups", "user 1 gives 403 instead of 200"),
         ("DELETE", f"{WRITTEN}/0", {}, "writes", "lost, such as ['0']"),
     ],
 )
@@ -54,6 +55,13 @@ def test_a_change_of_one_part_is_noticed(server, oracle, method, path, body, par
     error = mismatch(oracle, {"n1": server})
     assert error.parts == {"n1": {part}}
     assert message in str(error)
+
+
+def test_a_former_member_who_keeps_access_is_noticed(server, oracle):
+    server.call(GROUP, member_entity_ids=server.call("identity/entity/id", "LIST")["data"]["keys"])
+    error = mismatch(oracle, {"n1": server})
+    assert error.parts == {"n1": {"groups"}}
+    assert "user 0 gives 200 instead of 403" in str(error)
 
 
 def test_a_restore_must_change_every_part(server, oracle):
@@ -79,7 +87,8 @@ def test_every_server_is_asked(server, oracle):
         "refusing": Api(server.url, "not a token"),
         "unreachable": Api(server.url.replace("http:", "https:")),
     }
-    assert mismatch(oracle, servers).parts == {"refusing": ALL_PARTS - {"tokens"}, "unreachable": {"connection"}}
+    root_token_parts = ALL_PARTS - {"tokens", "groups"}
+    assert mismatch(oracle, servers).parts == {"refusing": root_token_parts, "unreachable": {"connection"}}
 
 
 def test_the_writes_of_other_clients_are_compared(server, oracle):
