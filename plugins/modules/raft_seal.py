@@ -58,12 +58,12 @@ from ansible.module_utils.basic import AnsibleModule
 
 from ..module_utils._base import progress
 from ..module_utils._base.errors import ApiError, Forbidden, OutcomeUnknown, RaftError, Unreachable
-from ..module_utils._base.products import KINDS
+from ..module_utils._base.products import KINDS, OPENBAO
 from ..module_utils._base.waiter import Waiter
 from ..module_utils._cluster import capabilities, module_base
 from ..module_utils._cluster.models import Node
 from ..module_utils._cluster.seal.unseal import OPENS_BY_RESTART, opens_by_restart
-from ..module_utils._cluster.session import POLL_INTERVAL_S, Cluster, read_nodes
+from ..module_utils._cluster.session import NO_ACTIVE, POLL_INTERVAL_S, Cluster, read_nodes
 from ..module_utils._cluster.workers import for_each
 from ..module_utils._http.client import Client, Settings
 
@@ -181,20 +181,31 @@ def _manual_seal_advice(nodes: list[Node]) -> str:
 
 
 def _predict_unsealable(nodes: list[Node], settings: Settings) -> tuple[list[str], RaftError | None]:
-    """Predict, for check mode, which Vault servers would stay unsealed, and return them with the error, if any.
+    """Predict, for check mode, which servers would stay unsealed, and return them with the error, if any.
 
-    Vault can only seal its leader, so the standbys that remain after quorum loss cannot be sealed. Which ones remain
-    depends on the elections.
+    A standby that forwards its requests is sealed once it leads, so those that remain after quorum loss cannot be
+    sealed. Which ones remain depends on the elections.
     """
-    unsealed = [node for node in nodes if _serves(node) and not KINDS[node.product].seals_standbys]
-    if not unsealed:
-        return [], None
-    unsealed.sort(key=lambda node: not node.is_leader)
-    urls = [node.url for node in unsealed]
-    if not unsealed[0].is_leader:
-        return urls, _still_led(urls, settings)
-    sealable_count = len(urls) - len(nodes) // 2
-    return urls[sealable_count:], None
+    standbys = [node for node in nodes if _serves(node) and not node.is_leader]
+    forwarding_urls = [node.url for node in standbys if _seals_only_as_leader(node, settings)]
+    if not any(node.is_leader for node in nodes):
+        return forwarding_urls, _still_led(forwarding_urls, settings)
+    elected_count = max(0, len(forwarding_urls) - len(nodes) // 2)
+    return forwarding_urls[elected_count:], None
+
+
+def _seals_only_as_leader(standby: Node, settings: Settings) -> bool:
+    """Return whether a standby would refuse to be sealed. OpenBao's does so unless it answers reads."""
+    if standby.product != OPENBAO.name:
+        return not KINDS[standby.product].seals_standbys
+    client = Client(standby.url, settings)
+    try:
+        if client.forwards_reads():
+            return True
+        client.get("sys/internal/ui/mounts")  # Without a leader, a standby that forwards has nowhere to redirect to.
+    except RaftError as exc:
+        return NO_ACTIVE in str(exc)
+    return False
 
 
 def _seal_each_leader(standby_urls: list[str], settings: Settings) -> tuple[list[str], RaftError | None]:

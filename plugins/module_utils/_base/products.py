@@ -21,7 +21,7 @@ class Product:
       other checks.
     - `settings`: top-level settings that its configuration gets, unless the user gives a setting of the same name.
     - `reloaded`: the server and listener settings that it can reload without a restart.
-    - `seals_standbys`: whether sys/seal works on every server, and not only on the leader.
+    - `seals_standbys`: whether sys/seal can work on every server, and not only on the leader.
     - `leaves_sealed`: whether a removed server seals itself. Otherwise it keeps serving its old data.
     - `declares_audit`: whether audit devices are declared in its configuration instead of through the API.
     - `rekey`: the API paths for replacing the unseal keys and the recovery keys.

@@ -144,6 +144,7 @@ class FakeNode:
         self.delay = 0.0  # A direct request with a shorter timeout fails, without a real wait.
         self.timeouts: list[float] = []  # The timeouts of those requests.
         self.redirect_to = ""
+        self.standby_reads = False  # It answers reads as a standby, even if the cluster's other servers do not.
         self.stale = False  # It answers from the state before a restore.
         self.damage = ""  # A problem of its snapshot file, which it cannot repair.
         self.repairs = 0
@@ -170,7 +171,9 @@ class FakeNode:
     @property
     def forwards(self) -> bool:
         cluster = self.cluster
-        return bool(cluster and not (self.sealed or self.leads or cluster.holdfast or cluster.standby_reads))
+        if cluster is None or self.sealed or self.leads:
+            return False
+        return not (cluster.holdfast or cluster.standby_reads or self.standby_reads)
 
     def stop(self) -> None:
         self.is_direct = False

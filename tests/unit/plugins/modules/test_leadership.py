@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import itertools
+import json
 import typing as t
 
 import pytest
@@ -221,22 +222,44 @@ def test_servers_that_only_seal_as_leader_are_sealed_in_turn(
     monkeypatch.setattr(raft_seal.module_base, "warn", lambda _module, text: said.append(text))
     cluster.vault = vault
     urls = [lab.nodes[name].url for name in ("n1", "n2", "n3")]
-    if vault:
-        assert run_module(raft_seal.main, lab.params(cluster), check=True)["sealed"] == urls[:2]
-        assert f"{urls[2]}: cannot be sealed over the API" in said.pop()
+    assert run_module(raft_seal.main, lab.params(cluster), check=True)["sealed"] == urls[:2]
+    assert f"{urls[2]}: cannot be sealed over the API" in said.pop()
     assert run_module(raft_seal.main, lab.params(cluster))["sealed"] == urls[:2]
     assert [lab.nodes[name].sealed for name in ("n1", "n2", "n3")] == [True, True, False]
     assert f"{urls[2]}: cannot be sealed over the API" in said.pop()
     for check in (True, False):
-        assert not run_module(raft_seal.main, lab.params(cluster), check=check and vault)["changed"]
+        assert not run_module(raft_seal.main, lab.params(cluster), check=check)["changed"]
+
+
+@pytest.mark.parametrize(("reading", "sealed"), [(["n3"], ["n1", "n3"]), (["n2", "n3"], ["n1", "n2", "n3"])])
+def test_seal_predicts_a_mixture_of_standbys(lab, cluster, reading, sealed):
+    for name in reading:
+        lab.nodes[name].standby_reads = True
+    prediction = run_module(raft_seal.main, lab.params(cluster), check=True)
+    assert prediction["sealed"] == [lab.nodes[name].url for name in sealed]
+
+
+def test_seal_predicts_no_change_for_a_standby_with_no_leader_to_forward_to(lab, cluster, monkeypatch):
+    """Expect an error in place of the redirect, which shows elsewhere that a standby forwards."""
+    run_module(raft_seal.main, lab.params(cluster))
+    respond = lab.nodes["n3"].respond
+
+    def without_leader(method, path, *request):
+        if path.endswith("/mounts"):
+            return 500, json.dumps({"errors": [NO_ACTIVE]}).encode(), {"Content-Type": "application/json"}
+        return respond(method, path, *request)
+
+    monkeypatch.setattr(lab.nodes["n3"], "respond", without_leader)
+    assert not run_module(raft_seal.main, lab.params(cluster), check=True)["changed"]
 
 
 @pytest.mark.parametrize("check", [True, False])
+@pytest.mark.parametrize("vault", [True, False])
 def test_a_standby_that_cannot_be_sealed_alone_is_reported(
-    lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch, check: bool
+    lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch, check: bool, vault: bool
 ) -> None:
     monkeypatch.setattr(raft_seal, "NEXT_LEADER_TIMEOUT_S", 0.1)
-    cluster.vault = True
+    cluster.vault = vault
     wish = {**lab.params(cluster), "url": [lab.nodes["n2"].url]}
     with pytest.raises(
         ModuleFailed, match=f"only its leader can be sealed over the API, {lab.nodes['n1'].url}. Restart those"
