@@ -11,6 +11,8 @@ from framework.single_server import HOLDFAST
 
 LIVE = os.environ.get("BAO_BIN", "")
 IS_VAULT = "vault" in os.path.basename(LIVE)
+IS_OPENBAO = bool(LIVE) and not IS_VAULT
+STANDBY_READS = {"disable_standby_reads": False}  # For holdfast_node_settings. Only OpenBao acts on it.
 PRODUCTS = [pytest.param(HOLDFAST, id="holdfast")]
 LIVE_GATE = []
 if LIVE:

@@ -11,6 +11,7 @@ import sys
 import time
 
 from framework.processes import FAST
+from framework.products import STANDBY_READS
 from framework.single_server import HOLDFAST
 from hosts.lab import Lab
 from hosts.machine import call
@@ -56,6 +57,8 @@ def build(job: Job) -> Cluster:
     if job.program:
         lab.release = LIVE
         lab.variables["holdfast_node_storage_settings"] = FAST
+        if job.seal == "shamir":  # The clusters with other seals cover OpenBao's default.
+            lab.variables["holdfast_node_settings"] = STANDBY_READS
     key_service = None
     if job.seal == "transit":
         key_service = KeyService(job.program or HOLDFAST, lab.place / "key-service")

@@ -9,6 +9,7 @@ import subprocess
 import pytest
 from framework import quorum_loss, sites
 from framework.processes import FAST
+from framework.products import STANDBY_READS
 from framework.waiting import until
 
 from tools.live_server import release
@@ -35,6 +36,7 @@ def test_a_standby_site_takes_over_or_is_refused(cluster):
         sites.use_zones(cluster, "west")
         assert "non-voters only in its Enterprise edition" in sites.play(cluster, "build", fails=True)
         return
+    cluster.variables["holdfast_node_settings"] = STANDBY_READS  # The restore then reloads the non-voters.
     sites.switch_over(cluster)
     metrics = cluster.session().get(f"{cluster.url('n2')}/v1/sys/metrics?format=prometheus", timeout=20).text
     indexes = [line for line in metrics.splitlines() if line.startswith("vault_raft_storage_stats_applied_index")]

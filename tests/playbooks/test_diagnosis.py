@@ -18,6 +18,7 @@ import typing as t
 import pytest
 from framework.broken_clusters import HOSTS, Victim, wait_for
 from framework.processes import FAST
+from framework.products import STANDBY_READS
 
 from ansible_collections.holdfast.raft.plugins.modules import holdfast_pki
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import run_module
@@ -38,7 +39,8 @@ def victim(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFact
         place / "state", str(release(os.environ["BAO_BIN"], place)) if live else request.getfixturevalue("archive")
     )
     cluster.variables = {"holdfast_audit": [{"type": "file", "options": {"file_path": f"{place}/audit/requests.log"}}]}
-    cluster.variables.update({"holdfast_node_storage_settings": FAST} if live else {})
+    if live:
+        cluster.variables.update(holdfast_node_storage_settings=FAST, holdfast_node_settings=STANDBY_READS)
     try:
         cluster.play("build")
         found = Victim(cluster)

@@ -6,6 +6,7 @@ outage: 20
 steps:
   - release: older
   - hosts: {vault1: bookworm, vault2: trixie, vault3: bookworm}
+  - variables: {holdfast_node_settings: {disable_standby_reads: false}}  # OpenBao's standbys then need a reload.
   - play: build
   - hosts: {vault4: trixie, vault5: bookworm}
   - play: grow

@@ -16,6 +16,7 @@ steps:
   - succeed: second
   - release: live
   - hosts: {new1: bookworm, new2: trixie, new3: bookworm}
+  - variables: {holdfast_node_settings: {disable_standby_reads: false}}  # OpenBao's standbys then need a reload.
   - play: build
     unused: true
   - play: migrate

@@ -6,6 +6,7 @@ steps:
   - release: live
   - hosts: {vault1: bookworm, vault2: bookworm, vault3: bookworm}
   - example: own-playbook
+  - variables: {holdfast_node_settings: {disable_standby_reads: false}}  # OpenBao's standbys then need a reload.
   - check: cluster.yml
     prints: 'Join the new servers\] .*changed: \[vault3\]'
   - shell: test ! -e private
