@@ -21,14 +21,17 @@ import threading
 import typing as t
 
 from framework.interruptions import TaskCountdown, run_until
-from framework.oracle import Model, Oracle
+from framework.oracle import KV, Model, Oracle
 from framework.processes import FAST
+from framework.products import STANDBY_READS
 from framework.sequence_steps import HOSTS, Step
 from framework.single_server import Api, SingleServer, leader_of, shares_in
 from framework.waiting import until
 from tools.local_cluster import LocalCluster, PlayFailed
 
 START_SECONDS = 120  # The time for servers to elect a leader when no playbook waits for that.
+TRAILING_LOGS = 50  # The entries that OpenBao and Vault keep after a compaction, in a sequence with `catch_up`.
+HOLDFAST_LOG_BYTES = 64 * 1024 * 1024  # More than holdfast's log holds. No setting shortens it.
 
 
 @dataclasses.dataclass(frozen=True)
@@ -55,14 +58,21 @@ class State:
 
 
 class Sequence:
-    """One cluster, its oracle, and an operator who knows only what the playbooks say."""
+    """One cluster, its oracle, and an operator who knows only what the playbooks say.
 
-    def __init__(self, product: Product, home: pathlib.Path) -> None:
+    `reading_hosts` are the OpenBao servers whose inventory lets them answer reads as standbys.
+    """
+
+    def __init__(self, product: Product, home: pathlib.Path, reading_hosts: t.Collection[str] = ()) -> None:
+        self.reading_hosts = reading_hosts
         self.product, self.home = product, home
         self.cluster = LocalCluster(home, product.archive)
         self.cluster.variables = {"holdfast_secret_shares": 3, "holdfast_secret_threshold": 2}
         if not product.is_holdfast:
             self.cluster.variables["holdfast_node_storage_settings"] = FAST
+        if reading_hosts:
+            self.cluster.variables["settings_by_host"] = dict.fromkeys(reading_hosts, STANDBY_READS)
+            self.cluster.variables["holdfast_node_settings"] = "{{ settings_by_host.get(inventory_hostname, {}) }}"
         self.seal_key = self.cluster.shares_file.with_name("seal.key")
         self.seal, self.hosts = "shamir", ["n1"]
         self.oracle = Oracle()
@@ -73,8 +83,10 @@ class Sequence:
         self.history: list[str] = []
         self.numbers = itertools.count()
 
-    def run(self, steps: t.Iterable[Step]) -> None:
+    def run(self, steps: t.Sequence[Step]) -> None:
         """Take the steps, and kill every server at the end."""
+        if not self.product.is_holdfast and any(step.name == "catch_up" for step in steps):
+            self.cluster.variables["holdfast_node_storage_settings"] = {**FAST, "trailing_logs": str(TRAILING_LOGS)}
         try:
             for step in steps:
                 self.history.append(" ".join([step.name, *map(str, step.arguments)]))
@@ -192,6 +204,48 @@ class Sequence:
             self.play("shrink", holdfast_remove=leaving, holdfast_confirm="local")
         self.hosts = list(staying)
 
+    def catch_up(self, changes_only_group: bool = False) -> None:
+        """Stop a standby, change the data, and bring it back when only a snapshot can update it.
+
+        Prefer a standby that forwards its reads.
+        """
+        absent_host = (self.forwarding_standbys() or self.standbys())[-1]
+        running = {host: server for host, server in self.servers().items() if host != absent_host}
+        self.cluster.stop(absent_host)
+        installed_before = self.installed_snapshot_count(absent_host)
+        if changes_only_group:
+            self.oracle.replace_member(leader_of(running.values()))
+        else:
+            self.oracle.advance(running)
+        self.compact_log(leader_of(running.values()))
+        self.play("build")
+        until(
+            lambda: self.installed_snapshot_count(absent_host) > installed_before,
+            lambda: f"{absent_host} has installed no snapshot",
+        )
+
+    def seal_and_unseal(self) -> None:
+        """Seal the cluster, compare the prediction and the summary with the servers, and unseal it."""
+        forwarding_standbys = self.forwarding_standbys()
+        prediction = " ".join(self.cluster.play("seal", "--check").output.split())
+        output = self.play("seal")
+        unsealed_hosts = []
+        for host, server in self.servers().items():
+            if not server.call("sys/seal-status", "GET")["sealed"]:
+                unsealed_hosts.append(host)
+            response = server.request("GET", self.oracle.model.readable)
+            assert response.status_code >= 500, f"{host} still serves requests"
+
+        # The API seals a forwarding standby only once it leads. The last one may do so briefly, after a handover.
+        assert set(unsealed_hosts) <= set(forwarding_standbys)
+        assert len(unsealed_hosts) <= len(self.hosts) // 2, output
+        assert ("cluster local is sealed" in output) == (not unsealed_hosts), output
+        assert not unsealed_hosts or f"still unsealed: {', '.join(unsealed_hosts)}" in output, output
+        assert ("keep their keys in memory" in output) == bool(unsealed_hosts), output
+        assert ("keep their keys in memory" in prediction) == bool(forwarding_standbys), prediction
+        self.history[-1] += f" ({len(unsealed_hosts)} left unsealed)"
+        self.play("unseal")
+
     def power_failure(self) -> None:
         """Kill all servers. Their supervisors start them again, and the stored keys have to be enough."""
         self.history.append("power failure")
@@ -210,6 +264,7 @@ class Sequence:
 
     def check(self) -> None:
         self.oracle.compare(self.servers())
+        self.check_standby_reads()
         state, leader = self.state(), self.leader()
         for status in (self.server(host).request("GET", "sys/seal-status").json() for host in self.hosts):
             assert (status["sealed"], status["type"], status["migration"]) == (False, self.seal, False), status
@@ -225,6 +280,23 @@ class Sequence:
             if self.opened.get(path) != path.read_bytes():
                 self.open(path.read_bytes(), saved)
                 self.opened[path] = path.read_bytes()
+
+    def check_standby_reads(self) -> None:
+        """Check that exactly the chosen standbys of OpenBao or Vault answer a read themselves."""
+        if self.product.is_holdfast:
+            return
+        for host in self.standbys():
+            server = self.server(host)
+            with server.session() as session:
+                session.headers["X-Vault-No-Request-Forwarding"] = "true"
+                response = session.get(f"{server.url}/v1/sys/mounts", allow_redirects=False, timeout=60)
+            expected_status = 200 if host in self.reading_hosts else 307
+            assert response.status_code == expected_status, f"{host} responds with {response.status_code}"
+
+    def installed_snapshot_count(self, host: str) -> int:
+        """Return how often a server has logged that a snapshot replaced its data."""
+        (log,) = self.home.glob(f"cluster/log/{host}/*.log")
+        return log.read_text().count("state replaced" if self.product.is_holdfast else "Installed remote snapshot")
 
     def backed_up_files(self) -> list[pathlib.Path]:
         """Return the files that have not changed since a run said to back them up."""
@@ -293,6 +365,15 @@ class Sequence:
         assert "not proven" not in output, output
         return f"{killed_output} {output}"
 
+    def compact_log(self, leader: Api) -> None:
+        """Make the leader drop the log entries that it has now."""
+        write_count = 2 * TRAILING_LOGS
+        value_size = HOLDFAST_LOG_BYTES // write_count if self.product.is_holdfast else 1
+        for _number in range(write_count):
+            leader.call(f"{KV}/filler", value="x" * value_size)
+        # OpenBao and Vault compact their log when they save a snapshot.
+        leader.request("GET", "sys/storage/raft/snapshot").raise_for_status()
+
     def backups(self) -> set[pathlib.Path]:
         """Return the snapshots that restores have saved. Their names contain the time."""
         return set(self.home.glob("cluster-snapshots/before-restore-*.snap"))
@@ -311,6 +392,16 @@ class Sequence:
 
     def leader(self) -> Api:
         return leader_of(self.servers().values())
+
+    def standbys(self) -> list[str]:
+        leader = self.leader()
+        return [host for host in self.hosts if self.cluster.url(host) != leader.url]
+
+    def forwarding_standbys(self) -> list[str]:
+        """Return the standbys that must leave every request to the leader."""
+        if self.product.is_holdfast:
+            return []
+        return [host for host in self.standbys() if host not in self.reading_hosts]
 
     @contextlib.contextmanager
     def writing(self) -> t.Iterator[None]:

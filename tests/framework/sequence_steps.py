@@ -8,6 +8,8 @@ import typing as t
 
 LENGTH = 4
 HOSTS = ("n1", "n2", "n3")
+# The hosts of an OpenBao cluster that answer reads as standbys. The others keep the default, and forward them.
+READING_HOSTS = {"reads": ("n1", "n2", "n3", "n4", "n5"), "mixed": ("n2", "n4"), "default": ()}
 KILLS = 2  # The number of steps in a sequence whose controller is killed.
 # About how many tasks a step runs from its first change on, by the number of servers that it ends with.
 TASK_COUNTS = {
@@ -33,6 +35,21 @@ class Step(t.NamedTuple):
     arguments: tuple[t.Any, ...]
     variant: str = ""
     kill_after: int = 0
+
+
+def lifecycle(catches_up: bool) -> list[Step]:
+    """Return the fixed steps from the build to the rebuild. `catches_up` needs a standby that can load a snapshot."""
+    catch_up = [Step("catch_up", ())] if catches_up else []
+    return [
+        Step("build", (3, "shamir")),
+        Step("grow", (5,)),
+        Step("snapshot", ()),
+        *catch_up,
+        Step("shrink", ("n2", "n3", "n4")),
+        Step("seal_and_unseal", ()),
+        Step("restore", (0,)),
+        Step("rebuild", (1,)),
+    ]
 
 
 def draw(seed: int, auto_seals: t.Iterable[str], is_holdfast: bool) -> list[Step]:

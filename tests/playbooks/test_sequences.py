@@ -15,9 +15,10 @@ import pathlib
 import typing as t
 
 import pytest
-from framework.products import IS_VAULT, LIVE
+from framework.oracle import Mismatch
+from framework.products import IS_OPENBAO, IS_VAULT, LIVE
 from framework.sequence_runner import Product, Sequence
-from framework.sequence_steps import Step, covering_seeds, draw
+from framework.sequence_steps import READING_HOSTS, Step, covering_seeds, draw, lifecycle
 from framework.single_server import HOLDFAST, transit_seal
 
 from tools.live_server import release
@@ -26,14 +27,10 @@ CANDIDATES, SEED_COUNT = range(30), 8
 SEALS = {"holdfast": ["static"], "live": ["transit"] if IS_VAULT else ["static", "transit"]}
 # It restores a snapshot from before a change of keys. For other products, test_stored_keys.py does.
 REQUIRED = ("holdfast", 12)
-LIFECYCLE = [
-    Step("build", (3, "shamir")),
-    Step("grow", (5,)),
-    Step("snapshot", ()),
-    Step("shrink", ("n2", "n3", "n4")),
-    Step("restore", (0,)),
-    Step("rebuild", (1,)),
-]
+LIVE_SETTINGS = list(READING_HOSTS) if IS_OPENBAO else ["default"]
+LIFECYCLES = [pytest.param("holdfast", "default")]
+if LIVE:
+    LIFECYCLES += [pytest.param("live", setting, marks=pytest.mark.live) for setting in LIVE_SETTINGS]
 
 
 @pytest.fixture(scope="module")
@@ -70,15 +67,24 @@ def case(product: str, seed: int) -> t.Any:
     scope="module",
 )
 def test_the_operator_can_always_recover(product: Product, seed: int, tmp_path: pathlib.Path) -> None:
-    Sequence(product, tmp_path).run(draw(seed, product.seals, product.is_holdfast))
+    setting = "default" if product.is_holdfast else LIVE_SETTINGS[seed % len(LIVE_SETTINGS)]
+    Sequence(product, tmp_path, READING_HOSTS[setting]).run(draw(seed, product.seals, product.is_holdfast))
 
 
 @pytest.mark.gate
-@pytest.mark.parametrize(
-    "product",
-    ["holdfast", pytest.param("live", marks=pytest.mark.live)] if LIVE else ["holdfast"],
-    indirect=True,
-    scope="module",
-)
-def test_every_server_serves_from_the_build_to_the_rebuild(product: Product, tmp_path: pathlib.Path) -> None:
-    Sequence(product, tmp_path).run(LIFECYCLE)
+@pytest.mark.parametrize(("product", "setting"), LIFECYCLES, indirect=["product"], scope="module")
+def test_every_server_serves_from_the_build_to_the_rebuild(
+    product: Product, setting: str, tmp_path: pathlib.Path
+) -> None:
+    Sequence(product, tmp_path, READING_HOSTS[setting]).run(lifecycle(catches_up=setting != "reads"))
+
+
+@pytest.mark.gate
+@pytest.mark.live
+@pytest.mark.skipif(not IS_OPENBAO, reason="Vault's standbys forward every request")
+@pytest.mark.parametrize("product", ["live"], indirect=True, scope="module")
+def test_the_oracle_finds_a_standby_that_admits_a_former_member(product: Product, tmp_path: pathlib.Path) -> None:
+    """Repeat the step, because the standby is correct if the snapshot arrives before it has loaded its old data."""
+    steps = [Step("build", (3, "shamir")), *[Step("catch_up", (True,))] * 3]
+    with pytest.raises(Mismatch, match=r"groups: a read by user \d+ gives 200 instead of 403"):
+        Sequence(product, tmp_path, READING_HOSTS["reads"]).run(steps)
