@@ -15,8 +15,8 @@ description:
     key holders unseal it.
   - Needs a token that may update C(sys/seal) with the capability C(sudo).
   - On Vault, and on OpenBao without standby reads, the API can seal only the leader. The module therefore seals each
-    server when it becomes the leader. The last servers are too few to elect one. They serve no requests, but keep their
-    keys in memory until you restart them or, with auto-unseal, stop them. A warning lists these servers.
+    server when it becomes the leader. The last servers may be too few to elect one. They serve no requests, but keep
+    their keys in memory until you restart them or, with auto-unseal, stop them. A warning lists these servers.
   - A sealed server with auto-unseal unseals itself only when it is restarted. A warning lists these servers too.
 author:
   - The holdfast developers (@holdfast)
@@ -111,6 +111,8 @@ def seal(module: AnsibleModule) -> dict[str, object]:
         raise RaftError(f"not every server could be sealed: {reasons}. {advice}", **partial_result)
     _check_trusted(nodes, partial_result)
     if remaining_urls:
+        if module.check_mode and sealed_urls:
+            advice += ". The elections decide which servers remain in a real run, if any"
         module_base.warn(
             module,
             f"{', '.join(remaining_urls)}: cannot be sealed over the API, since no server leads after the others were "
@@ -181,7 +183,7 @@ def _manual_seal_advice(nodes: list[Node]) -> str:
 
 
 def _predict_unsealable(nodes: list[Node], settings: Settings) -> tuple[list[str], RaftError | None]:
-    """Predict, for check mode, which servers would stay unsealed, and return them with the error, if any.
+    """Predict, for check mode, which servers may stay unsealed, and return them with the error, if any.
 
     A standby that forwards its requests is sealed once it leads, so those that remain after quorum loss cannot be
     sealed. Which ones remain depends on the elections.

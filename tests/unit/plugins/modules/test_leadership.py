@@ -223,6 +223,7 @@ def test_servers_that_only_seal_as_leader_are_sealed_in_turn(
     cluster.vault = vault
     urls = [lab.nodes[name].url for name in ("n1", "n2", "n3")]
     assert run_module(raft_seal.main, lab.params(cluster), check=True)["sealed"] == urls[:2]
+    assert "The elections decide" in said[-1]
     assert f"{urls[2]}: cannot be sealed over the API" in said.pop()
     assert run_module(raft_seal.main, lab.params(cluster))["sealed"] == urls[:2]
     assert [lab.nodes[name].sealed for name in ("n1", "n2", "n3")] == [True, True, False]
