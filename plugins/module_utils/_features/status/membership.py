@@ -236,9 +236,12 @@ def unknown_member(evidence: Evidence) -> t.Iterator[Diagnosis]:
     """Find members that the inventory does not name, and that are not known to be dead."""
     names = [member.node_id for member in evidence.unmatched if member.healthy is not False]
     candidates = _may_be_unmatched(evidence)
+    host_urls = [server.node.url for server in evidence.servers]
     if names and evidence.has_inventory:
         if candidates:
             remedy = f"Set holdfast_node_id for {', '.join(candidates)}"
+        elif any(member.api_address.rstrip("/") in host_urls for member in evidence.unmatched):
+            remedy = "They share a host's API address, as behind a load balancer. Add each one with its own address"
         else:
             remedy = "Add them, or remove them with the playbook shrink"
         yield Diagnosis("", f"members that the inventory does not name: {', '.join(names)}", remedy)

@@ -864,3 +864,10 @@ def test_a_tunnel_to_a_name_may_end_on_loopback(monkeypatch, report: dict, url: 
     monkeypatch.setitem(URL, "n3", url)
     (finding,) = diagnose(evidence(n3=STOPPED | report | {"node": {**DOWN, "error": error}}))
     assert [word for word in ("/etc/hosts", "firewall") if word in finding.remedy] == [place]
+
+
+@pytest.mark.parametrize(("address", "advises_removal"), [(URL["n1"], False), (URL["n3"], True)])
+def test_members_behind_a_load_balancer_are_not_to_be_removed(address, advises_removal):
+    (finding,) = diagnose(evidence(hosts=["n1", "n2"], n3={"member": {"api_address": address}}))
+    assert finding.rule == "unknown_member"
+    assert ("shrink" in finding.remedy) is advises_removal
