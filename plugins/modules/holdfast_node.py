@@ -602,6 +602,7 @@ log_command:
   sample: journalctl -u holdfast
 """
 
+import contextlib
 import os
 import platform
 
@@ -615,18 +616,27 @@ from ..module_utils._base.quiet_module import QuietModule
 from ..module_utils._base.results import Inspection, NetworkFacts
 from ..module_utils._features.adopt.node import AdoptingNode, ReturningNode
 from ..module_utils._features.recover_quorum.directory import DataDirectory
+from ..module_utils._features.recover_quorum.log import Unreadable
 from ..module_utils._features.upgrade.managed import check_types
 from ..module_utils._host.configuration import rejection
 from ..module_utils._host.installation.install_holdfast import NoPython
 from ..module_utils._host.installation.system import check_system
 from ..module_utils._host.network import rules
-from ..module_utils._host.node import options, tls_files, uninstall
+from ..module_utils._host.node import identity, options, tls_files, uninstall
 from ..module_utils._host.node.instance import Instance
 from ..module_utils._host.node.lifecycle import Node
 from ..module_utils._host.node.version import ArchiveNeeded
 
 SPEC = options.SPEC
 NODES = {"": Node, "adopt": AdoptingNode, "undo": ReturningNode}
+
+
+def read_identity(directory: str) -> identity.Stored:
+    """Return what a data directory says about its server, which is nothing if it cannot be read."""
+    with contextlib.suppress(Unreadable):
+        if log := DataDirectory(directory).log():
+            return identity.Stored(log.node_id, {peer.node_id: peer.address for peer in log.members})
+    return identity.Stored("", {})
 
 
 def run(module: AnsibleModule) -> Inspection:
@@ -652,6 +662,9 @@ def run(module: AnsibleModule) -> Inspection:
             raise RaftError("this module needs its action plugin: call it as holdfast.raft.holdfast_node")
         controller_inputs = module.params["_given"]
         restarts = module.params["restart"] or state == "restarted"
+        if not controller_inputs.get("playbook_checks_id"):
+            waits = state != "planned" and not restarts and instance.service.running() is not None
+            identity.check(instance, read_identity, waits)
         if "mounts" in controller_inputs:
             check_types(node, controller_inputs["mounts"])
         elif controller_inputs.get("asks_for_mounts") and node.starts_another_version(restarts):

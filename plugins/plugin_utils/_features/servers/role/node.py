@@ -183,6 +183,9 @@ class NodeTask:
             return {**inspection, "changed": False, "done": []}
         controller_inputs.update(self._type_check(options))
         plan = self.task_vars.get("holdfast_plan") or {}
+        # These two compare the node IDs themselves, and a recovery may set a host's data aside.
+        if plan.get("playbook") in ("adopt", "recover_quorum") and not forecast.is_users_play(self.task_vars):
+            controller_inputs["playbook_checks_id"] = True
         if self._adoption:
             controller_inputs["standby_setting"] = ""
         elif "standby_setting" in plan:
