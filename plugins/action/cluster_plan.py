@@ -50,6 +50,7 @@ class ActionModule(Action):
         playbook = find_playbook(options.get("playbook") or earlier["playbook"])
         # A rebuild replaces some variables, even those of the command line.
         replaced = variables["_hf_replaced"] if "_hf_replaced" in task_vars else {}
+        import_variables = self._task.get_play().get_vars()
         plan = Plan(
             playbook=playbook,
             variables=RunVariables(variables).overridden(**replaced),
@@ -61,8 +62,8 @@ class ActionModule(Action):
             check_mode=bool(self._task.check_mode),
             result=options.get("result", {}),
             as_written=lambda host: as_written.variables_of(task_vars["hostvars"], self._loader, host),
+            import_names=list(import_variables),
         )
-        import_variables = self._task.get_play().get_vars()
         self._variables = TaskVariables(task_vars, import_variables, self._loader, self._templar, self._display.warning)
         self._generated = GeneratedFiles()
         try:
@@ -94,4 +95,4 @@ class ActionModule(Action):
         unseen_settings = ""
         if name == "plan" and plan.playbook.creates_cluster:
             unseen_settings = self._variables.unseen_settings(plan)
-        return run_step(plan, name, earlier, run, self._generated.paths(), unseen_settings)
+        return run_step(plan, name, earlier, run, self._generated.paths(), unseen_settings, self._display.warning)

@@ -13,6 +13,7 @@ import typing as t
 import pytest
 import yaml
 from framework import ROOT
+from framework.manual import blocks, run_commands
 
 from tools.local_cluster import LocalCluster
 
@@ -115,3 +116,35 @@ def test_a_cluster_is_removed_and_the_other_stays(both: TwoClusters) -> None:
     assert [path.name for path in pathlib.Path(both.state / "cluster" / "lib").iterdir()] == ["n2"]
     both.retired.clear()
     assert "n2" in both.play("status", *group("beta")).output
+
+
+def test_hosts_that_were_joined_by_mistake_are_separated(tmp_path: pathlib.Path, archive: str) -> None:
+    cluster = LocalCluster(tmp_path, archive)
+    (page_inventory,) = blocks("several-clusters", "yaml")
+    local = {
+        "ansible_connection": "local",
+        "ansible_python_interpreter": "{{ ansible_playbook_python }}",
+        "holdfast_local_dir": str(tmp_path),
+        "holdfast_home": f"{tmp_path}/{{{{ holdfast_cluster_name }}}}",
+        "holdfast_node_archive": archive,
+    }
+    inventory = {"holdfast": {"children": yaml.safe_load(page_inventory), "vars": local}}
+    (tmp_path / "clusters.yml").write_text(json.dumps(inventory))
+
+    def play(words: str, prefix: str = "") -> str:
+        output = run_commands(cluster, f"{prefix} ansible-playbook -i clusters.yml holdfast.raft.{words}")
+        return " ".join(output.split())
+
+    try:
+        assert "could join them into one" in play("build", "!")
+        assert not (tmp_path / "etc").exists()
+        play("build -e holdfast_cluster_name=production")  # This has the result of the mistake.
+        assert "treats them all as the cluster production" in play("status")
+
+        run_commands(cluster, *blocks("several-clusters", "console", "Separate hosts that were joined by mistake"))
+        for name in ("production", "staging"):
+            output = play(f"status -e holdfast_group={name}")
+            assert f"cluster {name} is healthy, failure tolerance: 1" in output
+            assert "WARNING" not in output
+    finally:
+        cluster.stop_all()

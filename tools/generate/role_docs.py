@@ -27,6 +27,11 @@ HEAD = """# SPDX-License-Identifier: GPL-3.0-or-later
 # Written by tools/generate/role_docs.py, from the documentation of the module {role}.
 ---
 """
+SCOPES = {
+    "CLUSTER": "",
+    "ALL_OR_NONE": "May differ by host, but set it for all or none.",
+    "HOST": "May differ by host.",
+}
 VARIABLES = """<!-- SPDX-License-Identifier: GPL-3.0-or-later -->
 <!-- Written by tools/generate/role_docs.py. -->
 # Playbook variables
@@ -42,6 +47,9 @@ A first cluster needs none of them.
 
 The tables below group the variables by task: {tasks}.
 Another table has their [types and playbooks](#types-and-playbooks).
+
+Unless its row says otherwise, a variable belongs to the whole cluster.
+A run [warns if the hosts disagree](operate/several-clusters.md#variables-of-the-whole-cluster).
 
 The playbooks reject a wrong type, or a name that is one typing error away from a known one,
 before they change anything.
@@ -251,7 +259,7 @@ def variables() -> str:
     summary = []
     for name, setting in known.SETTINGS.items():
         choices = f"One of {', '.join(f'`{choice}`' for choice in setting.choices)}." if setting.choices else ""
-        meaning = f"{setting.about} {choices}".rstrip()
+        meaning = " ".join(filter(None, [setting.about, choices, SCOPES[setting.scope.name]]))
         rows[name] = f"| `{name}` | {setting.default} | {meaning} |"
         readers = ", ".join(playbook.name for playbook in playbooks if name in playbook.own_variables) or "all"
         summary.append(f"| `{name}` | {setting.kind} | {setting.default} | {readers} | {choices} |")

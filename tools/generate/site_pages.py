@@ -78,6 +78,7 @@ NAVIGATION = {
         "docs/operate/add-remove-servers",
         "docs/operate/change-address",
         "docs/operate/larger-disk",
+        "docs/operate/several-clusters",
         "docs/operate/rename-cluster",
         "docs/operate/autopilot",
         "docs/operate/load-balancer",

@@ -19,7 +19,7 @@ from ...module_utils._base.errors import RaftError
 from ...module_utils._base.hcl import TRUE, means_true
 from ...module_utils._base.overrides import Check
 from ...module_utils._cluster.backup.schedule import Schedule
-from .inventory.hosts import Member, active_zone_of, check_role_only_variables, zone_of
+from .inventory.hosts import Member, active_zone_of, check_role_only_variables, evaluate_settings, zone_of
 from .inventory.overrides import overridden_checks
 from .inventory.paths import ControllerPaths, home_of
 from .inventory.registered import Registered
@@ -41,6 +41,7 @@ class Plan:
     still in the play, which are fewer than the group with --limit. `initial_hosts` lists the hosts that the play
     started with. `result` is the result of the task that the step follows. `used_overrides` collects the checks that
     the step has overridden. `as_written` returns a host's variables without evaluating or decrypting them.
+    `import_names` are the variables that the import of the playbook sets for all hosts.
     """
 
     playbook: Playbook[Plan]
@@ -54,6 +55,8 @@ class Plan:
     result: t.Mapping[str, t.Any] = dataclasses.field(default_factory=dict)
     used_overrides: list[Check] = dataclasses.field(default_factory=list)
     as_written: t.Callable[[str], Variables] = lambda _host: {}
+    import_names: t.Collection[str] = ()
+    _settings: dict[str, Variables] = dataclasses.field(default_factory=dict, init=False, repr=False)
 
     @functools.cached_property
     def group(self) -> str:
@@ -156,7 +159,13 @@ class Plan:
 
     def servers(self, hosts: t.Iterable[str]) -> dict[str, Member]:
         """Return the server that the inventory describes for each of these hosts."""
-        return {host: Member.of(host, self.hostvars[host]) for host in hosts}
+        return {host: Member.of(host, self.hostvars[host], self.settings_of(host)) for host in hosts}
+
+    def settings_of(self, host: str) -> Variables:
+        """Return a host's holdfast_ variables, which are evaluated only once."""
+        if host not in self._settings:
+            self._settings[host] = evaluate_settings(self.hostvars[host])
+        return self._settings[host]
 
     @functools.cached_property
     def zones(self) -> dict[str, str]:

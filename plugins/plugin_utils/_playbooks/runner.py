@@ -13,7 +13,7 @@ from ...module_utils._base.errors import RaftError
 from .._features.restore import standbys
 from .._features.servers import failure, ports, restarts, rollback, seal_check, version_change
 from .._features.status import closing, leaders, reminders, show
-from .._plan import installed, jobs, lock, written_paths
+from .._plan import cluster_settings, installed, jobs, lock, written_paths
 from .._plan.inventory.overrides import FORCE_WARNING
 from .._plan.modules import RunModule
 from .._plan.plan import Plan, old_plan
@@ -105,11 +105,12 @@ def run_step(
     run_module: RunModule,
     generated: t.Collection[str] = (),
     unseen_settings: str = "",
+    warn: t.Callable[[str], None] = lambda _text: None,
 ) -> dict[str, t.Any]:
     """Run a step with its checks, and return its result. Raise RaftError if the playbook must stop.
 
     `generated` has the files that the inventory's lookups have created. `unseen_settings` describes the user's settings
-    that this playbook does not get.
+    that this playbook does not get. `warn` prints a warning at once, so that it also comes before an error.
     """
     playbook = plan.playbook
     step = find_step(playbook, name)
@@ -121,10 +122,14 @@ def run_step(
         jobs.check_home(plan, run_module)
     # Later steps do not validate again, because the run itself changes the files that are checked.
     if is_first_step(playbook, name, earlier):
+        if warning := cluster_settings.warning(plan):
+            warn(warning)
         if error := first_error(plan):
             raise RaftError(error)
         if playbook.written_paths:
             installed.check(plan, playbook.written_paths(plan))
+    if name == "plan" and playbook.builds:
+        cluster_settings.check_new_servers(plan)
     if name == "plan" and playbook.creates_cluster:
         _check_new_cluster(plan, run_module, unseen_settings)
     closing_plan: PlanResult = {}

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from ....module_utils._base import overrides
 from ..._plan import addresses, changes, validation, written_paths, zones
+from ..._plan.cluster_settings import check_one_cluster
 from ..._plan.plan import Plan
 from ..._plan.playbook import Playbook
 from ..servers.playbooks import BUILD
@@ -27,6 +28,7 @@ RECOVER_QUORUM = Playbook[Plan](
     includes=(BUILD, SNAPSHOT),
     overrides=(overrides.FENCING,),
     rules=(
+        check_one_cluster,
         validation.check_in_service,
         validation.check_service_is_known,
         rules.check_raft_storage,

@@ -38,9 +38,14 @@ class Member:
     names: list[str]
 
     @classmethod
-    def of(cls, host: str, values: Variables) -> Member:
-        """Build the server of `host` from its variables. Raise AnsibleFilterError if they are invalid."""
-        _check(host, values)
+    def of(cls, host: str, values: Variables, settings: Variables | None = None) -> Member:
+        """Build the server of `host` from its variables. Raise AnsibleFilterError if they are invalid.
+
+        `settings` is the result of `evaluate_settings`, if the caller has it already.
+        """
+        # The cluster_hosts lookup has already checked the extra variables, but it cannot see host variables.
+        if errors := variable_errors(evaluate_settings(values) if settings is None else settings):
+            raise AnsibleFilterError(f"the variables of the host {host}: {'; '.join(errors)}")
         node_id = _plain(host, values, "holdfast_node_id") or host
         if not node_id.strip() or _CONTROL_CHARACTERS.search(node_id) or len(node_id.encode()) > 255:
             raise AnsibleFilterError(
@@ -161,11 +166,8 @@ def are_on_several_machines(servers: t.Sequence[tuple[Member, Variables]]) -> bo
     return any(len(machines) > 1 for machines in (network_ids, ips, *machines_by_directory.values()))
 
 
-def _check(host: str, values: Variables) -> None:
-    """Raise AnsibleFilterError if a host has misspelled variables or values of the wrong type.
-
-    The cluster_hosts lookup has already checked the extra variables, but it cannot see host variables.
-    """
+def evaluate_settings(values: Variables) -> dict[str, t.Any]:
+    """Return those of a host's holdfast_ variables that can be evaluated. This runs their lookups."""
     settings = {}
     for name in values:
         if str(name).startswith("holdfast_") and name != "holdfast_plan":  # The plan is large and needs no check.
@@ -173,8 +175,7 @@ def _check(host: str, values: Variables) -> None:
                 value = values.get(name)
                 if not isinstance(value, Undefined):
                     settings[name] = value
-    if errors := variable_errors(settings):
-        raise AnsibleFilterError(f"the variables of the host {host}: {'; '.join(errors)}")
+    return settings
 
 
 def _shared(servers: t.Sequence[tuple[Member, Variables]]) -> t.Iterator[str]:

@@ -9,12 +9,21 @@ The role variables holdfast_node_* and holdfast_pki_* are the options of the mod
 
 from __future__ import annotations
 
+import enum
 import typing as t
 
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
 
 from ....module_utils._host.pki import store
 from ....modules import holdfast_node
+
+
+class Scope(enum.Enum):
+    """The way in which a variable may differ between the hosts of one cluster."""
+
+    CLUSTER = enum.auto()  # It has one value for the whole cluster.
+    ALL_OR_NONE = enum.auto()  # If one host sets it, all must. Their values may differ.
+    HOST = enum.auto()
 
 
 class Setting(t.NamedTuple):
@@ -28,6 +37,7 @@ class Setting(t.NamedTuple):
     default: str = ""
     choices: tuple[str, ...] = ()
     least: int = 1
+    scope: Scope = Scope.CLUSTER
 
 
 SETTINGS = {
@@ -35,19 +45,21 @@ SETTINGS = {
     "holdfast_group": Setting(
         "str",
         "The inventory group of the cluster's servers. Set it with `-e` or in the `vars` of `import_playbook`, or "
-        "make your group a child of holdfast instead. If the group holdfast has no hosts and exactly one of openbao "
-        "and vault has, that group is used.",
+        "make the group of your only cluster a child of holdfast. If the group holdfast has no hosts and exactly one "
+        "of openbao and vault has, that group is used.",
         default="holdfast",
     ),
     "holdfast_service": Setting(
         "str",
         "The systemd unit of the servers, such as vault, if they were installed without this collection. The "
         "playbooks then install nothing and leave the servers' files unchanged.",
+        scope=Scope.ALL_OR_NONE,
     ),
     "holdfast_data_dir": Setting(
         "str",
         "With holdfast_service, the `path` of the server's Raft storage on its host.",
         default="read from the server's configuration",
+        scope=Scope.HOST,
     ),
     "holdfast_cluster_name": Setting(
         "str", "Name of the cluster. Playbooks that destroy data need it as confirmation.", default="holdfast"
@@ -56,6 +68,7 @@ SETTINGS = {
         "str",
         "The [zone](operate/sites.md) of a host: the site, rack or hypervisor with which it fails. "
         "Set it for all hosts.",
+        scope=Scope.HOST,
     ),
     "holdfast_active_zone": Setting(
         "str",
@@ -65,12 +78,14 @@ SETTINGS = {
         "path",
         "Run a [test cluster](use/molecule.md) on the controller, without root or systemd, and keep all its "
         "files in this directory. Set it in the inventory, with `ansible_connection: local`.",
+        scope=Scope.HOST,
     ),
     "holdfast_proxy": Setting(
         "str",
         "The [way to the servers' API](start/bastion.md): `ssh` for each host's SSH connection, or the URL of "
         "an HTTP or SOCKS5 proxy.",
         default="a direct connection",
+        scope=Scope.HOST,
     ),
     # Files on the controller
     "holdfast_home": Setting(
@@ -134,10 +149,10 @@ SETTINGS = {
         default="the host in each server's address",
     ),
     "holdfast_tls_cert": Setting(
-        "path", "A host's certificate from an external CA.", default="HOST.pem in holdfast_pki_dir"
+        "path", "A host's certificate from an external CA.", default="HOST.pem in holdfast_pki_dir", scope=Scope.HOST
     ),
     "holdfast_tls_key": Setting(
-        "path", "The private key of holdfast_tls_cert.", default="HOST.key in holdfast_pki_dir"
+        "path", "The private key of holdfast_tls_cert.", default="HOST.key in holdfast_pki_dir", scope=Scope.HOST
     ),
     "holdfast_pki_new_ca": Setting(
         "bool", "Replace the CA of a cluster. All clients must get the new one.", default="false"
@@ -169,25 +184,29 @@ SETTINGS = {
         "The [release](start/releases.md) of OpenBao or Vault to install: a version such as `openbao 2.6.2`, or "
         "the URL or path of a .tar.gz, .zip or .deb. Keep it set for as long as the cluster exists.",
         default="holdfast is installed",
+        scope=Scope.ALL_OR_NONE,
     ),
     "holdfast_release_mirror": Setting(
-        "str", "The URL above the directories of the versions.", default="the publisher's"
+        "str", "The URL above the directories of the versions.", default="the publisher's", scope=Scope.HOST
     ),
     "holdfast_release_key": Setting(
         "str",
         "A file with the PGP key that signs the releases, or another URL of the publisher's key.",
         default="the publisher's",
+        scope=Scope.HOST,
     ),
     "holdfast_release_checksum": Setting(
         "str",
         "The checksum that the release file must have, as for get_url: `sha256:CHECKSUM`, or `sha256:URL` of a list "
         "of checksums. Without it, a download is verified by its signature.",
         default="a local file is not verified",
+        scope=Scope.HOST,
     ),
     "holdfast_firewall": Setting(
         "bool",
         "Open the servers' ports on hosts where firewalld or ufw is active. `false` leaves the firewall alone.",
         default="true for a new cluster; an existing one gets a warning",
+        scope=Scope.HOST,
     ),
     "holdfast_seal": Setting(
         "dict",
@@ -195,6 +214,7 @@ SETTINGS = {
         "mount_path: transit, key_name: …, token: …}}`. With `{static: {}}` the playbook generates a key and stores "
         "it as seal.key in holdfast_secrets_dir.",
         default="no auto-unseal",
+        scope=Scope.ALL_OR_NONE,
     ),
     "holdfast_rotate_seal_key": Setting(
         "bool",
@@ -205,16 +225,31 @@ SETTINGS = {
         "list",
         "The audit devices, as dictionaries with type, path, description, options and declare, such as "
         "`[{type: file, options: {file_path: /var/log/holdfast-audit/requests.log}}]`.",
+        scope=Scope.ALL_OR_NONE,
     ),
-    "holdfast_auto_join": Setting("str", "The auto-join expression with which a joining server finds the leader."),
+    "holdfast_auto_join": Setting(
+        "str", "The auto-join expression with which a joining server finds the leader.", scope=Scope.HOST
+    ),
     "holdfast_auto_join_scheme": Setting(
-        "str", "The scheme of the addresses that auto-join finds.", default="https", choices=("http", "https")
+        "str",
+        "The scheme of the addresses that auto-join finds.",
+        default="https",
+        choices=("http", "https"),
+        scope=Scope.HOST,
     ),
-    "holdfast_auto_join_port": Setting("int", "The port of the addresses that auto-join finds.", default="8200"),
-    "holdfast_leader_tls_servername": Setting("str", "The name that the leader's certificate must have."),
-    "holdfast_retry_join": Setting("list", "The `retry_join` blocks of the servers' configuration."),
-    "holdfast_environment": Setting("dict", "Environment variables of the servers' processes, which may be secrets."),
-    "holdfast_extras": Setting("list", "Optional features to include in the holdfast archive, such as aws."),
+    "holdfast_auto_join_port": Setting(
+        "int", "The port of the addresses that auto-join finds.", default="8200", scope=Scope.HOST
+    ),
+    "holdfast_leader_tls_servername": Setting(
+        "str", "The name that the leader's certificate must have.", scope=Scope.HOST
+    ),
+    "holdfast_retry_join": Setting("list", "The `retry_join` blocks of the servers' configuration.", scope=Scope.HOST),
+    "holdfast_environment": Setting(
+        "dict", "Environment variables of the servers' processes, which may be secrets.", scope=Scope.HOST
+    ),
+    "holdfast_extras": Setting(
+        "list", "Optional features to include in the holdfast archive, such as aws.", scope=Scope.HOST
+    ),
     # Mounts, policies and roles
     "holdfast_config": Setting(
         "list",
@@ -240,7 +275,7 @@ SETTINGS = {
     "holdfast_undo_adoption": Setting("bool", "Give adopted servers their old units back.", default="false"),
     # PostgreSQL
     "holdfast_storage": Setting("str", "The storage backend.", default="raft", choices=("raft", "postgresql")),
-    "holdfast_postgresql_url": Setting("str", "The database's libpq connection string."),
+    "holdfast_postgresql_url": Setting("str", "The database's libpq connection string.", scope=Scope.HOST),
     "holdfast_postgresql_controller_url": Setting(
         "str",
         "The connection string for the controller, if it differs from holdfast_postgresql_url.",
@@ -256,9 +291,13 @@ SETTINGS = {
         "bool", "Submit the unseal keys even if they are too few. Other key holders add theirs.", default="false"
     ),
     "holdfast_reboot": Setting("bool", "Reboot the hosts instead of restarting the servers.", default="false"),
-    "holdfast_reboot_timeout": Setting("int", "Seconds that a reboot may take.", default="600"),
-    "holdfast_before_host": Setting("path", "A file of tasks that run on each host before its restart."),
-    "holdfast_after_host": Setting("path", "A file of tasks that run on each host after its restart."),
+    "holdfast_reboot_timeout": Setting("int", "Seconds that a reboot may take.", default="600", scope=Scope.HOST),
+    "holdfast_before_host": Setting(
+        "path", "A file of tasks that run on each host before its restart.", scope=Scope.HOST
+    ),
+    "holdfast_after_host": Setting(
+        "path", "A file of tasks that run on each host after its restart.", scope=Scope.HOST
+    ),
     "holdfast_finish_upgrade": Setting(
         "bool", "Finish the upgrade. A rollback is impossible afterwards.", default="false"
     ),
@@ -353,7 +392,7 @@ SETTINGS = {
     # General
     "holdfast_confirm": Setting("str", "The name of the cluster, to confirm a dangerous change."),
     "holdfast_clean": Setting("str", "The name of the cluster, to confirm its removal."),
-    "holdfast_wait_timeout": Setting("int", "Seconds that each wait may take.", default="120"),
+    "holdfast_wait_timeout": Setting("int", "Seconds that each wait may take.", default="120", scope=Scope.HOST),
     "holdfast_status_fail": Setting("bool", "Fail when something is wrong.", default="true"),
     "holdfast_status_hosts": Setting(
         "bool",
@@ -374,6 +413,15 @@ ROLES = {
 }
 for name in ("state", "older_than"):  # Only the playbooks set these.
     del ROLES["holdfast_pki"][name]
+# The roles' variables that have one value for the whole cluster. All others may differ between hosts.
+CLUSTER_ROLE_SETTINGS = {
+    "holdfast_pki_dir": Setting("path", ""),
+    "holdfast_pki_client_names": Setting("list", ""),
+    "holdfast_pki_ca_common_name": Setting("str", ""),
+    "holdfast_pki_ca_valid_days": Setting("int", ""),
+    "holdfast_pki_valid_days": Setting("int", ""),
+    "holdfast_pki_renew_before_days": Setting("int", ""),
+}
 # Options of those modules for which there is no variable of the same name.
 MODULE_ONLY = (
     "_given",

@@ -1,0 +1,114 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The comparison of the variables that belong to the whole cluster. A run takes their values from its first host."""
+
+from __future__ import annotations
+
+import contextlib
+import shlex
+import typing as t
+
+from ansible.errors import AnsibleError
+
+from ...module_utils._base.errors import RaftError
+from ...module_utils._base.text import grouped
+from .inventory.references import used_names
+from .inventory.values import absolute, flag, names
+from .inventory.variables import CLUSTER_ROLE_SETTINGS, SETTINGS, Scope, Setting
+from .plan import Plan
+
+NAME = "holdfast_cluster_name"
+MANUAL = "docs/operate/several-clusters.md"
+
+
+def warning(plan: Plan) -> str:
+    """Return a warning if the hosts disagree about their cluster, or "". Any value but the name may be a secret."""
+    if clusters := _describe_clusters(plan):
+        return f"{clusters}. This run treats them all as the cluster {plan.name}. {_advice(plan)}"
+    read_names = {*plan.playbook.all_variables, "holdfast_pki_dir"} - {*plan.import_names, NAME}
+    differences = []
+    for name, setting in {**SETTINGS, **CLUSTER_ROLE_SETTINGS}.items():
+        if name in read_names and setting.scope is not Scope.HOST:
+            hosts = [host for host in plan.wanted if _differs(plan, host, name, setting)]
+            if hosts:
+                differences.append(f"{name} on {', '.join(hosts)}")
+    if not differences:
+        return ""
+    return (
+        f"This run takes the settings of the cluster {plan.name} from {plan.play_hosts[0]}, and other hosts differ: "
+        f"{'; '.join(differences)}. Set each for the whole group {plan.group}"
+    )
+
+
+def check_one_cluster(plan: Plan) -> str:
+    """Refuse to initialise or join servers in a group with several cluster names."""
+    clusters = _describe_clusters(plan)
+    if not clusters:
+        return ""
+    return f"{clusters}. This run could join them into one, so nothing was changed. {_advice(plan)}"
+
+
+def check_new_servers(plan: Plan) -> None:
+    """Raise RaftError if the group has several cluster names, and an inspected host has no data yet."""
+    has_new_server = not all(plan.registered(host).inspection.get("has_data") for host in plan.play_hosts)
+    if has_new_server and (error := check_one_cluster(plan)):
+        raise RaftError(error)
+
+
+def _hosts_by_cluster(plan: Plan) -> dict[str, list[str]]:
+    default = plan.name if NAME in plan.import_names else SETTINGS[NAME].default
+    return grouped((host, str(plan.settings_of(host).get(NAME) or default)) for host in plan.wanted)
+
+
+def _describe_clusters(plan: Plan) -> str:
+    """Name the clusters in the group with their hosts, or return "" if it has only one."""
+    clusters = [f"{name} ({', '.join(hosts)})" for name, hosts in _hosts_by_cluster(plan).items()]
+    if len(clusters) < 2:
+        return ""
+    return f"The group {plan.group} has hosts of several clusters: {' and '.join(clusters)}"
+
+
+def _advice(plan: Plan) -> str:
+    """Return the options that select one cluster each."""
+    options = []
+    for cluster, hosts in _hosts_by_cluster(plan).items():
+        groups = [name for name, members in plan.groups.items() if set(members) - set(plan.removed) == set(hosts)]
+        if not groups:
+            return (
+                f"Give all hosts one {NAME}, or give each cluster a group and choose it with -e holdfast_group=GROUP; "
+                f"see {MANUAL}"
+            )
+        group = cluster if cluster in groups else groups[0]
+        options.append(f"-e holdfast_group={shlex.quote(group)}")
+    return f"Choose one with {' or '.join(options)}; see {MANUAL}"
+
+
+def _differs(plan: Plan, host: str, name: str, setting: Setting) -> bool:
+    """Return whether a host has another value than the run's first host."""
+    hosts = (plan.play_hosts[0], host)
+    first_value, value = (_comparable(plan.settings_of(other).get(name), setting) for other in hosts)
+    if first_value == value:
+        return False
+    # One template can give a new value each time, such as a token from a login or a name with the time.
+    first_written, written = (plan.as_written(other) for other in hosts)
+    if name not in written:
+        return True
+    return any(first_written.get(other) != written.get(other) for other in {name, *used_names(written, [name])})
+
+
+def _comparable(value: t.Any, setting: Setting) -> t.Any:
+    """Return a value without the differences that come only from its spelling, or from writing out its default."""
+    if setting.scope is Scope.ALL_OR_NONE:
+        return bool(value)
+    if value in (None, "", [], {}):
+        return setting.default
+    with contextlib.suppress(AnsibleError, TypeError):  # Another check reports an invalid value.
+        if setting.kind == "bool":
+            return str(flag(value, False)).lower()
+        if setting.kind == "path":
+            return absolute(value)
+    if setting.kind == "list" and isinstance(value, str):
+        return names(value)
+    return str(value) if setting.kind in ("str", "int") else value
