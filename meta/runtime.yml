@@ -29,6 +29,7 @@ action_groups:
     - raft_tls
     - raft_unseal
     - raft_upgrade
+    - removed_servers
     - snapshot_history
     - snapshot_token
     - standby_reload
@@ -125,6 +126,8 @@ plugin_routing:
     raft_unseal:
       action_plugin: holdfast.raft.api_action
     raft_upgrade:
+      action_plugin: holdfast.raft.api_action
+    removed_servers:
       action_plugin: holdfast.raft.api_action
     snapshot_history:
       action_plugin: holdfast.raft.api_action

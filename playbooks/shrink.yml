@@ -29,6 +29,18 @@
       register: holdfast_plan
       run_once: true
 
+    - name: Try to reach the host
+      ansible.builtin.ping:
+      register: _hf_reached
+      ignore_errors: true
+      ignore_unreachable: true
+      when: inventory_hostname in holdfast_plan.wiped
+
+    - name: Warn about failed logins
+      holdfast.raft.cluster_plan:
+        step: warn_of_logins
+      run_once: true
+
     - name: Remove, one safe step at a time, the servers that are not wanted
       holdfast.raft.raft_peer:
         url: "{{ holdfast_plan.asked }}"
@@ -44,73 +56,78 @@
       run_once: true
       when: holdfast_plan.removal_warnings | length > 0
 
-# A dead server is the usual reason to shrink. An unreachable host has left the cluster anyway, so it causes only a
-# warning. A failure on a reachable host is an error.
+# No failure ends the run here, because a server that was not stopped may have to be sealed. The next play decides.
 - name: Stop and wipe the servers that left
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='wiped') }}"
   strategy: linear
   gather_facts: false
+  ignore_unreachable: true
   vars_files: [vars/plan.yml]
   tasks:
-    - name: Try to reach the host
-      ansible.builtin.ping:
-      register: _hf_reached
-      ignore_unreachable: true
-
-    - name: Stop the scheduled snapshots
-      ansible.builtin.import_tasks: tasks/unschedule.yml
-      vars:
-        _hf_remaining_urls: "{{ holdfast_plan.api.url }}"
+    - name: Stop and wipe the server
       when: _hf_reached is not unreachable
+      block:
+        - name: Stop the scheduled snapshots
+          ansible.builtin.import_tasks: tasks/unschedule.yml
+          vars:
+            _hf_remaining_urls: "{{ holdfast_plan.api.url }}"
 
-    - name: Stop and disable the unmanaged service
-      ansible.builtin.systemd_service:
-        name: "{{ _hf_service }}"
-        state: stopped
-        enabled: false
-      register: _hf_disabled
-      become: "{{ _hf_become }}"
-      when:
-        - holdfast_plan.service | length > 0
-        - _hf_reached is not unreachable
+        - name: Stop and disable the unmanaged service
+          ansible.builtin.systemd_service:
+            name: "{{ _hf_service }}"
+            state: stopped
+            enabled: false
+          register: _hf_disabled
+          become: "{{ _hf_become }}"
+          when: holdfast_plan.service | length > 0
 
-    - name: Remove the node
-      ansible.builtin.include_role:
-        name: holdfast.raft.holdfast_node
-        tasks_from: server
-        rolespec_validate: false
-      vars:
-        holdfast_node_state: absent
-        holdfast_node_remove_only: "{{ 'removed' if inventory_hostname in holdfast_plan.leaving_hosts else 'left' }}"
-      when:
-        - not holdfast_plan.service
-        - _hf_reached is not unreachable
+        - name: Remove the node
+          ansible.builtin.include_role:
+            name: holdfast.raft.holdfast_node
+            tasks_from: server
+            rolespec_validate: false
+          vars:
+            holdfast_node_state: absent
+            holdfast_node_remove_only: >-
+              {{ 'removed' if inventory_hostname in holdfast_plan.leaving_hosts else 'left' }}
+          when: not holdfast_plan.service
 
-    # A retired host may belong to another cluster.
-    - name: Fail if a removed server is still installed
-      ansible.builtin.assert:
-        that: not _holdfast_node_seen.kept | default('') or inventory_hostname not in holdfast_plan.removed
-        fail_msg: >-
-          {{ _holdfast_node_seen.kept | default('') }}. If it hangs, or a firewall keeps it from learning that it was
-          removed, stop its service and run this playbook again
-        quiet: true
-      when:
-        - not holdfast_plan.service
-        - _hf_reached is not unreachable
+        # A retired host may belong to another cluster.
+        - name: Fail if a removed server is still installed
+          ansible.builtin.assert:
+            that: not _holdfast_node_seen.kept | default('') or inventory_hostname not in holdfast_plan.removed
+            fail_msg: >-
+              {{ _holdfast_node_seen.kept | default('') }}. If it hangs, or a firewall keeps it from learning that it
+              was removed, stop its service
+            quiet: true
+          when: not holdfast_plan.service
 
-    - name: Close the server's ports
-      ansible.builtin.import_tasks: tasks/close_ports.yml
-      when: _hf_reached is not unreachable
+        - name: Close the server's ports
+          ansible.builtin.import_tasks: tasks/close_ports.yml
+          when: _holdfast_node_seen | default({}) is not unreachable
+      rescue:
+        - name: Keep the error for the end of the run
+          ansible.builtin.set_fact:
+            _hf_wipe_failure: {msg: "{{ ansible_failed_result.msg | default('see the error above') }}"}
 
-    - name: Warn about a retired host that was not wiped
+- name: Check the servers that left
+  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='closing') }}"
+  strategy: linear
+  gather_facts: false
+  any_errors_fatal: true
+  vars_files: [vars/plan.yml]
+  tasks:
+    - name: Seal the removed servers that still answer reads
+      holdfast.raft.cluster_plan:
+        step: plan_report
+      register: holdfast_plan
+      run_once: true
+
+    - name: Warn about the servers and the data that remain
       ansible.builtin.debug:
-        msg: "WARNING: {{ inventory_hostname }} was not wiped: {{ _holdfast_node_seen.kept }}"
-      when: _holdfast_node_seen.kept | default('') | length > 0
-
-    - name: Warn about the data on an unreachable host
-      ansible.builtin.debug:
-        msg: "WARNING: {{ holdfast_plan.left_behind[inventory_hostname] }}"
-      when: _hf_reached is unreachable
+        msg: "{{ holdfast_plan.removal_warnings }}"
+      run_once: true
+      when: holdfast_plan.removal_warnings | length > 0
 
 - name: Close the cluster port for the servers that left
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='pruning') }}"
@@ -131,23 +148,24 @@
     - name: Read the cluster's state
       ansible.builtin.import_tasks: tasks/show.yml
 
-    - name: Warn about hosts that --limit left out
-      ansible.builtin.debug:
-        msg: >-
-          WARNING: {{ _hf_unwiped | join(', ') }}: no longer in the cluster, but this run left them out (--limit), so
-          their servers and data are still there. Run it again without --limit.
-      run_once: true
-      when: _hf_unwiped | length > 0
-      vars:
-        _hf_unwiped: >-
-          {{ holdfast_plan.wiped | map('extract', hostvars) | rejectattr('_hf_reached', 'defined')
-          | map(attribute='inventory_hostname') | list }}
-
     - name: Warn about removed hosts that are still in the group
       ansible.builtin.debug:
         msg: "{{ holdfast_plan.still_listed }}"
       run_once: true
       when: holdfast_plan.still_listed | length > 0
+
+- name: Report an incomplete removal
+  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='closing') }}"
+  strategy: linear
+  gather_facts: false
+  any_errors_fatal: true
+  vars_files: [vars/plan.yml]
+  tasks:
+    - name: Fail if a server was not stopped or wiped
+      ansible.builtin.fail:
+        msg: "{{ holdfast_plan.removal_error }}"
+      run_once: true
+      when: holdfast_plan.removal_error | length > 0
 
 - name: Check the result
   ansible.builtin.import_playbook: steps/check_result.yml

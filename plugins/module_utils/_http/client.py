@@ -69,6 +69,7 @@ class Settings:
     namespace: str | None = None
     timeout: float = 30.0
     use_proxy: bool = False
+    follows_redirects: bool = True
     proxy: Proxy | None = None
     user_urls: tuple[str, ...] = ()
     deadline: float = dataclasses.field(default_factory=lambda: time.monotonic() + RATE_LIMIT_TIMEOUT_S, compare=False)
@@ -286,7 +287,9 @@ class Client:
             pause = _pause(response.headers.get("Retry-After", "")) if limited else 0.0
             if limited and time.monotonic() + pause < self.settings.deadline:
                 time.sleep(pause)
-            elif response.status_code in REDIRECTS and "Location" in response.headers:
+            elif (
+                response.status_code in REDIRECTS and "Location" in response.headers and self.settings.follows_redirects
+            ):
                 url_origin = f"{url} redirects to"
                 url = urljoin(url, response.headers["Location"])
                 hops += 1

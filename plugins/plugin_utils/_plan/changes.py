@@ -232,6 +232,8 @@ def of_shrink(plan: Plan, planned: PlanResult) -> t.Iterator[Change]:
     finished = [host for host in planned["wiped"] if not plan.registered(host).result(result_name).get("failed")]
     if stopped := _changed_hosts(plan, finished, result_name):
         yield Change(f"{'stopped' if plan.service else 'wiped'} {', '.join(stopped)}")
+    if sealed := planned.get("sealed_leavers"):
+        yield Change(f"sealed {', '.join(sealed)}")
     if unscheduled := _changed_hosts(plan, planned["wiped"], "_hf_unscheduled"):
         yield Change(f"removed the snapshot job of {', '.join(unscheduled)}")
     has_closed_ports = _changed_hosts(plan, planned["wiped"], "_hf_closed")

@@ -103,6 +103,24 @@ class StateBefore(t.TypedDict):
     seal_type: str  # empty unless all initialized servers report the same one
 
 
+class Departure(t.TypedDict):
+    """A server that leaves the cluster, or a retired host that has left it earlier."""
+
+    name: str  # its host, or else its node ID
+    url: str  # its API address, or "" if only a shared one is known
+    is_member: bool
+    is_alive: bool  # It is a member whose server ran before the removal.
+
+
+class Departures(t.TypedDict):
+    """The servers that leave, and the facts about their cluster before the removal."""
+
+    servers: list[Departure]
+    product: str
+    cluster_id: str
+    member_urls: list[str]  # the advertised API addresses
+
+
 class PlanResult(t.TypedDict, total=False):
     """The plan that a playbook follows, in the variable holdfast_plan.
 
@@ -208,6 +226,7 @@ class PlanResult(t.TypedDict, total=False):
 
     # status
     inspecting: list[str]
+    retired_states: dict[str, str]  # of the servers on retired hosts that are no members; see _cluster/raft/removed.py
     retired_leaders: list[str]  # the retired or removed hosts that lead a copy of the cluster
     cluster_urls: list[str]  # the addresses that each of those hosts connects to
     wrong_keys: list[str]  # descriptions of the stored keys that the cluster does not accept
@@ -227,6 +246,9 @@ class PlanResult(t.TypedDict, total=False):
     wiped: list[str]
     left_behind: dict[str, str]  # the warning for each host, in case it is unreachable
     removal_warnings: list[str]
+    departures: Departures
+    sealed_leavers: list[str]
+    removal_error: str
     still_listed: str  # the warning about removed hosts that are still in the group
     key_user_urls: list[str]  # the API addresses of the servers that may need the stored keys
     shares_file: str

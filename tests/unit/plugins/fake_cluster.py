@@ -503,6 +503,8 @@ class FakeNode:
             return 400, ["no server id provided"]
         if call == "remove-peer":
             cluster.members.pop(node_id, None)
+            if node_id in self.lab.nodes:
+                self.lab.nodes[node_id].stuck_at = cluster.index
             if cluster.leader == node_id:
                 cluster.elect()
             if dr_token:

@@ -250,17 +250,20 @@ def test_certificates_from_a_system_ca_are_trusted(here: Controller, monkeypatch
     assert status == 0, text
 
 
-@pytest.mark.parametrize("holdfast", [True, False])
-def test_a_removed_server_that_keeps_responding_causes_a_warning(here: Controller, holdfast: bool) -> None:
+def test_a_removed_server_that_keeps_running_is_sealed(here: Controller) -> None:
     """OpenBao does not seal a removed server."""
-    here.cluster.holdfast = holdfast
-    given = {"holdfast_remove": "n3", "holdfast_wipe": False}
-    status, text = here.play("shrink", **given)
-    assert status == 0, text
-    assert (
-        f"WARNING: {here.lab.nodes['n3'].url}: no longer in the cluster, and goes on answering" in text
-    ) is not holdfast
+    here.cluster.standby_reads = True
+    status, text = here.play("shrink", holdfast_remove="n3", holdfast_wipe=False)
+    assert (status, here.lab.nodes["n3"].sealed) == (0, True), text
     assert "WARNING: n3 leaves the cluster, but holdfast_wipe is false" in text
+
+
+def test_a_failure_on_the_only_removed_host_does_not_prevent_the_seal(here: Controller) -> None:
+    here.cluster.standby_reads = True
+    here.hosts["n3"]["ansible_python_interpreter"] = str(here.home / "no-python")
+    status, text = here.play("shrink", holdfast_remove="n3")
+    assert (status, here.lab.nodes["n3"].sealed) == (2, True), text
+    assert "This run has failed on n3" in text
 
 
 @pytest.mark.gate

@@ -13,7 +13,6 @@ from __future__ import annotations
 import dataclasses
 import typing as t
 
-from ..._base.products import KINDS
 from ..models import ClusterView, Node
 
 
@@ -34,7 +33,6 @@ class RemovalPlan:
     - `unnamed`: the members that match no host.
     - `called`: the node ID of each matched host.
     - `problem`: the reason why no member may be removed, if any.
-    - `answering`: the addresses of the removed members that would keep serving their old data.
     """
 
     leave: tuple[str, ...]
@@ -42,7 +40,6 @@ class RemovalPlan:
     unnamed: tuple[str, ...]
     called: dict[str, str]
     problem: str = ""
-    answering: tuple[str, ...] = ()
 
 
 def leaving(
@@ -79,9 +76,7 @@ def leaving(
                 f"{', '.join(unnamed)}"
             )
 
-    leaving_nodes = [nodes.get(server.api_address) for server in view.servers if server.node_id in leave]
-    answering = tuple(node.url for node in leaving_nodes if node and _keeps_serving(node))
-    return RemovalPlan(leave, stay, unnamed, member_ids, problem, answering)
+    return RemovalPlan(leave, stay, unnamed, member_ids, problem)
 
 
 def _same_member_problem(wanted: t.Sequence[Host], going: t.Sequence[Host], member_ids: t.Mapping[str, str]) -> str:
@@ -92,13 +87,6 @@ def _same_member_problem(wanted: t.Sequence[Host], going: t.Sequence[Host], memb
         if member_id in staying_hosts:
             return f"{host.host} and {staying_hosts[member_id]} of the inventory are the same member"
     return ""
-
-
-def _keeps_serving(node: Node) -> bool:
-    """Return whether a server would still serve its old data after its removal."""
-    if not node.product or node.sealed:
-        return False
-    return not KINDS[node.product].leaves_sealed
 
 
 def _outside(node: Node | None, clusters: t.Collection[str], alive: bool) -> bool:

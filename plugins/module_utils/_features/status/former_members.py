@@ -2,12 +2,13 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""Rules for the old members that return after a quorum recovery. No I/O."""
+"""Rules for the old members that return after a quorum recovery, or still run after their removal. No I/O."""
 
 from __future__ import annotations
 
 import typing as t
 
+from ..._cluster.raft import removed
 from ..._cluster.raft.split_brain import describe_rivals, rival_leaders
 from . import remedies
 from .evidence import Evidence, ServerFacts
@@ -89,3 +90,20 @@ def former_member(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
         commands = only_if("the lost hosts are back", [take_back])
     remedy = "Run recover_quorum when it is back. If it is lost for good, take it out of the inventory"
     return Diagnosis(server.name, f"{cause}, and cannot be reached", remedy, commands)
+
+
+def retired_serving(evidence: Evidence) -> t.Iterator[Diagnosis]:
+    """Find a removed server that answers reads."""
+    return _retired(evidence, removed.READING, "still serves its old data, even to revoked tokens")
+
+
+def retired_unsealed(evidence: Evidence) -> t.Iterator[Diagnosis]:
+    """Find a removed server that has the cluster's keys in memory, but answers no reads."""
+    return _retired(evidence, removed.UNSEALED, "is still unsealed, and may forward requests")
+
+
+def _retired(evidence: Evidence, state: str, fault: str) -> t.Iterator[Diagnosis]:
+    for host, host_state in evidence.controller.retired_states.items():
+        if host_state == state:
+            cause = f"the retired host {host} is no member, but its server {fault}"
+            yield Diagnosis(host, cause, "Stop its service, or let shrink do that", [playbook("shrink", remove=host)])

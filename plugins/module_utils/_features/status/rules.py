@@ -171,6 +171,7 @@ RULES = (
     Rule("needed_vote", "problem", _each(membership.needed_vote), OUT_OF_SERVICE),
     Rule("no_standby", "problem", zones.no_standby),
     Rule("seal_failing", "problem", _each(seal.seal_failing)),
+    Rule("retired_serving", "problem", former_members.retired_serving),
     Rule("dead_mount", "problem", risks.dead_mount),
     Rule("plugin_missing", "problem", _each(plugins.plugin_missing), (*_OUTSIDE, "restart_would_fail")),
     Rule(
@@ -198,6 +199,7 @@ RULES = (
     Rule("no_vote", "warning", _each(membership.no_vote), (*OUT_OF_SERVICE, "needed_vote", "unwanted_vote")),
     Rule("zone_has_quorum", "warning", zones.zone_has_quorum),
     Rule("two_voters", "warning", membership.two_voters, (*_OUTSIDE, "needed_vote")),
+    Rule("retired_unsealed", "warning", former_members.retired_unsealed),
     Rule("unknown_member", "warning", membership.unknown_member),
     Rule(
         "certificate_not_installed",

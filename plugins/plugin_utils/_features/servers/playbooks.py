@@ -14,7 +14,7 @@ from ..._plan.playbook import Playbook, Repair
 from ..._plan.validation import SCHEDULE_RULES
 from ..configure.playbooks import CONFIG_VARIABLES
 from ..configure.rules import check_config
-from . import build, restarts, rules, shrink, switchover
+from . import build, departures, restarts, rules, shrink, switchover
 
 SERVER_VARIABLES = (
     *role_variables(),
@@ -130,7 +130,12 @@ SHRINK = Playbook[Plan](
     overrides=(overrides.UNHEALTHY_VOTERS,),
     rules=(validation.check_service_is_known, validation.check_removed_hosts, validation.check_removed_hosts_cluster),
     policies=("members",),
-    steps={"read": shrink.all_hosts, "plan": shrink.shrink},
+    steps={
+        "read": shrink.all_hosts,
+        "plan": shrink.shrink,
+        "warn_of_logins": departures.warn_of_logins,
+        "plan_report": departures.plan_report,
+    },
     sends_secrets=False,
     removes_servers=True,
     needs_one_leader=False,

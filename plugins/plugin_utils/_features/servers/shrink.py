@@ -18,7 +18,7 @@ from ..._plan.plan import Plan
 from ..._plan.result import PlanResult
 from ..status import leaders
 from ..status.evidence import from_mapping
-from . import firewall
+from . import departures, firewall
 
 Members = t.Iterable[t.Mapping[str, t.Any]]
 
@@ -57,12 +57,6 @@ def shrink(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResul
     wipes = plan.variables.flag("holdfast_wipe", True)
     wiped = list(leavers) if wipes else []
     warnings = _not_wiped(plan, info, removals, wiped)
-    # OpenBao does not seal a removed server, but its service may be stopped next.
-    if removals.answering and not (plan.service and wipes):
-        warnings.append(
-            f"{', '.join(removals.answering)}: no longer in the cluster, and goes on answering from its old data. Stop "
-            "it, or seal it with the module raft_seal"
-        )
     staying = [member["node_id"] for member in info["members"] if member["node_id"] not in removals.leave]
     # A wanted server may be in the middle of its join.
     staying += [member.node_id for member in plan.members.values()]
@@ -75,6 +69,7 @@ def shrink(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResul
         "leaving": list(removals.leave),
         "leaving_hosts": [host for host, node_id in removals.called.items() if node_id in removals.leave],
         "wiped": wiped,
+        "departures": departures.find(plan, run_module, info, removals),
         "left_behind": {host: left_behind(host, plan) for host in leavers},
         "removal_warnings": [f"WARNING: {warning}" for warning in warnings],
         "still_listed": _still_listed(plan),
@@ -101,8 +96,9 @@ def _not_wiped(plan: Plan, info: ClusterInfo, removals: removal.RemovalPlan, wip
     warnings = []
     for node_id in removals.leave:
         if node_id not in hosts:
+            place = f"in the group {plan.group}" if node_id in plan.groups["all"] else "in the inventory"
             warnings.append(
-                f"{node_id} ({addresses[node_id]}) leaves the cluster but is not in the inventory, so {consequence}. "
+                f"{node_id} ({addresses[node_id]}) leaves the cluster but is not {place}, so {consequence}. "
                 "To finish, put its host into the group holdfast_retired and run this playbook again"
             )
         elif hosts[node_id] not in wiped:
@@ -134,14 +130,14 @@ def _removal_hosts(members: Members) -> list[removal.Host]:
 def left_behind(host: str, plan: Plan) -> str:
     """Return the warning for a removed host that is unreachable: what remains on it, and how to remove that later."""
     values: Variables = plan.hostvars[host]
-    cause = f"{host} is no longer a member of the cluster {plan.name}, but it cannot be reached, so"
+    cause = f"{host} is no longer a member of the cluster {plan.name}, but the login has failed, so"
     if service := plan.service_of(host):
         return (
-            f"{cause} its service {service} was not stopped. When it comes back, run there: systemctl disable --now "
-            f"{service}"
+            f"{cause} its service {service} was not stopped. If the host is not lost, run there: "
+            f"systemctl disable --now {service}"
         )
     remedy = (
-        f"When it comes back, run this playbook again with holdfast_remove={host}, or with the host in the group "
+        f"Once the login works, run this playbook again with holdfast_remove={host}, or with the host in the group "
         "holdfast_retired: that wipes it."
     )
     if plan.release:

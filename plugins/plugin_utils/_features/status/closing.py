@@ -79,25 +79,13 @@ def check_result(
     if summary.get("shell") and not any(change.description for change in changes):
         changes.append(Change(f"updated {summary['shell_file']}"))
     lines = describe(plan, changes)
-    if failed_hosts := _failed_hosts(plan, earlier):
+    if failed_hosts := [host for host in plan.initial_hosts if host not in plan.play_hosts]:
         lines.append(f"this run has failed on {', '.join(failed_hosts)}: see the error above")
     lines += [*notes, *state_lines]
     if next_steps and "next:" not in lines:
         lines.append("next:")
     lines += next_steps
     return {"summary": as_message(lines), "fingerprints": fingerprints}
-
-
-def _failed_hosts(plan: Plan, earlier: PlanResult) -> list[str]:
-    """Return the hosts on which a task has failed, and without which the run went on."""
-    hosts = [host for host in plan.initial_hosts if host not in plan.play_hosts]
-    # The hosts that shrink has removed are not in this play. A failure keeps them from their last task.
-    for host in earlier.get("wiped", ()):
-        registered = plan.registered(host)
-        last_result = registered.result("_hf_closed")
-        if registered.result("_hf_reached") and (not last_result or last_result.get("failed")):
-            hosts.append(host)
-    return list(dict.fromkeys(hosts))
 
 
 def _wait(

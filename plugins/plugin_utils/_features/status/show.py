@@ -81,7 +81,7 @@ def show(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult
     lines = summary.lines(info, run, evidence, findings)
     if next_steps:
         lines += ["next:", *next_steps]
-    fails = bool(key_error or earlier.get("lost_token") or earlier.get("standby_error"))
+    fails = bool(key_error or earlier.get("lost_token") or earlier.get("removal_error") or earlier.get("standby_error"))
     if fails:
         lines = [*changes.describe(plan, changes.of_run(plan, earlier)), *lines]
     if plan.variables.flag("_hf_shown"):

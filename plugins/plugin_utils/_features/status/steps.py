@@ -10,10 +10,13 @@ import dataclasses
 import os
 
 from ....module_utils._base.errors import KeyStoreError
+from ....module_utils._base.results import ClusterInfo
 from ....module_utils._cluster.seal import pgp
 from ....module_utils._cluster.seal.key_sources import from_file
 from ....module_utils._features.status.connections import cluster_url
-from ..._plan.modules import RunModule
+from ....module_utils._features.status.evidence import Observation
+from ..._plan.inventory.hosts import api_address
+from ..._plan.modules import ANONYMOUS, RunModule
 from ..._plan.plan import Plan
 from ..._plan.result import PlanResult
 from . import key_summary, leaders, summary
@@ -38,6 +41,7 @@ def status(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResul
         leading = [host for host, member in plan.members.items() if member.url in leader_urls]
         rivals = leaders.rivals(plan, run_module, [*leading, *retired])
         entries["retired_leaders"] = [host for host in rivals if host in retired]
+        entries["retired_states"] = _retired_states(plan, run_module, info, retired)
     unproven = []
     if proofs := info.get("stored_keys"):
         entries["wrong_keys"] = key_summary.wrong_keys(stored, proofs, plan.leave_sealed)
@@ -55,6 +59,26 @@ def status(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResul
     if exists and plan.variables.flag("holdfast_status_hosts", True):
         entries["inspecting"] = [server.name for server in evidence.servers if server.probe.port != "silent"]
     return entries
+
+
+def _retired_states(plan: Plan, run_module: RunModule, info: ClusterInfo, retired: list[str]) -> dict[str, str]:
+    """Return the state of the server on each retired host that is no longer a member."""
+    observed = Observation.from_dict(info["observed"])
+    if observed.view is None:
+        return {}
+    member_urls = {*plan.api()["url"], *(member.api_address.rstrip("/") for member in observed.view.servers)}
+    urls = {}
+    for host in retired:
+        url = api_address(host, plan.hostvars[host])
+        node_id = str(plan.hostvars[host].get("holdfast_node_id") or host)
+        if url not in member_urls and not observed.view.get(node_id):
+            urls[host] = url
+    if not urls:
+        return {}
+    result = run_module(
+        "removed_servers", removed_urls=list(urls.values()), cluster_id=observed.cluster_id, **ANONYMOUS
+    )
+    return {host: result["servers"][url]["state"] for host, url in urls.items()}
 
 
 def _keys_without_prompt(plan: Plan) -> key_summary.StoredKeys:

@@ -41,6 +41,8 @@ class Registered:
     firewall = _Result[Variables]("_hf_firewall")  # the result of firewall_rules
     connections = _Result[Variables]("_hf_connected")  # the result of port_check's connections to the other hosts
     listener = _Result[Variables]("_hf_listened")  # the result of port_check's temporary listener
+    login = _Result[Variables]("_hf_reached")  # the result of the first login to a host that leaves
+    wipe_failure = _Result[Variables]("_hf_wipe_failure")  # the error of a task on such a host
     removed_schedule = _Result[Variables]("_hf_unscheduled")  # the result of removing the snapshot job
     outcome = _Result[Variables]("_hf_outcome")  # the result of the step that reports a snapshot or a restore
     summary = _Result[Variables]("_hf_summary")  # the result of the step show

@@ -432,16 +432,6 @@ def test_shrink_warns_about_data_that_stays(
 
 
 @pytest.mark.parametrize(
-    ("given", "warns"),
-    [({}, True), ({"holdfast_service": "bao"}, False), ({"holdfast_service": "bao", "holdfast_wipe": False}, True)],
-)
-def test_shrink_warns_about_a_removed_server_that_keeps_answering(given: dict[str, t.Any], warns: bool) -> None:
-    info = {**members(*HOSTS), "nodes": [{"url": URLS[2], "reachable": True, "sealed": False, "product": "OpenBao"}]}
-    found = shrink.shrink(plan("shrink", holdfast_remove="n3", **given), Servers(raft_info=info), {})
-    assert any("goes on answering" in warning for warning in found["removal_warnings"]) is warns
-
-
-@pytest.mark.parametrize(
     ("given", "inspecting"),
     [
         ({}, ["n1", "n2", "n3"]),

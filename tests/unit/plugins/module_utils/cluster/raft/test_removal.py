@@ -123,14 +123,6 @@ def test_an_uncertain_match_is_refused(name: str) -> None:
 
 
 @pytest.mark.parametrize(
-    ("product", "lingers"), [("OpenBao", True), ("Vault", False), ("holdfast", False), ("", False)]
-)
-def test_removed_servers_that_keep_responding_are_reported(product: str, lingers: bool) -> None:
-    found = leaving(VIEW, answers(4, product=product), SAME, [host("sec-4", 4)], True)
-    assert found.answering == (("https://10.0.0.4:8200",) if lingers else ())
-
-
-@pytest.mark.parametrize(
     ("status", "healthy", "known_id", "is_certain"),
     [
         ({"error": "refused"}, True, "ours", True),

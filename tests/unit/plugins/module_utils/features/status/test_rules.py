@@ -742,6 +742,11 @@ CASES = {
         ["standby_reads "],
         [],
     ),
+    "retired servers still run": (
+        {"controller": {"retired_states": {"n4": "reading", "n5": "unsealed", "n6": "sealed", "n7": "unknown"}}},
+        ["retired_serving n4", "retired_unsealed n5"],
+        ["shrink -e holdfast_remove=n4", "shrink -e holdfast_remove=n5"],
+    ),
     "a login CRL is current": (login_crl(NOW + 1), [], []),
     "a CRL expires": (valid(ca=(-300, 31), crl=(-2.8, 0.2)), ["crl_expiring "], []),
     "a CA and its CRL have expired": (valid(ca=(-300, -9), crl=(-9, -6)), ["ca_expiring "], []),

@@ -364,23 +364,6 @@ def test_a_run_that_went_on_without_a_host_says_that_it_has_failed():
     assert lines == ["nothing changed", "this run has failed on n3: see the error above", SERVES]
 
 
-@pytest.mark.parametrize(
-    ("registered", "has_failed"),
-    [
-        pytest.param({}, False, id="left out by --limit"),
-        pytest.param({"_hf_reached": {"unreachable": True}, "_hf_closed": {"skipped": True}}, False, id="unreachable"),
-        pytest.param({"_hf_reached": {"ping": "pong"}, "_hf_closed": {"failed": False}}, False, id="wiped"),
-        pytest.param({"_hf_reached": {"ping": "pong"}}, True, id="not wiped"),
-        pytest.param({"_hf_reached": {"ping": "pong"}, "_hf_closed": {"failed": True}}, True, id="rules left"),
-    ],
-)
-def test_shrink_says_that_it_has_failed_on_a_removed_host(registered, has_failed):
-    run, planned = begin("shrink", HEALTHY, planned={"leaving": ["n4"], "wiped": ["n4"]})
-    run = dataclasses.replace(run, hostvars={**run.hostvars, "n4": registered})
-    lines = run_step(run, "check_result", planned, Servers(raft_info=HEALTHY))["summary"]
-    assert ("this run has failed on n4: see the error above" in lines) == has_failed
-
-
 def test_shrink_does_not_call_a_host_wiped_on_which_files_remain():
     run, planned = begin("shrink", HEALTHY, planned={"wiped": ["n4", "n5"]})
     removed = {"n4": {"_holdfast_node_seen": CHANGED}, "n5": {"_holdfast_node_seen": {**CHANGED, "failed": True}}}

@@ -1,0 +1,207 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The servers that leave a cluster: where they respond, and what has become of them at the end of shrink."""
+
+from __future__ import annotations
+
+import contextlib
+import shlex
+import typing as t
+
+from ansible.errors import AnsibleError
+
+from ....module_utils._base.products import HOLDFAST, KINDS
+from ....module_utils._base.results import ClusterInfo, MemberStatus, NodeStatus
+from ....module_utils._base.text import playbook_arguments
+from ....module_utils._cluster.models import is_port_closed
+from ....module_utils._cluster.raft import removal
+from ....module_utils._cluster.raft.removed import READING, SEALED, UNKNOWN, UNSEALED, Outcome
+from ..._plan import command_line
+from ..._plan.inventory.hosts import api_address
+from ..._plan.modules import RunModule, cluster_id_of
+from ..._plan.plan import RETIRED, Plan
+from ..._plan.result import Departure, Departures, ModuleResult, PlanResult, kept
+from ..status import leaders
+
+
+def find(plan: Plan, run_module: RunModule, info: ClusterInfo, removals: removal.RemovalPlan) -> Departures:
+    """Ask each leaving member at its own API, and list them with the hosts that have left earlier."""
+    hosts = {node_id: host for host, node_id in removals.called.items()}
+    members = {}
+    staying_urls = {member.url for member in plan.members.values()}
+    for member in info["members"]:
+        if member["node_id"] in removals.leave:
+            members[hosts.get(member["node_id"], member["node_id"])] = member
+        else:
+            staying_urls.add(member["api_address"].rstrip("/"))
+    candidates = {}
+    for name in [*members, *(host for host in plan.leavers if host not in plan.wanted)]:
+        candidates[name] = [url for url in _addresses(plan, name, members.get(name)) if url not in staying_urls]
+
+    nodes = {node["url"]: node for node in info["nodes"]}
+    if unasked_urls := {url for name in members for url in candidates[name]} - set(nodes):
+        nodes.update({node["url"]: node for node in leaders.statuses(run_module, sorted(unasked_urls))})
+    cluster_id = cluster_id_of(sorted(info["nodes"], key=lambda node: not node["is_leader"]))
+    servers = []
+    for name, urls in candidates.items():
+        responding = [url for url in urls if url in nodes and _may_have_data(nodes[url], cluster_id)]
+        own_url = next(iter(responding or urls), "")
+        is_alive = name in members and (bool(responding) or _is_hidden(members[name], nodes.get(own_url)))
+        servers.append(Departure(name=name, url=own_url, is_member=name in members, is_alive=is_alive))
+    return {
+        "servers": servers,
+        "product": next((node["product"] for node in info["nodes"] if node["product"]), HOLDFAST.name),
+        "cluster_id": cluster_id,
+        "member_urls": [member["api_address"].rstrip("/") for member in info["members"]],
+    }
+
+
+def _addresses(plan: Plan, name: str, member: MemberStatus | None) -> list[str]:
+    """Return a server's possible addresses. A host outside the group may have lost the variable with its own."""
+    urls = []
+    if member and member["api_address"]:
+        urls.append(member["api_address"].rstrip("/"))
+    if name in plan.groups["all"]:
+        with contextlib.suppress(AnsibleError):  # The host of another group may take its address from a fact.
+            urls.insert(0, api_address(name, plan.hostvars[name]))
+    return urls
+
+
+def _may_have_data(node: NodeStatus, cluster_id: str) -> bool:
+    return node["initialized"] and node["cluster_id"] in ("", cluster_id)
+
+
+def _is_hidden(member: MemberStatus, node: NodeStatus | None) -> bool:
+    """Return whether the leader reaches a member that this controller cannot ask."""
+    has_answer = node is not None and (node["reachable"] or is_port_closed(node["error"]))
+    return bool(member["healthy"]) and not has_answer
+
+
+def warn_of_logins(plan: Plan, _run_module: RunModule, earlier: PlanResult) -> ModuleResult:
+    """Warn before the removal of each host that the run cannot log in to."""
+    warnings = []
+    for server in earlier["departures"]["servers"]:
+        host = server["name"]
+        if host not in earlier["wiped"]:
+            continue
+        login = plan.registered(host).login
+        if login.get("unreachable") or login.get("failed"):
+            error = " ".join(str(login.get("msg") or "no reason was given").split()).rstrip(".")
+            effect = "Its server runs, and is removed but not stopped" if server["is_alive"] else "It stays as it is"
+            warnings.append(f"The login to {host} has failed: {error}. {effect}{_variables_hint(plan, host)}")
+    return {"warnings": warnings}
+
+
+def plan_report(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
+    """Seal the removed servers that still answer reads, and decide whether the removal is complete."""
+    departures = earlier["departures"]
+    outcomes = _seal(plan, run_module, earlier)
+    errors = []
+    warnings = []
+    sealed = []
+    for server in departures["servers"]:
+        outcome = outcomes.get(server["url"], Outcome(UNKNOWN, "it has no API address of its own"))
+        if outcome.changed:
+            sealed.append(server["name"])
+        for note in _judge(plan, earlier, server, outcome):
+            if note.is_error:
+                errors.append(note.text)
+            else:
+                warnings.append(f"WARNING: {note.text}")
+    entries: PlanResult = {"sealed_leavers": sealed, "removal_warnings": warnings, "removal_error": "\n".join(errors)}
+    return {**kept(earlier), **entries, "changed": bool(sealed)}
+
+
+def _seal(plan: Plan, run_module: RunModule, earlier: PlanResult) -> dict[str, Outcome]:
+    """Return the outcome at each address of a removed server."""
+    departures = earlier["departures"]
+    urls = list(dict.fromkeys(server["url"] for server in departures["servers"] if server["url"]))
+    if not urls:
+        return {}
+    result = run_module(
+        "removed_servers",
+        url=[member.url for member in plan.members.values() if member.url in earlier["asked"]],
+        removed_urls=urls,
+        cluster_id=departures["cluster_id"],
+        known_urls=[*departures["member_urls"], *urls],
+        seal=True,
+    )
+    return {url: Outcome(**fields) for url, fields in result["servers"].items()}
+
+
+class _Note(t.NamedTuple):
+    text: str
+    is_error: bool = False
+
+
+def _judge(plan: Plan, earlier: PlanResult, server: Departure, outcome: Outcome) -> t.Iterator[_Note]:
+    """Yield what the operator has to know about one server's host, and then about its API."""
+    name = server["name"]
+    should_stop = name in earlier["wiped"] and bool(plan.registered(name).login)
+    host_note = _judge_host(plan, earlier, server, outcome) if name in earlier["wiped"] else None
+    if host_note:
+        yield host_note
+    is_stopped = should_stop and not host_note
+    product = KINDS[earlier["departures"]["product"]]
+    advice = _stop_advice(plan, name, product.word)
+    subject = f"{name} has left the cluster, but its server at {server['url']}"
+    if plan.check_mode:
+        if outcome.state in (READING, UNSEALED) and not is_stopped and not product.leaves_sealed:
+            failure = ", and fails if it stays unsealed" if should_stop else ""
+            yield _Note(f"{name} would keep running. A real run tries to seal it if it answers reads{failure}")
+    elif outcome.state == READING:
+        text = f"{subject} still answers from its old data, and was not sealed, because {outcome.reason}. {advice}"
+        yield _Note(text, is_error=should_stop)
+    elif outcome.state == UNSEALED:
+        yield _Note(f"{subject} is still unsealed, and may forward requests. {advice}", is_error=should_stop)
+    elif outcome.changed:
+        yield _Note(f"{name} was sealed, and would serve its old data again if it were unsealed. {advice}")
+    elif outcome.state == UNKNOWN and server["is_alive"] and not is_stopped:
+        yield _Note(f"{name} ran before its removal, and may still serve: {outcome.reason}. {advice}")
+
+
+def _judge_host(plan: Plan, earlier: PlanResult, server: Departure, outcome: Outcome) -> _Note | None:
+    """Return the reason why a host was not wiped, or its unmanaged service not stopped. Return None if it was."""
+    host = server["name"]
+    registered = plan.registered(host)
+    again = command_line.for_this_inventory(playbook_arguments("shrink", remove=host), plan.variables)
+    if not registered.login:
+        return _Note(f"--limit leaves out {host}, so its server and its data stay. To finish: {again}")
+    result = registered.result("_hf_disabled" if plan.service else "_holdfast_node_seen")
+    if registered.login.get("unreachable") or result.get("unreachable"):
+        return _Note(earlier["left_behind"][host])
+    if registered.wipe_failure:
+        error = str(registered.wipe_failure["msg"]).rstrip(".")
+        return _Note(f"This run has failed on {host}: {error}{_variables_hint(plan, host)}. To finish: {again}", True)
+    if plan.service:
+        return None
+    if result.get("kept"):  # A retired host may belong to another cluster.
+        return _Note(f"{host} was not wiped: {result['kept']}", is_error=server["is_alive"])
+    was_found = result.get("storage") or "stop" in result.get("done", ())
+    if was_found or not (server["is_member"] or outcome.state in (SEALED, UNSEALED, READING)):
+        return None
+    cause = f"{host} was not wiped, because no server was found where its variables say{_variables_hint(plan, host)}"
+    return _Note(f"{cause}. If it has one, correct them and finish with: {again}", is_error=server["is_alive"])
+
+
+def _variables_hint(plan: Plan, host: str) -> str:
+    if host in plan.groups[plan.group]:
+        return ""
+    return f". A host in {RETIRED} does not get the variables of the group {plan.group}"
+
+
+def _stop_advice(plan: Plan, name: str, default_unit: str) -> str:
+    """Return a sentence with the command that stops a server for good. The cluster's variables fill in for its own."""
+    if not plan.has_systemd and not plan.service:
+        return f"Stop its process, or put its host into {RETIRED} and run shrink again"
+    own_values = plan.hostvars[name] if name in plan.leavers else {}
+
+    def text(variable: str) -> str:
+        return str(own_values.get(variable) or plan.variables.text(variable))
+
+    if text("holdfast_node_instance") not in ("", "default"):
+        default_unit += f"-{text('holdfast_node_instance')}"
+    unit = text("holdfast_service") or text("holdfast_node_unit") or default_unit
+    return f"Stop it on its host: systemctl disable --now {shlex.quote(unit)}"
