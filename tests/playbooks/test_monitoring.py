@@ -208,8 +208,10 @@ def check_healthy(cluster: LocalCluster, prometheus: Prometheus, scraped: int) -
     eventually(lambda: len(prometheus.query("up")), 3)
     eventually(lambda: panel_servers(prometheus, "Leader") == leaders(cluster) != [], True)
     leader_targets = sorted(prometheus.forwarding_hosts.union(leaders(cluster)))
+    own_count = scraped - len(leader_targets) + 1
+    eventually(lambda: len(prometheus.query("group by (peer_id) (vault_raft_storage_stats_applied_index)")), own_count)
     eventually(lambda: prometheus.servers("vault_core_active == 1"), leader_targets)
-    eventually(lambda: len(panel_servers(prometheus, "Memory")), scraped - len(leader_targets) + 1)
+    eventually(lambda: len(panel_servers(prometheus, "Memory")), own_count)
     eventually(lambda: len(prometheus.query("up == 1")), scraped)
     eventually(
         lambda: len(
