@@ -51,6 +51,7 @@
             location: "{{ _hf_location }}"
             cluster_name: "{{ holdfast_plan.name }}"
             cluster_id: "{{ holdfast_plan.drill.cluster_id }}"
+            lineage: "{{ holdfast_plan.drill.lineage }}"
             path: "{{ holdfast_plan.drill.path or omit }}"
             schedule: "{{ omit if holdfast_plan.drill.path else holdfast_snapshot_schedule }}"
             snapshot: "{{ holdfast_plan.drill.snapshot }}"

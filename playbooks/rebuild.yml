@@ -181,6 +181,7 @@
 - name: Check the result
   ansible.builtin.import_playbook: steps/check_result.yml
   vars:
+    _hf_closing_warnings: "{{ _hf_rebuild.choice_warnings | default([]) }}"
     _hf_rebuilt: true
 
 - name: Check the rebuilt cluster

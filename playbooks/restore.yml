@@ -279,3 +279,5 @@
 
 - name: Check the result
   ansible.builtin.import_playbook: steps/check_result.yml
+  vars:
+    _hf_closing_warnings: "{{ _hf_begun.choice_warnings | default([]) }}"

@@ -2,7 +2,7 @@
 ---
 # Ends each playbook that changes a cluster, and decides its result: see _features/status/verdict.py. It comes
 # last, so that its failure skips no work, and it prints what the run has changed and the cluster's state.
-# A playbook that imports another one and then goes on sets _hf_nested.
+# A playbook that imports another one and then goes on sets _hf_nested. _hf_closing_warnings join the report.
 - name: Check the result
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='closing') }}"
   strategy: linear

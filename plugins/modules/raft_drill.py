@@ -57,6 +57,11 @@ options:
     description: The ID of the running cluster. Without it and O(snapshot), all stored snapshots must be of one cluster.
     type: str
     default: ""
+  lineage:
+    description: Private. The history of the running cluster, as far as the controller knows it.
+    type: str
+    default: ""
+    version_added: 0.7.0
   shares_file:
     description: The file with the unseal keys or recovery keys, in a format that M(holdfast.raft.raft_unseal) reads.
     type: path
@@ -220,6 +225,7 @@ SPEC: dict[str, dict[str, t.Any]] = {
     "schedule": {"type": "dict"},
     "snapshot": {"type": "str", "default": ""},
     "cluster_id": {"type": "str", "default": ""},
+    "lineage": {"type": "str", "default": ""},
     "shares_file": {"type": "path", "no_log": False},
     "shares_command": {"type": "list", "elements": "str", "no_log": False},
     "seal_key_files": {"type": "list", "elements": "path", "default": [], "no_log": False},

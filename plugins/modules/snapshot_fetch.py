@@ -47,6 +47,11 @@ options:
     description: The ID of the running cluster.
     type: str
     default: ""
+  lineage:
+    description: Private. The history of the running cluster, as far as the controller knows it.
+    type: str
+    default: ""
+    version_added: 0.7.0
   rebuilt:
     description: Whether the running cluster replaces a lost one. Its own snapshots are then never V(latest).
     type: bool
@@ -81,11 +86,17 @@ path:
   type: str
   sample: /home/ann/.ansible/tmp/ansible-local-1/tmp2/production-1a2b3c4d-20260101T020000Z.snap
 notes:
-  description: Private. The newer snapshots of other histories, which were not chosen.
+  description: Private. The remarks on other histories that need no warning.
   returned: success
   type: list
   elements: str
   sample: []
+passed_over:
+  description: Private. The snapshots of other histories that may be the right ones, each with the text of a warning.
+  returned: success
+  type: dict
+  sample: {}
+  version_added: 0.7.0
 sha256:
   description: The checksum of the file.
   returned: success
@@ -107,7 +118,7 @@ from ..module_utils._base.errors import RaftError, Refused
 from ..module_utils._cluster.backup import choice
 from ..module_utils._cluster.backup.names import file_safe
 from ..module_utils._cluster.backup.schedule import Schedule
-from ..module_utils._features.snapshot import job
+from ..module_utils._features.snapshot import job, job_state
 from ..module_utils._features.snapshot.target import Target
 
 SPEC: dict[str, dict[str, t.Any]] = {
@@ -115,6 +126,7 @@ SPEC: dict[str, dict[str, t.Any]] = {
     "schedule": {"type": "dict", "required": True},
     "snapshot": {"type": "str", "default": "latest"},
     "cluster_id": {"type": "str", "default": ""},
+    "lineage": {"type": "str", "default": ""},
     "rebuilt": {"type": "bool", "default": False},
 }
 
@@ -123,10 +135,12 @@ def download(params: t.Mapping[str, t.Any], action_data: t.Mapping[str, t.Any]) 
     """Download the chosen snapshot into the task's temporary directory, as a file that the login user can read."""
     target = Target(Schedule.parse({**params["schedule"], "environment": action_data["environment"]}))
     files = target.files()
+    running = params["cluster_id"]
+    lineage = job_state.running_lineage(params["cluster_name"], running, params["lineage"])
     try:
         now = max(action_data["now"], time.time())  # Either clock may be behind, which would hide the newest snapshots.
         name = choice.choose(
-            files, params["cluster_name"], params["snapshot"], now, params["cluster_id"], params["rebuilt"]
+            files, params["cluster_name"], params["snapshot"], now, running, params["rebuilt"], lineage
         )
     except Refused as exc:
         if files:
@@ -148,7 +162,12 @@ def download(params: t.Mapping[str, t.Any], action_data: t.Mapping[str, t.Any]) 
     with open(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "wb") as stream:
         os.fchown(stream.fileno(), directory.stat().st_uid, -1)
         sha256 = target.download(name.file, stream.write)
-    return {"file": name.file, "path": str(path), "sha256": sha256, "notes": choice.passed_over(files, name, now)}
+    notes = choice.old_side_notes(files, name)
+    passed_over = choice.passed_over(files, name, now, running, lineage)
+    if choice.names_history(params["snapshot"]):
+        notes += passed_over.values()
+        passed_over = {}
+    return {"file": name.file, "path": str(path), "sha256": sha256, "notes": notes, "passed_over": passed_over}
 
 
 def main() -> None:

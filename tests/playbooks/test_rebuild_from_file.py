@@ -24,7 +24,7 @@ CONFIRMED = ("-e", "holdfast_confirm=production", "-e", "holdfast_take_over=true
 def test_the_documented_commands_bring_back_the_data_and_the_keys(
     program: str, archive: str, tmp_path: pathlib.Path
 ) -> None:
-    (command,) = blocks("rebuild", "console")
+    command, _rehearsal = blocks("rebuild", "console")
     home, backup = tmp_path / ".holdfast" / "production", tmp_path / "backup"
     with production(program, archive, tmp_path) as cluster:
         set_variables(cluster, f"holdfast_home: {home}")

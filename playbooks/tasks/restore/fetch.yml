@@ -8,6 +8,7 @@
     schedule: "{{ holdfast_snapshot_schedule }}"
     snapshot: "{{ holdfast_plan.source.snapshot }}"
     cluster_id: "{{ holdfast_plan.source.cluster_id }}"
+    lineage: "{{ holdfast_plan.source.lineage }}"
     rebuilt: "{{ holdfast_plan.source.rebuilt }}"
   delegate_to: "{{ holdfast_plan.source.host }}"
   become: "{{ holdfast_plan.members[holdfast_plan.source.host].become }}"

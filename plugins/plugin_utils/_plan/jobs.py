@@ -77,29 +77,36 @@ def mark_new_home(plan: Plan, run_module: RunModule, planned: PlanResult) -> Non
         mark_home(plan, run_module)
 
 
-def mark_home(plan: Plan, run_module: RunModule) -> None:
+def mark_home(plan: Plan, run_module: RunModule, is_new: bool = False) -> None:
     """Record in a job's home that it belongs to this cluster."""
     if not _has_mounted_home(plan) or plan.check_mode or plan.playbook.home is Home.ANY:
         return
-    _record_members(plan, run_module)
+    _record_members(plan, run_module, is_new)
 
 
-def record_members(plan: Plan, run_module: RunModule) -> None:
+def record_members(plan: Plan, run_module: RunModule, is_new: bool = False) -> None:
     """Record the cluster's servers at the end of a run that can change them, and in a job's home after every run."""
     changes_members = plan.playbook.builds or plan.playbook.removes_servers
     is_temporary = plan.variables.has("_hf_replaced")  # A rebuild is about to replace this cluster's data.
     if ephemeral.in_execution_environment():
-        mark_home(plan, run_module)
+        mark_home(plan, run_module, is_new)
     elif changes_members and not is_temporary and not plan.check_mode:
         if plan.playbook.builds:
             durable.make_directories(plan.paths.home)
-        _record_members(plan, run_module)
+        _record_members(plan, run_module, is_new)
 
 
-def _record_members(plan: Plan, run_module: RunModule) -> None:
-    if os.access(plan.paths.home, os.W_OK):
-        urls = plan.api()["url"]
-        members.write(plan.paths.mark, Members(plan.name, cluster_id_of(_nodes(urls, run_module)), urls))
+def _record_members(plan: Plan, run_module: RunModule, is_new: bool) -> None:
+    """Write the record. A cluster that `is_new` has the original history."""
+    if not os.access(plan.paths.home, os.W_OK):
+        return
+    urls = plan.api()["url"]
+    record = Members(plan.name, cluster_id_of(_nodes(urls, run_module)), urls)
+    if is_new:
+        record = record._replace(lineage=())
+    else:
+        record = record.after(members.read_if_intact(plan.paths.mark))
+    members.write(plan.paths.mark, record)
 
 
 def check_generated(plan: Plan, run_module: RunModule, created: t.Iterable[str]) -> None:

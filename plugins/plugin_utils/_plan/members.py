@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The record on the controller of a cluster's name, ID and API addresses.
+"""The record on the controller of a cluster's name, ID, API addresses and history.
 
 It outlasts a change of the inventory, so a rebuild can look for the old servers. See also decision 45.
 """
@@ -13,6 +13,7 @@ import json
 import typing as t
 
 from ...module_utils._base import durable
+from ...module_utils._cluster.backup import history
 from ...module_utils._host.facts import text_of
 
 
@@ -22,6 +23,15 @@ class Members(t.NamedTuple):
     name: str
     cluster_id: str
     servers: list[str]
+    lineage: history.Lineage | None = None  # None means unknown, as in a record of version 0.6.0 or earlier.
+
+    def after(self, earlier: Members | None) -> Members:
+        """Return this record with the lineage of the one that it replaces, if that is of the same cluster and side."""
+        if earlier is None or earlier.lineage is None or not set(self.servers) & set(earlier.servers):
+            return self
+        if self.cluster_id and earlier.cluster_id and self.cluster_id != earlier.cluster_id:
+            return self
+        return self._replace(cluster_id=self.cluster_id or earlier.cluster_id, lineage=earlier.lineage)
 
 
 def read(path: str) -> Members | None:
@@ -29,15 +39,29 @@ def read(path: str) -> Members | None:
     try:
         with open(path, encoding="utf-8-sig") as stream:
             fields = json.load(stream)
-        return Members(fields["name"], fields["cluster_id"], list(map(str, fields["servers"])))
+        members = Members(fields["name"], fields["cluster_id"], list(map(str, fields["servers"])))
+        if "lineage" not in fields:
+            return members
+        lineage = history.parse(" ".join(fields["lineage"]))
+        if list(lineage) != fields["lineage"]:
+            raise ValueError(path)
+        return members._replace(lineage=lineage)
     except FileNotFoundError:
         return None
     except (TypeError, KeyError) as exc:
         raise ValueError(path) from exc
 
 
+def read_if_intact(path: str) -> Members | None:
+    """Return the record, or None if it is missing or cannot be used."""
+    try:
+        return read(path)
+    except (OSError, ValueError):
+        return None
+
+
 def write(path: str, members: Members) -> None:
     """Replace the record if it has changed."""
-    text = json.dumps(members._asdict())
+    text = json.dumps({name: value for name, value in members._asdict().items() if value is not None})
     if text_of(path) != text:
         durable.write(path, text.encode(), 0o600)

@@ -60,6 +60,7 @@ class SnapshotSource(t.TypedDict):
 
     snapshot: str
     cluster_id: str
+    lineage: str
     rebuilt: bool
     host: str
 
@@ -90,6 +91,7 @@ class Rebuild(t.TypedDict):
     directory: str
     saved_keys: str
     history: str  # the ID of the snapshots' new history
+    choice_warnings: list[str]  # for the closing report
     variables: dict[str, Options]  # the replacements for the user's variables, by phase
 
 
@@ -226,6 +228,7 @@ class PlanResult(t.TypedDict, total=False):
 
     # status
     inspecting: list[str]
+    descendants: dict[str, str]  # the histories that descend from the cluster's, with the places of their files
     retired_states: dict[str, str]  # of the servers on retired hosts that are no members; see _cluster/raft/removed.py
     retired_leaders: list[str]  # the retired or removed hosts that lead a copy of the cluster
     cluster_urls: list[str]  # the addresses that each of those hosts connects to

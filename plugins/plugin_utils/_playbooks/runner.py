@@ -146,7 +146,7 @@ def run_step(
         jobs.check_planned_keys(plan, t.cast(PlanResult, result))
         jobs.mark_new_home(plan, run_module, t.cast(PlanResult, result))
     if name == "show" and not result["key_fault"]:
-        jobs.record_members(plan, run_module)
+        jobs.record_members(plan, run_module, is_new=not earlier.get("initialized", True))
     if returns_plan(name):
         return {**plan.described(), **closing_plan, **result}
     return result

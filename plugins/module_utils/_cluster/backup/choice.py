@@ -9,12 +9,14 @@ empty. Only the cluster ID tells them apart, so the newest snapshot is never cho
 empty cluster that a migration has replaced do not count.
 
 Among the histories of one cluster, time decides nothing either, because the old side of a recovery may go on storing
-snapshots. The descendant is chosen.
+snapshots. Nor is a descendant always right, because it may be an abandoned rehearsal. See `_among_histories`.
 """
 
 from __future__ import annotations
 
+import math
 import re
+import time
 import typing as t
 
 from ..._base.errors import Refused
@@ -32,16 +34,27 @@ def is_valid(wanted: str) -> bool:
     return "/" not in wanted and SnapshotName.parse(wanted) is not None
 
 
+def names_history(wanted: str) -> bool:
+    """Return whether `wanted` leaves no choice among the histories."""
+    return bool(HISTORY.fullmatch(wanted) or SnapshotName.parse(wanted))
+
+
 def choose(
-    files: t.Collection[str], cluster: str, wanted: str, now: float, running: str = "", rebuilt: bool = False
+    files: t.Collection[str],
+    cluster: str,
+    wanted: str,
+    now: float,
+    running: str = "",
+    rebuilt: bool = False,
+    lineage: history.Lineage | None = None,
 ) -> SnapshotName:
     """Return the complete snapshot that `wanted` means.
 
     Raise Refused, with a list of what is stored, unless there is exactly one.
 
     `wanted` is a file's name, the ID of a cluster or a history for its newest snapshot, or `latest` if only one cluster
-    comes into question. `running` is the ID of the running cluster, if it is known. With `rebuilt`, that cluster's
-    snapshots are never the latest.
+    comes into question. `running` is the ID of the running cluster, and `lineage` its history, if they are known. With
+    `rebuilt`, that cluster's snapshots are never the latest.
     """
     stored = complete(files, cluster, now)
     running = running[:ID_LENGTH]
@@ -55,31 +68,60 @@ def choose(
             candidates = [name for name in stored if name.history == wanted or name.cluster_id == wanted[:ID_LENGTH]]
         if not candidates:
             raise Refused(f"there is no complete snapshot of a cluster {cluster} with the ID {wanted}")
-        return _newest_of_descendant(candidates, files)
+        if HISTORY.fullmatch(wanted):
+            return candidates[-1]
+        return _among_histories(candidates, files, _lineage_for(candidates[0], running, lineage))
     except Refused as exc:
         if not stored:
             raise
         raise Refused(f"{exc}. Stored: {_listing(stored, running)}") from None
 
 
-def passed_over(files: t.Collection[str], chosen: SnapshotName, now: float) -> list[str]:
-    """Return a note on each other history of the same cluster that may have newer data than the chosen snapshot."""
-    newest = {}
-    for name in complete(files, chosen.cluster, now):
-        if name.cluster_id == chosen.cluster_id and name.history != chosen.history and name.time > chosen.time:
-            newest[name.history] = name
-    notes = [
-        f"{name.file} is newer, but from another side of a quorum recovery or a rebuild" for name in newest.values()
-    ]
-    return notes + old_side_notes(files, chosen)
+def passed_over(
+    files: t.Collection[str],
+    chosen: SnapshotName,
+    now: float,
+    running: str = "",
+    lineage: history.Lineage | None = None,
+) -> dict[str, str]:
+    """Return a note on each other history that clients may have used instead, by the name of its newest snapshot."""
+    lineage = _lineage_for(chosen, running, lineage)
+    stored = [name for name in complete(files, chosen.cluster, now) if name.cluster_id == chosen.cluster_id]
+    newest = {name.history: name for name in stored if name.history != chosen.history}
+    left_at = history.fork_times(chosen, files)
+    notes = {}
+    for other in newest.values():
+        if other.time > chosen.time:
+            fact = "is newer, but from another side of a quorum recovery or a rebuild"
+        elif chosen.history in history.fork_times(other, files):
+            fact = "is from a later quorum recovery or rebuild, such as a rehearsal"
+        elif lineage is None and other.time > left_at.get(other.history, other.time):
+            fact = "is from a side that went on after a quorum recovery or a rebuild, as it would after a rehearsal"
+        else:
+            continue
+        notes[other.file] = f"{_dated(other)} {fact}. The chosen snapshot is {_dated(chosen)}"
+    return notes
+
+
+def _dated(name: SnapshotName) -> str:
+    return name.file + time.strftime(" of %Y-%m-%d %H:%M:%S UTC", time.gmtime(name.time))
+
+
+def _lineage_for(name: SnapshotName, running: str, lineage: history.Lineage | None) -> history.Lineage | None:
+    """Return the running cluster's lineage if a snapshot has that cluster's ID, or else None."""
+    return lineage if name.cluster_id == running[:ID_LENGTH] else None
 
 
 def old_side_notes(files: t.Collection[str], chosen: SnapshotName) -> list[str]:
-    """Return a note for each recorded history that had left that of the chosen snapshot before it was saved."""
+    """Return a note for each recorded history that had left that of the chosen snapshot before it was saved.
+
+    `passed_over` covers the histories that have a snapshot.
+    """
+    stored_histories = {name.history for name in complete(files, chosen.cluster, math.inf)}
     notes = []
     for history_id, ancestors in sorted(recorded_ancestors(files, chosen.cluster, chosen.cluster_id).items()):
         is_descendant = not chosen.history or chosen.history in ancestors
-        if is_descendant and history.start_time(history_id) < chosen.time:
+        if is_descendant and history_id not in stored_histories and history.start_time(history_id) < chosen.time:
             notes.append(
                 f"{chosen.file} is from the old side of the quorum recovery or rebuild that began the history "
                 f"{history_id}, and lacks what was written there"
@@ -114,21 +156,44 @@ def _of_only_cluster(
     return candidates
 
 
-def _newest_of_descendant(snapshots: t.Sequence[SnapshotName], files: t.Collection[str]) -> SnapshotName:
-    """Return the newest of one cluster's snapshots in the history that descends from the others.
+def _among_histories(
+    snapshots: t.Sequence[SnapshotName], files: t.Collection[str], lineage: history.Lineage | None
+) -> SnapshotName:
+    """Return the newest of one cluster's snapshots in the right history. Raise Refused if that is in doubt.
 
-    Raise Refused if there are siblings.
+    With the `lineage` of a running cluster, that is its own history, or else the nearest ancestor. Without it, that is
+    the history which descends from all others.
     """
     newest = {name.history: name for name in snapshots}
     ancestors = recorded_ancestors(files, snapshots[0].cluster, snapshots[0].cluster_id)
-    siblings = history.without_descendants(newest, ancestors)
+    if lineage is None:
+        chosen = newest[_only_descendant(newest, ancestors)]
+        explained = {"", *ancestors[chosen.history]} if chosen.history in ancestors else set()
+    else:
+        own_snapshots = [newest[history_id] for history_id in ("", *lineage) if history_id in newest]
+        if not own_snapshots:
+            raise Refused("no snapshot is from the running cluster's history, or from an ancestor of it")
+        chosen = own_snapshots[-1]
+        explained = {"", *lineage, *ancestors}
+    for other in newest.values():
+        if other.time > chosen.time and other.history not in explained:
+            raise Refused(
+                f"the newest snapshot is ambiguous: {other.file} is newer than {chosen.file}, and no record says how "
+                "their histories are related. Choose the one that clients have used"
+            )
+    return chosen
+
+
+def _only_descendant(histories: t.Collection[str], ancestors: t.Mapping[str, t.Collection[str]]) -> str:
+    """Return the history that descends from the others. Raise Refused if there are siblings."""
+    siblings = history.without_descendants(histories, ancestors)
     if len(siblings) != 1:
         raise Refused(
-            f"the newest snapshot is ambiguous, because the histories {' and '.join(siblings or newest)} began with "
+            f"the newest snapshot is ambiguous, because the histories {' and '.join(siblings or histories)} began with "
             "separate recoveries or rebuilds. Choose the ID of the one that clients have used, and remove the other "
             "(docs/operate/scheduled-snapshots.md)"
         )
-    return newest[siblings[0]]
+    return siblings[0]
 
 
 def _listing(stored: t.Sequence[SnapshotName], running: str) -> str:
@@ -143,6 +208,9 @@ def _listing(stored: t.Sequence[SnapshotName], running: str) -> str:
         else:
             span = f"{len(files)} snapshots from {files[0]} to {files[-1]}"
         owner = f"history {history_id} of ID {cluster_id}" if history_id else f"ID {cluster_id}"
-        note = " (the running cluster)" if cluster_id == running else ""
+        note = ""
+        if cluster_id == running:
+            has_forked = any(other_id == running and other_history for other_id, other_history in files_by_history)
+            note = " (the running cluster's ID)" if has_forked else " (the running cluster)"
         parts.append(f"{owner}{note} has {span}")
     return "; ".join(parts)

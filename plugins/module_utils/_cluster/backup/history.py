@@ -38,6 +38,16 @@ def parse(text: str) -> Lineage:
     return tuple(filter(names.HISTORY.fullmatch, text.split()))
 
 
+def to_option(lineage: Lineage | None) -> str:
+    """Return a lineage as the value of a module's option, which is empty if the lineage is unknown."""
+    return "" if lineage is None else " ".join((names.ORIGINAL, *lineage))
+
+
+def from_option(text: str) -> Lineage | None:
+    """Return the lineage in a result of `to_option`."""
+    return parse(text) if text else None
+
+
 def id_of(lineage: t.Sequence[str]) -> str:
     """Return the ID of a lineage's own history, which is empty for the original one."""
     return lineage[-1] if lineage else ""
@@ -61,6 +71,20 @@ def resolve(recorded: Lineage, remembered: Lineage = (), started: str = "") -> L
     return (*known, _id(max(map(start_time, known)), digest))
 
 
+def descendants(lineage: Lineage, ancestors: t.Mapping[str, t.Collection[str]]) -> list[str]:
+    """Return the histories that descend from a lineage's own, oldest first."""
+    return sorted(history for history in ancestors if not lineage or id_of(lineage) in ancestors[history])
+
+
+def derived_ancestors(files: t.Collection[str], cluster: str, cluster_id: str) -> dict[str, set[str]]:
+    """Return the ancestors of each history among `files`. One that has lost its records descends from all earlier."""
+    ancestors = names.recorded_ancestors(files, cluster, cluster_id)
+    histories = {*ancestors, *(name.history for name in names.of_cluster(files, cluster, cluster_id))} - {""}
+    for history in histories:
+        ancestors.setdefault(history, {other for other in histories if other < history})
+    return ancestors
+
+
 def without_descendants(histories: t.Collection[str], ancestors: t.Mapping[str, t.Collection[str]]) -> list[str]:
     """Return those of a cluster's histories from which none of the others descends. They are siblings."""
     superseded = {ancestor for history in histories for ancestor in ancestors.get(history, ())}
@@ -71,11 +95,17 @@ def without_descendants(histories: t.Collection[str], ancestors: t.Mapping[str, 
 
 def newest_descendant(lineage: Lineage, ancestors: t.Mapping[str, t.Collection[str]]) -> Lineage:
     """Return the lineage of the newest descendant among the recorded histories, or else `lineage` itself."""
-    descendants = [history for history in ancestors if not lineage or id_of(lineage) in ancestors[history]]
-    newest = max(without_descendants(descendants, ancestors), default="")
+    newest = max(without_descendants(descendants(lineage, ancestors), ancestors), default="")
     if not newest:
         return lineage
     return (*sorted(ancestors[newest]), newest)
+
+
+def fork_times(name: names.SnapshotName, files: t.Collection[str]) -> dict[str, int]:
+    """Return each ancestor of a snapshot's history, with the Unix time at which the next history left it."""
+    ancestors = names.recorded_ancestors(files, name.cluster, name.cluster_id).get(name.history, set())
+    lineage = ["", *sorted(ancestors), name.history] if name.history else [""]
+    return {parent: start_time(child) for parent, child in zip(lineage, lineage[1:])}
 
 
 def past(
@@ -85,9 +115,7 @@ def past(
 
     `stored` and the result have the oldest first.
     """
-    ancestors = names.recorded_ancestors(files, name.cluster, name.cluster_id).get(name.history, set())
-    lineage = ["", *sorted(ancestors), name.history] if name.history else [""]
-    left_at = {parent: start_time(child) for parent, child in zip(lineage, lineage[1:])}
+    left_at = fork_times(name, files)
     snapshots = []
     for snapshot in stored:
         if snapshot.cluster_id != name.cluster_id:

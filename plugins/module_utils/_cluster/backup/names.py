@@ -138,6 +138,13 @@ def complete(files: t.Collection[str], cluster: str, now: float) -> list[Snapsho
     return sorted(snapshots)
 
 
+def of_cluster(files: t.Iterable[str], cluster: str, cluster_id: str) -> list[SnapshotName]:
+    """Return the snapshots of one cluster, whether or not they are complete."""
+    owner = (file_safe(cluster), cluster_id[:ID_LENGTH])
+    snapshots = filter(None, map(SnapshotName.parse, files))
+    return [name for name in snapshots if (file_safe(name.cluster), name.cluster_id) == owner]
+
+
 def with_checksums(sizes: t.Mapping[str, int]) -> dict[str, int]:
     """Return the controller's files as a target would list them. There, a file gets its name only when complete."""
     return {**{file + CHECKSUM: 0 for file in sizes}, **sizes}

@@ -30,6 +30,7 @@ class Record:
     - `stored`, `file`: the time and name of the newest complete snapshot at `target`.
     - `error`: the reason why the leader's last run failed, or an empty string.
     - `lineage`: the IDs of the cluster's history and its ancestors, with spaces between them. See history.py.
+    - `descendants`: likewise, the histories at `target` that descend from it.
     """
 
     every: int = 0
@@ -39,6 +40,7 @@ class Record:
     target: str = ""
     error: str = ""
     lineage: str = ""
+    descendants: str = ""
 
     @classmethod
     def parse(cls, data: t.Mapping[str, t.Any]) -> Record:

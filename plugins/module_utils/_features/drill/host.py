@@ -38,6 +38,7 @@ from ..._host.configuration.settings import UNIT_PROPERTIES, Settings, read_envi
 from ..._host.sandbox import isolation, memory, relay
 from ..._host.sandbox.order import DRILL, Order
 from ..._host.seal.key_service import KeyService, Rejected, key_service
+from ..snapshot.job_state import running_lineage
 from ..snapshot.target import CHUNK, Target
 from .report import ARCHIVE_ONLY, FAILED, PASSED, REFUSED, Report
 from .selection import Selection
@@ -56,7 +57,7 @@ class Drill:
     """One drill on this host. It fills in `report` as it proceeds.
 
     For another program than the drill's own, it adds to `extra_fields`: the program's `result`, the Unix time at which
-    the snapshot was `made`, and the names of the `older` snapshots at the target.
+    the snapshot was `made`, the names of the `older` snapshots at the target, and the `history_warnings`.
     """
 
     def __init__(self, order: Order, program: t.BinaryIO, report: Report) -> None:
@@ -116,12 +117,21 @@ class Drill:
         report = self._report
         target = Target(schedule)
         report.source = target.place
+        lineage = running_lineage(order.cluster, order.running, order.lineage)
         selection = Selection.of(
-            target.files(), target.place, order.cluster, order.snapshot, order.running, time.time(), order.before
+            target.files(),
+            target.place,
+            order.cluster,
+            order.snapshot,
+            order.running,
+            time.time(),
+            order.before,
+            lineage,
         )
         report.file = selection.name.file
         report.warnings = selection.warnings
         self.extra_fields["older"] = selection.older
+        self.extra_fields["history_warnings"] = selection.history_warnings
         memory.check(selection.size, self._package_size, taken=self._package_size)
         report.sha256 = target.download(report.file, self._snapshot.write)
         return selection

@@ -31,6 +31,7 @@ class Selection(t.NamedTuple):
     others: t.Mapping[str, int]
     is_named: bool = False  # The operator asked for this very file.
     older: t.Sequence[str] = ()  # Otherwise the snapshots that led to it, newest first.
+    history_warnings: t.Sequence[str] = ()
 
     @classmethod
     def of(
@@ -42,6 +43,7 @@ class Selection(t.NamedTuple):
         running: str,
         now: float,
         before: int = 0,
+        lineage: history.Lineage | None = None,
     ) -> Selection:
         """Choose among `files`, which maps names to sizes.
 
@@ -55,12 +57,15 @@ class Selection(t.NamedTuple):
         try:
             default = running or choice.LATEST
             request = default if is_latest else wanted
-            name = choice.choose(files, cluster, request, now, running)
+            name = choice.choose(files, cluster, request, now, running, lineage=lineage)
         except Refused as exc:
             advice = f"Name a cluster ID or a file in {VARIABLE}" if stored else "Store a snapshot first"
             raise RaftError(f"in {place}, {exc}. {advice}") from None
         is_named = wanted == name.file
-        newest_first = [] if is_named else history.past(stored, name, files)[::-1]
+        passed_over = {} if choice.names_history(wanted) else choice.passed_over(files, name, now, running, lineage)
+        warnings = [f"{note}. To use the other, add -e {VARIABLE}={file}" for file, note in passed_over.items()]
+        records = [*files, *names.ancestor_records(cluster, running, lineage or ())]
+        newest_first = [] if is_named else history.past(stored, name, records)[::-1]
         if before and newest_first:
             oldest = newest_first[-1]
             if oldest.time >= before:
@@ -73,11 +78,12 @@ class Selection(t.NamedTuple):
                 if snapshot.cluster_id != name.cluster_id and not snapshot.is_replaced(files):
                     newest_of_others[snapshot.cluster_id] = snapshot.file
         other_sizes = {file: files[file] for file in newest_of_others.values()}
-        return cls(name, files[name.file], other_sizes, is_named, older)
+        return cls(name, files[name.file], other_sizes, is_named, older, warnings)
 
     @property
     def warnings(self) -> list[str]:
-        return [f"{file} is from another cluster with the same name, and was not tried" for file in self.others]
+        lines = [f"{file} is from another cluster with the same name, and was not tried" for file in self.others]
+        return [*lines, *self.history_warnings]
 
     def check_not_empty(self, secrets: int | None) -> None:
         """Raise RaftError if the snapshot seems to be of a new cluster that still lacks the lost one's data.

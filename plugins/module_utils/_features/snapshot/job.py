@@ -30,6 +30,7 @@ from ..._cluster.backup.record import Record
 from ..._cluster.backup.schedule import Schedule
 from ..._cluster.snapshot import archive
 from ..._http.host_client import Api, Body
+from .job_state import METRICS, STARTED_HISTORY, Memory, lineage_file, read_optional
 from .target import TRANSFER_TIMEOUT_S, Target
 
 # Files in the directory of the settings.
@@ -40,9 +41,6 @@ REQUEST = "request.json"
 DOWNLOAD = "download"
 UNFINISHED = "unfinished"
 ERROR = "error"
-METRICS = "metrics.prom"
-STARTED_HISTORY = "started-history"  # A playbook leaves the ID of a new history here.
-LINEAGE = "lineage-{cluster_id}"
 
 REQUEST_LIFETIME_S = 600  # A request that a killed playbook has left behind ends after this time.
 RENEW_AFTER_S = 3600
@@ -130,6 +128,7 @@ class Job:
         self._record = Record()
         self._cluster_id = ""
         self._lineage: history.Lineage = ()
+        self._is_history_in_doubt = False
 
     def run(self) -> str:
         """Do what is due and return a line for the log, which is empty if there is nothing to say.
@@ -170,16 +169,15 @@ class Job:
 
     def _learn_history(self) -> None:
         """Find the cluster's history, and remember it on this host, because a restore replaces the record."""
-        lineage_file = self._state / LINEAGE.format(cluster_id=self._cluster_id[: names.ID_LENGTH])
-        started_file = self._state / STARTED_HISTORY
-        remembered = history.parse(_read_optional(lineage_file))
-        started = history.id_of(history.parse(_read_optional(started_file)))
-        self._lineage = history.resolve(history.parse(self._record.lineage), remembered, started)
+        memory = Memory.read(self._state, self._cluster_id)
+        recorded = history.parse(self._record.lineage)
+        self._lineage = history.resolve(recorded, memory.lineage, memory.started)
+        self._is_history_in_doubt = memory.is_damaged and self._lineage == memory.lineage
         with contextlib.suppress(OSError):  # With a full disk, the next run finds the same history again.
-            if self._lineage != remembered:
-                durable.write(str(lineage_file), " ".join(self._lineage).encode())
-            if started:
-                started_file.unlink()
+            if self._lineage != memory.lineage:
+                durable.write(str(lineage_file(self._state, self._cluster_id)), " ".join(self._lineage).encode())
+            if memory.started:
+                (self._state / STARTED_HISTORY).unlink()
 
     def _lead(self) -> str:
         """Store a snapshot if one is due, delete the surplus ones, and update the record."""
@@ -197,7 +195,9 @@ class Job:
             stored = self._complete(files)
             if not stored:
                 raise RaftError(f"{self._target.place} does not list the snapshot that was just stored")
-            self._note(stored=stored[-1].time, file=stored[-1].file)
+            ancestors = history.derived_ancestors(files, self._settings.cluster, self._cluster_id)
+            descendants = " ".join(history.descendants(self._lineage, ancestors))
+            self._note(stored=stored[-1].time, file=stored[-1].file, descendants=descendants)
             self._mark_replaced(files)
             self._delete_surplus(files)
         except (RaftError, OSError) as exc:
@@ -283,7 +283,7 @@ class Job:
 
     def _delete_unfinished(self, files: t.Collection[str]) -> None:
         """Delete what failed uploads have left at the target, so that such files do not pile up."""
-        own_upload = _read_optional(self._state / UNFINISHED)
+        own_upload = read_optional(self._state / UNFINISHED)
         with contextlib.suppress(RaftError):  # A target that forbids deletions must still get snapshots.
             abandoned_before = time.time() - TRANSFER_TIMEOUT_S
             for file in names.leftovers(files, self._settings.cluster, own_upload, abandoned_before):
@@ -298,6 +298,11 @@ class Job:
         keep = self._schedule.keep
         if not keep:
             return
+        if self._is_history_in_doubt:
+            raise RaftError(
+                f"no old snapshot was deleted, because {lineage_file(self._state, self._cluster_id)} is damaged. Copy "
+                "it from another host of the cluster, or delete it"
+            )
         oldest_first = self._complete(files)
         surplus = oldest_first[:-keep]
         if surplus:  # An interrupted run, or the job of an older version, may not have synced what stays.
@@ -343,14 +348,6 @@ class Job:
             lines += [f"# HELP {metric} {help_text}", f"# TYPE {metric} gauge", f"{metric}{labels} {value}"]
         with contextlib.suppress(OSError):  # With a full disk, the old time stays and the alert fires.
             durable.write(str(self._state / METRICS), ("\n".join(lines) + "\n").encode(), 0o644)
-
-
-def _read_optional(path: pathlib.Path) -> str:
-    """Return a file's text, or an empty string if it does not exist."""
-    try:
-        return path.read_text(encoding="utf-8", errors="replace")
-    except FileNotFoundError:
-        return ""
 
 
 def _reason(error: Exception) -> str:

@@ -30,10 +30,10 @@ from ..._host.configuration.config import SYSTEMD
 from ..._host.facts import text_of
 from ..._http.host_client import Api
 from . import job
+from .job_state import METRICS, STARTED_HISTORY, STATE_ROOT
 from .target import ACCOUNT
 
 SETTINGS_ROOT = f"/etc/{ACCOUNT}"
-STATE_ROOT = f"/var/lib/{ACCOUNT}"
 PROGRAM = "job.pyz"
 SYSTEM_PYTHON = "/usr/bin/python3"
 RUNS_THE_JOB = "import ctypes, http.client, ssl, sys, tarfile; sys.exit(sys.version_info < (3, 8))"
@@ -130,7 +130,7 @@ class Timer:
         changes.file(f"{self._settings}/{job.SETTINGS}", settings.text(), PRIVATE_FILE, for_diff=without_environment)
         link = self._metrics_link(schedule)
         if os.path.isdir(os.path.dirname(link)) and not os.path.islink(link):
-            changes.do(f"link {link}", lambda: os.symlink(f"{self.state}/{job.METRICS}", link))
+            changes.do(f"link {link}", lambda: os.symlink(f"{self.state}/{METRICS}", link))
         edited = [changes.system_file(path, text, PUBLIC_FILE) for path, text in self._units(schedule).items()]
         if any(edited) or not self._is_enabled():
             changes.do(f"timer {self.unit}.timer", self._enable)
@@ -149,7 +149,7 @@ class Timer:
     def start_history(self, history_id: str) -> None:
         """Tell the job that the cluster has a new history. That changes nothing if the job knows it already."""
         if history_id and not self.changes.dry:
-            durable.write(f"{self.state}/{job.STARTED_HISTORY}", history_id.encode(), 0o644)
+            durable.write(f"{self.state}/{STARTED_HISTORY}", history_id.encode(), 0o644)
 
     def stop(self) -> None:
         """Stop the job until the next installation or reboot. This writes no file."""

@@ -193,6 +193,7 @@ class Controller:
     - `changes_cluster`: this run may have changed the members' health for a moment.
     - `retired_leaders`: the retired or removed hosts that lead a copy of the cluster. If there is one, `retired` has
       the node ID of every retired or removed host.
+    - `descendants`: the histories of snapshots that descend from the cluster's, each with the place of its files.
     - `retired_states`: the state of the server on each such host that is no member, as in `_cluster.raft.removed`.
     """
 
@@ -212,6 +213,7 @@ class Controller:
     changes_cluster: bool = False
     active_zone: str = ""
     retired_leaders: t.Sequence[str] = ()
+    descendants: t.Mapping[str, str] = dataclasses.field(default_factory=dict, hash=False)
     retired_states: t.Mapping[str, str] = dataclasses.field(default_factory=dict, hash=False)
     retired: t.Mapping[str, str] = dataclasses.field(default_factory=dict, hash=False)
 

@@ -7,6 +7,7 @@
 from __future__ import annotations
 
 import math
+import shlex
 import statistics
 import time
 import typing as t
@@ -15,7 +16,7 @@ from ..._base.address import endpoint, host_of
 from ..._base.products import HOLDFAST
 from ..._base.versions import without_packaging
 from ..._cluster.backup import record
-from ..._cluster.backup.names import file_safe
+from ..._cluster.backup.names import ID_LENGTH, file_safe
 from . import remedies
 from .certificate_names import names_behind_tunnel
 from .evidence import Evidence, Probe, ServerFacts, Validity
@@ -332,6 +333,24 @@ def snapshot_failing(evidence: Evidence) -> t.Iterator[Diagnosis]:
     job = evidence.observed.snapshots
     if job and job.every and job.error:
         yield Diagnosis("", f"the last run of the snapshot job failed: {job.error}", *_snapshot_remedy(evidence))
+
+
+def later_history(evidence: Evidence) -> t.Iterator[Diagnosis]:
+    """Find the snapshots of a recovered or rebuilt copy of the running cluster."""
+    for history_id, place in evidence.controller.descendants.items():
+        pattern = shlex.quote(f"*-{evidence.observed.cluster_id[:ID_LENGTH]}-{history_id}*")
+        command = f"rclone delete {shlex.quote(place)} --max-depth 1 --include {pattern}"
+        if place.startswith("/"):
+            command = f"find {shlex.quote(place)} -maxdepth 1 -name {pattern} -delete"
+        cause = (
+            f"{place} has the history {history_id} of a recovered or rebuilt copy of this cluster, and a rebuild would "
+            "take its snapshots"
+        )
+        remedy = (
+            "If clients use that copy, these servers are the old side. Only if it is abandoned, as after a rehearsal, "
+            f"delete its files: {command}"
+        )
+        yield Diagnosis("", cause, remedy)
 
 
 def standby_reads(evidence: Evidence) -> t.Iterator[Diagnosis]:

@@ -189,6 +189,7 @@ RULES = (
         "probe_failed", "problem", risks.probe_failed, (*OUT_OF_SERVICE, "audit_blocked", "seal_failing", "unhealthy")
     ),
     Rule("snapshot_failing", "warning", risks.snapshot_failing, ("snapshot_overdue",)),
+    Rule("later_history", "warning", risks.later_history),
     Rule("standby_reads", "warning", risks.standby_reads),
     Rule("restore_unfinished", "warning", startup.restore_unfinished),
     Rule("files_repaired", "warning", _each(damage.files_repaired), ("damaged_files",)),

@@ -26,7 +26,7 @@ class Order:
       file.
     - `snapshot`: the name of that file, or else what to choose at the target, as for `choice.choose`.
     - `before`: if it is not 0, only snapshots from before this Unix time are chosen.
-    - `running`: the ID of the running cluster, if it is known.
+    - `running`: the ID of the running cluster, if it is known. `lineage`: its history, from `history.to_option`.
     - `package`: the name of the release file or holdfast archive to rehearse an upgrade with, or an empty string.
     - `python`: the interpreter with which to install a holdfast archive.
     - `sizes`: the sizes of the `snapshot` and the `package` that follow the order on standard input, in that sequence.
@@ -50,6 +50,7 @@ class Order:
     timeout: int
     before: int = 0
     running: str = ""
+    lineage: str = ""
     package: str = ""
     python: str = ""
     sizes: t.Mapping[str, int] = dataclasses.field(default_factory=dict)

@@ -72,6 +72,7 @@ def _drill(options: Values, host: SandboxHost, report: Report, variables: RunVar
             snapshot=os.path.basename(path) or options["snapshot"],
             timeout=options["timeout"],
             running=options["cluster_id"],
+            lineage=options["lineage"],
             package=os.path.basename(package),
             new_plugins=inputs.new_plugins(variables) if package else {},
             schedule=dataclasses.asdict(schedule) if schedule else None,

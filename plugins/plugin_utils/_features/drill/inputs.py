@@ -16,6 +16,7 @@ from ansible.utils.display import Display
 
 from ....module_utils._base.errors import KeyStoreError, RaftError, Refused
 from ....module_utils._base.products import HOLDFAST, KINDS
+from ....module_utils._cluster.backup import history
 from ....module_utils._cluster.backup.names import with_checksums
 from ....module_utils._cluster.module_base import read_shares
 from ....module_utils._cluster.seal.key_parser import seal_key_in, share_bytes
@@ -46,8 +47,9 @@ def local_snapshot(options: Values, before: int = 0) -> tuple[str, Selection | N
         )
     sizes = {entry.name: entry.stat().st_size for entry in os.scandir(path) if entry.is_file()}
     files = with_checksums(sizes)
+    lineage = history.from_option(options["lineage"])
     selection = Selection.of(
-        files, path, options["cluster_name"], options["snapshot"], options["cluster_id"], time.time(), before
+        files, path, options["cluster_name"], options["snapshot"], options["cluster_id"], time.time(), before, lineage
     )
     return os.path.join(path, selection.name.file), selection
 

@@ -8,12 +8,14 @@ from __future__ import annotations
 
 from ....module_utils._base.errors import RaftError
 from ....module_utils._base.results import NodeStatus
+from ....module_utils._cluster.backup import history
 from ..._actions.release.download import is_download
 from ..._plan.inventory.values import RunVariables, absolute
 from ..._plan.modules import NO_TOKEN, RunModule, raft_info
 from ..._plan.plan import Plan
 from ..._plan.result import Options, PlanResult
 from ..._plan.validation import snapshot_given
+from ..snapshot import histories
 
 
 def read_drill(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> PlanResult:
@@ -79,7 +81,10 @@ def _plan_sandbox(plan: Plan, run_module: RunModule, earlier: PlanResult, workfl
     host = min(usable, key=lambda name: _rank(nodes.get(name)))
     cluster_ids = {node["cluster_id"] for node in nodes.values() if node["cluster_id"]}
     cluster_id = cluster_ids.pop() if len(cluster_ids) == 1 else ""
-    return {"drilling": host, "drill": {"cluster_id": cluster_id, **_options(plan, host, workflow_snapshot)}}
+    # Reading the cluster's record would need a token. The host's snapshot job remembers the same.
+    lineage = histories.find(plan, list(nodes.values()), recorded_lineage=None).known if cluster_id else None
+    running = {"cluster_id": cluster_id, "lineage": history.to_option(lineage)}
+    return {"drilling": host, "drill": {**running, **_options(plan, host, workflow_snapshot)}}
 
 
 def _rank(node: NodeStatus | None) -> int:

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import os
 import time
+import typing as t
 
 from ....module_utils._base.errors import RaftError, Refused
 from ....module_utils._cluster.backup import choice, names
@@ -33,7 +34,18 @@ def choose(plan: Plan, wanted: str) -> str:
     return os.path.join(directory, name.file)
 
 
-def warnings(plan: Plan, chosen_path: str) -> list[str]:
+def passed_over(plan: Plan, chosen_path: str) -> dict[str, str]:
+    """Return a note for each snapshot of another history that `choose` has passed over, by its path."""
+    chosen = SnapshotName.parse(os.path.basename(chosen_path))
+    is_named = validation.snapshot_given(plan) or choice.names_history(plan.variables.text("holdfast_restore_from"))
+    if not chosen or is_named or plan.schedule:
+        return {}
+    directory, _cluster = histories.location(plan)
+    notes = choice.passed_over(_files(directory), chosen, time.time())
+    return {f"{directory}/{file}": note for file, note in notes.items()}
+
+
+def warnings(plan: Plan, chosen_path: str, except_paths: t.Collection[str]) -> list[str]:
     """Name the controller's snapshots that are newer than the chosen one, unless the operator has named that."""
     chosen = SnapshotName.parse(os.path.basename(chosen_path))
     wanted = plan.variables.text("holdfast_restore_from")
@@ -46,6 +58,8 @@ def warnings(plan: Plan, chosen_path: str) -> list[str]:
             newest[name.stem] = name
     lines = choice.old_side_notes(_listed(directory), chosen)
     for name in newest.values():
+        if f"{directory}/{name.file}" in except_paths:
+            continue
         origin = "" if name.stem == chosen.stem else ", but from another history or cluster"
         lines.append(f"{directory}/{name.file} is newer than {chosen.file}{origin}. {ADVICE}")
     for path in _never_chosen(plan, since=chosen.time):

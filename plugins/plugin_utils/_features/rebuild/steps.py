@@ -22,6 +22,7 @@ from ..._plan import jobs, validation
 from ..._plan.modules import RunModule, raft_info
 from ..._plan.plan import Plan
 from ..._plan.result import ModuleResult, Options, PlanResult, kept
+from ..restore import alternatives
 from ..restore.rules import check_snapshot_file
 from ..restore.standbys import keeps_cluster_keys
 from ..snapshot import histories
@@ -88,7 +89,13 @@ def choose_snapshot(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> 
         path = saved_snapshots.choose(plan, wanted)
     return {
         "restored_file": path,
-        "source": {"snapshot": "" if path else wanted, "host": plan.wanted[0], "cluster_id": "", "rebuilt": False},
+        "source": {
+            "snapshot": "" if path else wanted,
+            "host": plan.wanted[0],
+            "cluster_id": "",
+            "lineage": "",
+            "rebuilt": False,
+        },
     }
 
 
@@ -131,13 +138,17 @@ def plan_phases(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanR
     if error := _mismatch(plan, snapshot):
         raise RaftError(f"{error}. Nothing was changed")
 
+    passed_over = plan.result.get("passed_over") or saved_snapshots.passed_over(plan, path)
     histories.note_origin(plan, path)
     files = _Files.of(plan)
     phases = _remaining_phases(plan, run_module)
     if "restore" in phases:
         verb = "would get" if plan.check_mode else "gets"
         summary = f"the saved keys fit, and {plan.name} {verb} the data of {os.path.basename(path)}"
+        warnings = alternatives.describe(plan, passed_over, "rebuild", **_confirmations(plan))
+        warnings += saved_snapshots.warnings(plan, path, except_paths=passed_over)
     else:
+        warnings = []
         summary = "an earlier run has restored the snapshot"
     # That run may have ended before it had restarted all servers.
     reloads = phases == ["finish"] and keeps_cluster_keys(leaders.statuses(run_module, plan.api()["url"]))
@@ -151,11 +162,18 @@ def plan_phases(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanR
             "directory": files.directory,
             "saved_keys": files.saved_keys,
             "history": history.new_id(time.time()),
+            "choice_warnings": [] if plan.check_mode else alternatives.describe(plan, passed_over, "restore"),
             "variables": _variables_by_phase(files, path, snapshot),
         },
         "summary": [summary, *notes],
-        "warnings": saved_snapshots.warnings(plan, path) if "restore" in phases else [],
+        "warnings": warnings,
     }
+
+
+def _confirmations(plan: Plan) -> dict[str, str]:
+    """Return the variables that a repetition of this run needs."""
+    take_over = {"take_over": "true"} if plan.variables.flag("holdfast_take_over") else {}
+    return {"confirm": plan.name, **take_over}
 
 
 def _mismatch(plan: Plan, snapshot: ModuleResult) -> str:

@@ -154,7 +154,7 @@ def start_history(plan: Plan, run_module: RunModule, earlier: PlanResult) -> Mod
     # The controller tells the two sides apart by their addresses. The end of the run reports a failure to write them.
     with contextlib.suppress(OSError):
         jobs.record_members(plan, run_module)
-    return histories.start(plan, run_module, earlier["history"])
+    return histories.start(plan, run_module, earlier["history"], is_copy=False)
 
 
 def _history(decision: recovery.Decision) -> str:

@@ -70,6 +70,7 @@ class RecoveryTask:
             objects += recovery.objects[item]
             lines += _item_report(item, snapshot, recovery.objects[item], overwrite)
         lines += report.summary(objects, overwrite)
+        lines += [f"WARNING: {warning}" for warning in next(iter(chosen.values())).history_warnings]
         changed = any(not entry.has_conflict for entry in recovery.due) or any(entry.is_begun for entry in objects)
         result = {"changed": changed, "lines": lines, "counts": report.counts(objects)}
         if failed_names := [entry.name for entry in objects if entry.state == FAILED]:

@@ -41,6 +41,7 @@ class Snapshot(t.NamedTuple):
     items: t.Mapping[str, SavedItem] = {}
     error: str = ""
     is_damaged: bool = False
+    history_warnings: t.Sequence[str] = ()
 
     def __str__(self) -> str:
         if not self.made:
@@ -65,11 +66,13 @@ def search(
     names = [""]
     tried = []
     obstacle = ""
-    older_names: t.Sequence[str] = ()
+    first = Snapshot("")
     for position, name in enumerate(names):
         snapshot = open_snapshot(name, list(hints))
         if not name:
-            older_names = snapshot.older
+            first = snapshot
+            for warning in first.history_warnings:
+                warn(warning)
             names += snapshot.older[: limit - 1]
             if snapshot.older[limit - 1 :]:
                 obstacle = "To try older snapshots, raise holdfast_items_max_snapshots, or set holdfast_items_before"
@@ -79,7 +82,8 @@ def search(
         if snapshot.error:
             obstacle = f"{snapshot.file} cannot be opened: {snapshot.error}" if snapshot.file else snapshot.error
             break
-        snapshot = snapshot._replace(older=older_names[position:])  # Only the first one comes with this list.
+        # Only the first one comes with these lists.
+        snapshot = snapshot._replace(older=first.older[position:], history_warnings=first.history_warnings)
         tried.append(snapshot)
         for item, content in snapshot.items.items():
             if "absent" in content:
@@ -160,7 +164,8 @@ class Opener:
         except ArchiveError as exc:
             report = {"verdict": FAILED, "file": os.path.basename(path), "reason": str(exc), "damaged": True}
         older = selection.older if selection else report.get("older", ())
-        snapshot = Snapshot(report["file"], report.get("made", 0), older)
+        warnings = selection.history_warnings if selection else report.get("history_warnings", ())
+        snapshot = Snapshot(report["file"], report.get("made", 0), older, history_warnings=warnings)
         if report["verdict"] == PASSED:
             return snapshot._replace(items=report["result"])
         advice = f". {ALTERNATIVE}" if report["verdict"] == ARCHIVE_ONLY else ""
@@ -178,6 +183,7 @@ class Opener:
                 before=self.before,
                 timeout=options["timeout"],
                 running=options["cluster_id"],
+                lineage=options["lineage"],
                 schedule=dataclasses.asdict(Schedule.parse(options["schedule"])) if options["schedule"] else None,
                 seal={kind: block for kind, block in options["seal"].items() if kind != "static"},
                 inside="_features.recover_secrets.extract",

@@ -20,17 +20,18 @@ from ..._plan.restore_record import Attempt, backup_of
 from ..._plan.result import ModuleResult, PlanResult
 from ..snapshot import histories
 from ..status import closing
+from . import alternatives
 from .standbys import without_lost_servers
 
 LIFETIME_S = 86400  # A later restore is no repetition, because clients have used the cluster since.
 
 
-def begin_restore(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
+def begin_restore(plan: Plan, _run_module: RunModule, earlier: PlanResult) -> ModuleResult:
     """Choose the backup's name, and note it unless an earlier attempt at this restore has saved a backup."""
     cluster_id = earlier["source"]["cluster_id"]
     directory = plan.paths.snapshots
     backup_name = os.path.basename(backup_path(directory, "dump" if plan.in_database else "snap"))
-    lineage = histories.recorded(run_module) if cluster_id and not plan.in_database else ()
+    lineage = history.parse(earlier["source"]["lineage"])
     first = _unfinished(plan, earlier)
     attempt = first or Attempt(_snapshot(earlier), backup_name, cluster_id, list(lineage))
 
@@ -50,7 +51,11 @@ def begin_restore(plan: Plan, run_module: RunModule, earlier: PlanResult) -> Mod
         if saves_backup and os.access(directory, os.W_OK):
             backup = backup_of(plan, attempt)
             summary = f"if the snapshot passes its checks, any present data is first saved as {backup}"
+    passed_over = plan.registered(plan.play_hosts[0]).result("_hf_fetched").get("passed_over", {})
+    warnings = alternatives.describe(plan, passed_over, "restore")
     return {
+        "warnings": warnings,
+        "choice_warnings": warnings,
         "backup_name": backup_name,
         "first_backup": backup_of(plan, first) if first else "",
         "was_unfinished": was_unfinished,

@@ -16,6 +16,7 @@ from ....module_utils._base.errors import RaftError
 from ....module_utils._base.products import OPENBAO
 from ....module_utils._base.results import ClusterInfo
 from ....module_utils._base.secret_files import same_content
+from ....module_utils._cluster.backup import history
 from ....module_utils._cluster.backup.choice import LATEST
 from ....module_utils._cluster.backup.names import BEFORE_RESTORE, TIME_FORMAT
 from ....module_utils._cluster.models import NON_VOTER, VOTER
@@ -28,6 +29,7 @@ from ..._plan.plan import Plan
 from ..._plan.result import ModuleResult, Options, PlanResult, SnapshotSource
 from ..._plan.validation import snapshot_given
 from ..servers import failure
+from ..snapshot import histories
 from ..status import leaders
 from . import attempts
 from .standbys import keeps_cluster_keys, without_lost_servers
@@ -156,8 +158,15 @@ def _source(plan: Plan, run_module: RunModule, info: ClusterInfo, token: Options
     rebuilt = False
     if snapshot == LATEST and snapshot_keys:
         rebuilt = _rejects_keys(plan, run_module, snapshot_keys, token)
-    cluster_id = cluster_id_of(reversed(nodes))
-    return {"snapshot": snapshot, "host": [*hosts, *plan.play_hosts][0], "cluster_id": cluster_id, "rebuilt": rebuilt}
+    leader_first = nodes[::-1]
+    lineage = None if plan.old_group else histories.current(plan, run_module, leader_first).known
+    return {
+        "snapshot": snapshot,
+        "host": [*hosts, *plan.play_hosts][0],
+        "cluster_id": cluster_id_of(leader_first),
+        "lineage": history.to_option(lineage),
+        "rebuilt": rebuilt,
+    }
 
 
 def _rejects_keys(plan: Plan, run_module: RunModule, shares_file: str, token: Options) -> bool:

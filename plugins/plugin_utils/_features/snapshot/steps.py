@@ -16,7 +16,7 @@ from ....module_utils._base.errors import RaftError
 from ....module_utils._cluster.backup import history
 from ....module_utils._cluster.backup.names import ID_LENGTH, SnapshotName
 from ....module_utils._cluster.snapshot.overwriting import is_among
-from ..._plan.modules import RunModule
+from ..._plan.modules import RunModule, cluster_id_of
 from ..._plan.plan import Plan
 from ..._plan.result import ModuleResult, PlanResult, Retention
 from ..._plan.validation import snapshot_given
@@ -33,9 +33,14 @@ def snapshot(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanRes
         )
     keep = plan.variables.number("holdfast_snapshot_keep", 0)
     directory, _cluster = histories.location(plan)
-    name = _new_name(plan, run_module, asks_cluster=bool(keep) or not named_path)
+    name, doubt = _new_name(plan, run_module, asks_cluster=bool(keep) or not named_path)
     path = named_path or f"{directory}/{name.file}"
+    warnings = []
+    if doubt and keep:
+        warnings.append(f"No old snapshot is deleted, because the cluster's history is in doubt: {doubt}")
+        keep = 0
     return {
+        "warnings": warnings,
         "snapshot_file": path,
         "directories": [os.path.dirname(path)],
         "can_save": not plan.check_mode or os.path.isdir(os.path.dirname(path)),
@@ -56,22 +61,24 @@ def _credential_files(plan: Plan) -> list[str]:
 def rollback_path(plan: Plan, run_module: RunModule, occasion: str = "upgrade") -> str:
     """Return a new path in holdfast_snapshot_dir, with a name that holdfast_snapshot_keep never deletes."""
     directory, _cluster = histories.location(plan)
-    name = dataclasses.replace(_new_name(plan, run_module), occasion=occasion)
-    return f"{directory}/{name.file}"
+    name, _doubt = _new_name(plan, run_module)
+    return f"{directory}/{dataclasses.replace(name, occasion=occasion).file}"
 
 
-def _new_name(plan: Plan, run_module: RunModule, asks_cluster: bool = True) -> SnapshotName:
-    """Return the name for a snapshot that begins now, and record its history beside it.
+def _new_name(plan: Plan, run_module: RunModule, asks_cluster: bool = True) -> tuple[SnapshotName, str]:
+    """Return the name for a snapshot that begins now, and any doubt about its history. Record that history beside it.
 
     The name has the cluster's ID, because a new cluster may reuse an old one's name.
     """
     _directory, cluster = histories.location(plan)
-    cluster_id = histories.running_cluster_id(run_module) if asks_cluster else ""
-    lineage = histories.current(plan, run_module, cluster_id)
+    nodes = histories.read_nodes(run_module) if asks_cluster else []
+    cluster_id = cluster_id_of(nodes)
+    current = histories.current(plan, run_module, nodes)
     with contextlib.suppress(OSError):  # The snapshot cannot be saved there either, and that is reported.
-        histories.record_ancestors(plan, cluster_id, lineage)
+        histories.record_ancestors(plan, cluster_id, current.lineage)
     ending = "dump" if plan.in_database else "snap"
-    return SnapshotName(int(time.time()), cluster, cluster_id[:ID_LENGTH], history.id_of(lineage), ending=ending)
+    history_id = history.id_of(current.lineage)
+    return SnapshotName(int(time.time()), cluster, cluster_id[:ID_LENGTH], history_id, ending=ending), current.doubt
 
 
 def report_snapshot(plan: Plan, _run_module: RunModule, earlier: PlanResult) -> ModuleResult:

@@ -81,6 +81,7 @@ def check_result(
     lines = describe(plan, changes)
     if failed_hosts := [host for host in plan.initial_hosts if host not in plan.play_hosts]:
         lines.append(f"this run has failed on {', '.join(failed_hosts)}: see the error above")
+    lines += [f"WARNING: {warning}" for warning in plan.variables.value("_hf_closing_warnings") or ()]
     lines += [*notes, *state_lines]
     if next_steps and "next:" not in lines:
         lines.append("next:")

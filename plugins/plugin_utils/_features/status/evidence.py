@@ -45,6 +45,7 @@ def gather(plan: Plan, info: ClusterInfo, earlier: PlanResult, with_reports: boo
     retired = plan.servers(plan.leavers) if retired_leaders else {}
     controller = Controller(
         active_zone=plan.active_zone,
+        descendants=earlier.get("descendants", {}),
         retired_leaders=retired_leaders,
         retired_states=earlier.get("retired_states", {}),
         retired={host: member.node_id for host, member in retired.items()},

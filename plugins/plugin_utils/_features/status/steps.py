@@ -19,6 +19,7 @@ from ..._plan.inventory.hosts import api_address
 from ..._plan.modules import ANONYMOUS, RunModule
 from ..._plan.plan import Plan
 from ..._plan.result import PlanResult
+from ..snapshot import histories
 from . import key_summary, leaders, summary
 from .evidence import gather
 from .show import STATUS_TIMEOUT_S, read_cluster, run_facts, seal_key_options, stored_keys
@@ -42,6 +43,8 @@ def status(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResul
         rivals = leaders.rivals(plan, run_module, [*leading, *retired])
         entries["retired_leaders"] = [host for host in rivals if host in retired]
         entries["retired_states"] = _retired_states(plan, run_module, info, retired)
+    job_record = Observation.from_dict(info["observed"]).snapshots
+    entries["descendants"] = histories.stored_descendants(plan, info["nodes"], job_record)
     unproven = []
     if proofs := info.get("stored_keys"):
         entries["wrong_keys"] = key_summary.wrong_keys(stored, proofs, plan.leave_sealed)

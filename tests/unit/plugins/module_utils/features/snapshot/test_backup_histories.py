@@ -95,7 +95,7 @@ def test_neither_side_deletes_or_counts_the_files_of_the_other(world, old, keep)
         newest_of_old = world.store(old, keep)
     assert of_recovered <= world.files
     assert world.choose() == world.choose(ID) == world.choose(ID[:8]) == recovered.record.file
-    (note,) = choice.passed_over(world.files, SnapshotName.parse(world.choose()), world.now)
+    (note,) = choice.passed_over(world.files, SnapshotName.parse(world.choose()), world.now).values()
     assert note.startswith(newest_of_old)
     assert world.choose(newest_of_old) == newest_of_old
 
@@ -155,9 +155,10 @@ def test_a_history_without_a_complete_snapshot_hides_none(world, old):
     with pytest.raises(RaftError):
         world.store(recovered)
     assert world.choose() == old.record.file
-    assert choice.passed_over(world.files, SnapshotName.parse(world.choose()), world.now) == []
+    assert choice.passed_over(world.files, SnapshotName.parse(world.choose()), world.now) == {}
+    assert choice.old_side_notes(world.files, SnapshotName.parse(world.choose())) == []
     world.store(old)
-    (note,) = choice.passed_over(world.files, SnapshotName.parse(world.choose()), world.now)
+    (note,) = choice.old_side_notes(world.files, SnapshotName.parse(world.choose()))
     assert "is from the old side" in note
 
 
@@ -212,9 +213,10 @@ def test_a_search_goes_back_through_the_ancestors_but_not_along_the_old_side(wor
     first = world.store(recovered, keep=0)
     world.store(old, keep=0)
     second = world.store(recovered, keep=0)
-    world.store(old, keep=0)
+    of_old_side = world.store(old, keep=0)
     selection = Selection.of(dict.fromkeys(world.files, 1), "there", "prod", "", ID, world.now)
-    assert (selection.name.file, selection.older, selection.warnings) == (second, [first, before_fork], [])
+    assert (selection.name.file, selection.older) == (second, [first, before_fork])
+    assert [warning.rpartition(" ")[2] for warning in selection.warnings] == [f"holdfast_drill_from={of_old_side}"]
 
 
 def test_keep_spares_a_snapshot_for_a_rollback(world, old):

@@ -747,6 +747,7 @@ CASES = {
         ["retired_serving n4", "retired_unsealed n5"],
         ["shrink -e holdfast_remove=n4", "shrink -e holdfast_remove=n5"],
     ),
+    "a rehearsal has stored snapshots": ({"controller": {"descendants": {"h1": ":s3:a"}}}, ["later_history "], []),
     "a login CRL is current": (login_crl(NOW + 1), [], []),
     "a CRL expires": (valid(ca=(-300, 31), crl=(-2.8, 0.2)), ["crl_expiring "], []),
     "a CA and its CRL have expired": (valid(ca=(-300, -9), crl=(-9, -6)), ["ca_expiring "], []),

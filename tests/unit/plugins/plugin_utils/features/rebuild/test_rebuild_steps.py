@@ -264,14 +264,14 @@ def test_a_newer_snapshot_on_the_controller_is_named_beside_a_scheduled_one(rebu
 
 
 @pytest.mark.parametrize(
-    "record", [{"has_record": False, "lineage": []}, {"has_record": True, "lineage": ["h000000010000"]}]
+    "record", [{"has_record": False, "lineage": []}, {"has_record": True, "lineage": ["h5e0e84000000"]}]
 )
 def test_the_controllers_snapshots_follow_the_history(rebuild, tmp_path, record):
     run = rebuild(holdfast_snapshot_keep=1)
     servers = running(snapshot_history=record)
-    assert histories.start(run, servers, "h000000010000")["warnings"] == []
+    assert histories.start(run, servers, "h5e0e84000000")["warnings"] == []
     newest = save(run, servers)
-    assert "-1a2b3c4d-h000000010000-" in newest
+    assert "-1a2b3c4d-h5e0e84000000-" in newest
     earlier = step("snapshot", "plan")(run, servers, {})
     assert step("snapshot", "report_snapshot")(run, servers, earlier)["surplus"] == []
     assert chosen(run) == (newest, [])
@@ -281,18 +281,18 @@ def test_the_controllers_snapshots_follow_the_history(rebuild, tmp_path, record)
 def test_the_old_side_keeps_its_history_on_the_controller(rebuild, tmp_path, leader, is_recovered_side):
     run = rebuild()
     jobs.record_members(plan("recover_quorum", holdfast_home=str(tmp_path)), running())
-    histories.start(run, running(), "h000000010000")
+    histories.start(run, running(), "h5e0e84000000")
     node = {"cluster_id": "1a2b3c4d-0000", "is_leader": True, "url": f"https://{leader}:8200"}
     path = save(run, Servers(raft_info={"nodes": [node]}))
-    assert ("-h000000010000-" in path) == is_recovered_side
+    assert ("-h5e0e84000000-" in path) == is_recovered_side
     assert ["is from the old side" in text for text in chosen(run)[1]] == ([] if is_recovered_side else [True])
 
 
 def test_a_new_history_descends_from_that_of_a_copied_snapshot(rebuild, tmp_path):
     run = rebuild()
-    write(tmp_path / "snapshots", {"holdfast-1a2b3c4d-h000000010000-20200101T120000Z.snap": ""})
+    write(tmp_path / "snapshots", {"holdfast-1a2b3c4d-h5e0e84000000-20200103T120000Z.snap": ""})
     chosen(run)
-    histories.start(run, running(), "h000000020000")
+    histories.start(run, running(), "h5e0fd5800000")
     newest = save(run, running())
     assert chosen(run)[0] == newest
 
@@ -300,7 +300,7 @@ def test_a_new_history_descends_from_that_of_a_copied_snapshot(rebuild, tmp_path
 def test_a_history_that_cannot_be_recorded_causes_warnings(rebuild, tmp_path):
     run = rebuild(holdfast_snapshot_dir=str(tmp_path / "secrets" / "init.json" / "snapshots"))
     servers = running(snapshot_history={"failed": True, "msg": "permission denied"})
-    in_cluster, on_controller = histories.start(run, servers, "h000000010000")["warnings"]
+    in_cluster, on_controller = histories.start(run, servers, "h5e0e84000000")["warnings"]
     assert ("permission denied" in in_cluster, "Not a directory" in on_controller) == (True, True)
 
 

@@ -19,7 +19,7 @@ def restore(tmp_path, monkeypatch):
     monkeypatch.setattr(attempts.closing, "check_result", lambda *_arguments: {})
 
     def run(until="upload", file="/a.snap", stored="", saves=True, **variables):
-        source = {"snapshot": stored, "cluster_id": "1a2b3c4d"}
+        source = {"snapshot": stored, "cluster_id": "1a2b3c4d", "lineage": ""}
         earlier = {"source": source, "restored_file": file, "backup": saves, "resumed": False}
         variables.update(holdfast_snapshot_dir=str(tmp_path), holdfast_home=str(tmp_path / "prod"))
         begun = step("restore", "begin_restore")(plan("restore", **variables), Servers(), earlier)

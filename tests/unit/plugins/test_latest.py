@@ -1,0 +1,195 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Tests that `latest` means the newest snapshot of the side that clients use, through a cluster's whole lifecycle."""
+
+from __future__ import annotations
+
+import json
+import random
+import subprocess
+
+import pytest
+
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup.names import SnapshotName
+from ansible_collections.holdfast.raft.plugins.module_utils._features.status import risks
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.snapshot import histories
+from ansible_collections.holdfast.raft.tests.unit.plugins.clusters import evidence
+from ansible_collections.holdfast.raft.tests.unit.plugins.fake_history_world import World
+from ansible_collections.holdfast.raft.tests.unit.plugins.fake_snapshot_site import HOUR, ID
+
+FORKS = ("recover", "rebuild", "rehearse")
+HOUSEKEEPING = ("snapshot", "snapshot", "prune", "copy_snapshots", "lose_controller", "restore_first_snapshot")
+SEEDS = [*range(20), *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(20, 150))]
+
+
+@pytest.mark.parametrize("is_scheduled", [False, True])
+@pytest.mark.parametrize("seed", SEEDS)
+def test_the_live_sides_newest_snapshot_is_chosen_or_named(tmp_path, monkeypatch, seed, is_scheduled):
+    chance = random.Random(seed)
+    world = World(tmp_path, monkeypatch, is_scheduled, keep=chance.choice([0, 1, 3]))
+    events = []
+    for event in chance.choices([*HOUSEKEEPING, *(FORKS if seed % 5 else ())], k=10):
+        events.append(event)
+        if event == "prune":
+            world.prune(chance.choice([1, HOUR + 10, 3 * HOUR]))
+        else:
+            getattr(world, event)()
+        newest = world.live.newest
+        assert newest in world.files(), events
+
+        world.live.may_read_record = chance.random() < 0.5
+        running_choice = world.latest_for_running_cluster()
+        world.live.may_read_record = True
+        for file, text in (running_choice, world.latest_for_rebuild()):
+            assert file == newest or newest in text, events
+            if "rehearse" not in events:
+                assert file in (newest, ""), events
+            if not set(FORKS) & set(events):
+                assert (file, text) == (newest, ""), events
+        if is_scheduled or "lose_controller" not in events:
+            assert running_choice[0] == newest, events
+
+
+@pytest.fixture
+def manual(tmp_path, monkeypatch):
+    return World(tmp_path, monkeypatch, is_scheduled=False)
+
+
+@pytest.fixture
+def scheduled(tmp_path, monkeypatch):
+    return World(tmp_path, monkeypatch, is_scheduled=True)
+
+
+@pytest.fixture(params=["manual", "scheduled"])
+def world(request):
+    return request.getfixturevalue(request.param)
+
+
+def history_of(side):
+    return SnapshotName.parse(side.newest).history
+
+
+def forget_lineage(world):
+    """Leave cluster.json as version 0.6.0 writes it."""
+    path = world.live.home / "cluster.json"
+    fields = json.loads(path.read_text())
+    del fields["lineage"]
+    path.write_text(json.dumps(fields))
+
+
+@pytest.mark.parametrize("copy_stores_last", [False, True])
+def test_a_rebuild_after_a_rehearsal_names_both_files_and_the_command(world, copy_stores_last):
+    copy = world.rehearse()
+    if copy_stores_last:
+        copy.snapshots = world.live.snapshots
+        world.snapshot(copy)
+    assert world.latest_for_running_cluster()[0] == world.live.newest
+    file, warning = world.latest_for_rebuild()
+    assert file == copy.newest
+    assert f"{world.live.newest} of 2027-01-15 11:00:" in warning
+    assert f"{copy.newest} of 2027-01-15" in warning
+    assert "-e holdfast_confirm=prod -e holdfast_" in warning
+    assert warning.endswith(world.live.newest)
+
+
+def test_a_running_cluster_never_gets_a_descendants_snapshot(world):
+    copy = world.rehearse()
+    for file in world.files():
+        if history_of(copy) not in file:
+            world.delete(file)
+    file, refusal = world.latest_for_running_cluster()
+    assert (file, copy.newest in refusal) == ("", True)
+
+
+def test_a_history_without_snapshots_gets_its_ancestors(world):
+    of_ancestor = world.live.newest
+    world.rebuild()
+    world.delete(world.live.newest)
+    assert world.latest_for_running_cluster() == (of_ancestor, "")
+
+
+def test_a_newer_file_without_a_record_is_refused(world):
+    copy = world.rehearse()
+    world.copy_snapshots()
+    file, refusal = world.latest_for_rebuild()
+    assert (file, f"{world.live.newest} is newer than {copy.newest}" in refusal) == ("", True)
+
+
+@pytest.mark.parametrize("lost", [["controller"], ["job"], ["controller", "job"]])
+def test_an_unreadable_record_is_not_the_original_history(scheduled, lost):
+    scheduled.recover()
+    scheduled.live.may_read_record = False
+    if "controller" in lost:
+        scheduled.lose_controller()
+        scheduled.live.snapshots = scheduled.new_directory()
+    if "job" in lost:
+        scheduled.live.site.state = scheduled.new_directory() / "prod"
+    for _restore in range(2):
+        assert scheduled.latest_for_running_cluster()[0] == scheduled.live.newest
+        scheduled.restore_first_snapshot()
+
+
+def test_the_history_goes_on_in_another_directory(manual):
+    manual.rebuild()
+    history_id = history_of(manual.live)
+    manual.live.snapshots = manual.new_directory()
+    manual.snapshot()
+    assert manual.files() == {manual.live.newest, f"prod-{ID[:8]}-{history_id}.from-original"}
+    assert history_of(manual.live) == history_id
+
+
+def test_the_names_give_the_history_of_an_earlier_versions_files(manual):
+    manual.rebuild()
+    manual.recover()
+    history_id = history_of(manual.live)
+    forget_lineage(manual)
+    manual.copy_snapshots()
+    manual.snapshot()
+    assert history_of(manual.live) == history_id
+    assert manual.latest_for_rebuild() == (manual.live.newest, "")
+
+
+@pytest.mark.parametrize("text", ["", "[]", '{"name": "prod", "cluster_id": "", "servers": [], "lineage": ["h1"]}'])
+def test_the_controller_saves_and_deletes_nothing_with_a_damaged_record(manual, text):
+    before = manual.files()
+    (manual.live.home / "cluster.json").write_text(text)
+    manual.keep = 1
+    manual.snapshot()
+    assert manual.files() > before
+    assert "cluster.json cannot be read" in manual.warnings[0]
+
+
+def test_the_job_saves_and_deletes_nothing_with_a_damaged_memory(scheduled):
+    scheduled.recover()
+    scheduled.restore_first_snapshot()
+    before = scheduled.files()
+    (scheduled.live.site.state / f"lineage-{ID[:8]}").write_text("\0\0")
+    scheduled.keep = 1
+    with pytest.raises(RaftError, match="is damaged"):
+        scheduled.snapshot()
+    assert scheduled.files() > before
+
+
+def descendants(world):
+    nodes = world.live.module("raft_info")["nodes"]
+    job_record = world.live.site.record if world.is_scheduled else None
+    return histories.stored_descendants(world.plan(world.live, "status"), nodes, job_record)
+
+
+def test_status_finds_only_a_descendant(world):
+    world.recover()
+    assert not descendants(world)
+    copy = world.rehearse()
+    assert list(descendants(world)) == [history_of(copy)]
+
+
+def test_the_printed_command_removes_an_abandoned_history(manual):
+    manual.rebuild()
+    copy = manual.rehearse()
+    own_files = {file for file in manual.files() if history_of(copy) not in file}
+    (finding,) = risks.later_history(
+        evidence(observed={"cluster_id": ID}, controller={"descendants": descendants(manual)})
+    )
+    subprocess.run(finding.remedy.partition("its files: ")[2], shell=True, check=True)
+    assert manual.files() == own_files
+    assert manual.latest_for_rebuild() == (manual.live.newest, "")
