@@ -123,10 +123,10 @@ def test_the_standbys_are_asked_if_a_limit_leaves_out_their_hosts(lab, standby_r
     assert planned_value([], servers, limit=["n3"]) == expected
 
 
-def remedies(lab, info, variables):
+def remedies(lab, info, variables, **planned):
     hosts = {name: {"holdfast_node_api_addr": lab.nodes[name].url, **variables} for name in HOSTS}
     run = plan("status", hosts=hosts)
-    return [risk.remedy for risk in risks.standby_reads(gather(run, info, run.described()))]
+    return [risk.remedy for risk in risks.standby_reads(gather(run, info, {**run.described(), **planned}))]
 
 
 @pytest.mark.parametrize(
@@ -146,6 +146,11 @@ def remedies(lab, info, variables):
 def test_one_warning_unless_the_user_has_accepted_the_risk(lab, variables, remedy):
     texts = remedies(lab, read_info(lab, standby_reads=True), variables)
     assert [remedy in text for text in texts] == ([True] if remedy else [])
+
+
+def test_no_warning_of_new_members_that_take_false_from_their_cluster(lab):
+    new_member = {"_holdfast_node_seen": {"has_data": False}}
+    assert remedies(lab, read_info(lab, standby_reads=True), new_member, standby_setting="false") == []
 
 
 def test_no_warning_if_the_standbys_forward(lab):

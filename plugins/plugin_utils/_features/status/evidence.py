@@ -68,11 +68,11 @@ def gather(plan: Plan, info: ClusterInfo, earlier: PlanResult, with_reports: boo
     has_standby_reads = any(probe.serves_reads for probe in observed.probes.values())
     expected = [_expected(plan, member, with_reports or plan.playbook.diagnoses) for member in members]
     if has_standby_reads:
-        expected = [_with_standby_setting(plan, server) for server in expected]
+        expected = [_with_standby_setting(plan, earlier, server) for server in expected]
     return Evidence(observed, [nodes[member["url"]] for member in members], expected, controller)
 
 
-def _with_standby_setting(plan: Plan, server: Expected) -> Expected:
+def _with_standby_setting(plan: Plan, earlier: PlanResult, server: Expected) -> Expected:
     """Add the value of disable_standby_reads from the inventory, or else from the host."""
     variables = RunVariables(plan.hostvars[server.host])
     value = None
@@ -83,6 +83,8 @@ def _with_standby_setting(plan: Plan, server: Expected) -> Expected:
         value = standby_reads.explicit_value(settings, variables.text("holdfast_node_hcl"))
     registered = plan.registered(server.host)
     value = value or registered.inspection.get("standby_setting") or registered.host_info.get("standby_setting")
+    if not value and registered.inspection and "standby_setting" not in registered.inspection:
+        value = earlier.get("standby_setting")  # This run has given a new server the value of its cluster.
     return dataclasses.replace(server, standby_setting=value or "")
 
 
