@@ -5,7 +5,7 @@
 all:
   children:
     holdfast:
-      vars:
+      vars: &cluster
         holdfast_cluster_name: production
         holdfast_home: /var/lib/holdfast-controller/production
         holdfast_node_api_addr: "https://{{ ansible_host }}:8200"
@@ -14,3 +14,5 @@ all:
         vault1: {ansible_host: 192.0.2.11}
         vault2: {ansible_host: 192.0.2.12}
         vault3: {ansible_host: 192.0.2.13}
+    holdfast_retired:  # for hosts that leave the cluster
+      vars: *cluster

@@ -4,7 +4,7 @@
 all:
   children:
     holdfast:
-      vars:
+      vars: &cluster
         ansible_user: admin
         ansible_become: true
         holdfast_cluster_name: production
@@ -25,6 +25,7 @@ all:
         vault1: {ansible_host: 192.0.2.11}
         vault2: {ansible_host: 192.0.2.12}
         vault3: {ansible_host: 192.0.2.13}
-    # Hosts that left: shrink.yml stops and wipes them.
+    # shrink removes, stops and wipes these hosts. It needs the cluster's variables for that.
     holdfast_retired:
+      vars: *cluster
       hosts: {}

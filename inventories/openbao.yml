@@ -6,7 +6,7 @@ openbao:
     bao1: {ansible_host: 192.0.2.11}
     bao2: {ansible_host: 192.0.2.12}
     bao3: {ansible_host: 192.0.2.13}
-  vars:
+  vars: &cluster
     ansible_user: admin
     holdfast_cluster_name: production
     holdfast_release: openbao 2.6.2
@@ -41,3 +41,8 @@ openbao:
     holdfast_environment:
       HTTPS_PROXY: http://proxy.example.com:3128
       NO_PROXY: 192.0.2.0/24
+
+holdfast_retired:
+  children:
+    openbao_retired:  # for hosts that leave the cluster
+      vars: *cluster

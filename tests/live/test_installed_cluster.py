@@ -97,7 +97,7 @@ def test_each_playbook_works_with_its_own_policy(cluster: Installed) -> None:
 def test_the_documented_commands_work(cluster: Installed) -> None:
     """The page's inventory is adapted to this cluster's hosts and files."""
     inventory = blocks("yaml")[0]
-    (group,) = yaml.safe_load(inventory).values()
+    group = yaml.safe_load(inventory)["vault"]
     assert set(group["vars"]) - {"holdfast_service"} <= set(cluster.variables)
     cluster.settle()
     commands = [line for block in blocks("console") for line in block.splitlines() if line.startswith("ansible")][1:]

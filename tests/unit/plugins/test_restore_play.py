@@ -272,7 +272,7 @@ def test_a_removed_server_that_is_not_in_the_inventory(here: Controller) -> None
     status, text = here.play("shrink")
     assert status == 0, text
     assert re.search(
-        r"WARNING: n3 \(.+\) leaves the cluster but is not in the inventory.* into the group holdfast_retired", text
+        r"WARNING: n3 \(.+\) leaves the cluster but is not in the inventory.* that host in holdfast_remove", text
     )
 
 

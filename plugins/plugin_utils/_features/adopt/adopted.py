@@ -18,14 +18,18 @@ from ....module_utils._host.configuration import known_settings
 from ....module_utils._host.configuration.diff import has_secret
 from ..._ansible.as_written import TEMPLATE_SYNTAX, Encrypted, Template
 from ..._plan.inventory.references import scalars_in
+from ..._plan.inventory.unmanaged import DEFAULT_GROUP, PRODUCT_GROUPS
+from ..._plan.plan import RETIRED
 
 Values = t.Dict[str, t.Any]
 
 SECRETS = "adopted_secrets"
+ANCHOR = "cluster"
 HEADER = """# Written by holdfast.raft.adopt. From the adoption on, this file decides the servers' settings.
 # A host's own dictionary replaces that of the group. Among the settings, null switches a default of the collection off,
 # and an empty cluster_name keeps the name that the cluster has generated.
 """
+RETIRED_HEADER = "# The playbook shrink removes and wipes the hosts that you move to {group}_retired.\n"
 SECRETS_HEADER = "# The secrets of an adopted cluster. Back this file up. You may encrypt it with ansible-vault.\n"
 PRIVATE = re.compile(
     r"holdfast_(environment|node_hcl|seal|snapshot_schedule|token)|ansible_\w*(pass|password|passphrase|private_key)"
@@ -56,8 +60,18 @@ class _Dumper(yaml.SafeDumper):  # type: ignore[misc,unused-ignore]
         super().increase_indent(flow, False)
 
 
+class _ClusterVariables(t.Dict[str, t.Any]):
+    """The variables that the members share with the retired hosts."""
+
+
 class _InventoryDumper(_Dumper):
-    """A dumper for a file whose strings Ansible evaluates."""
+    """A dumper for a file whose strings Ansible evaluates. Only the cluster's variables get an anchor."""
+
+    def ignore_aliases(self, data: t.Any) -> bool:
+        return not isinstance(data, _ClusterVariables)
+
+    def generate_anchor(self, node: yaml.Node) -> str:
+        return ANCHOR
 
 
 def _represent_text(dumper: yaml.SafeDumper, text: str) -> yaml.Node:
@@ -80,6 +94,7 @@ def _represent_encrypted(dumper: yaml.SafeDumper, value: Encrypted) -> yaml.Node
 
 _Dumper.add_representer(str, _represent_text)
 _InventoryDumper.add_representer(str, _represent_data)
+_InventoryDumper.add_representer(_ClusterVariables, yaml.SafeDumper.represent_dict)
 _InventoryDumper.add_representer(Template, _represent_template)
 _InventoryDumper.add_representer(Encrypted, _represent_encrypted)
 
@@ -102,8 +117,27 @@ def render(group: str, variables_by_host: t.Mapping[str, Values], secrets_path: 
             secrets.setdefault("hosts", {})[host] = host_secrets
     if secrets:
         common[SECRETS] = Template(f"{{{{ lookup('ansible.builtin.file', {secrets_path}) | from_yaml }}}}")
-    inventory = HEADER + _dump({group: {"vars": common, "hosts": hosts}}, _InventoryDumper)
+    inventory = _inventory_text(group, _ClusterVariables(common), hosts)
     return inventory, SECRETS_HEADER + _dump(secrets, _Dumper) if secrets else ""
+
+
+def _inventory_text(group: str, variables: _ClusterVariables, hosts: Values) -> str:
+    """Return an inventory with the cluster's group, and an empty one for its retired hosts."""
+    header = HEADER + RETIRED_HEADER.format(group=group)
+    if group not in (DEFAULT_GROUP, *PRODUCT_GROUPS):
+        header += f"# Run the playbooks with -e holdfast_group={group}.\n"
+    retired: Values = {"vars": variables}
+    if group != DEFAULT_GROUP:  # Another cluster's retired hosts must not get these variables.
+        retired = {"children": {f"{group}_retired": retired}}
+    groups = {group: {"vars": variables, "hosts": hosts}, RETIRED: retired}
+    return header + _dump(groups, _InventoryDumper)
+
+
+def in_earlier_layout(inventory: str) -> str:
+    """Return an inventory as versions up to 0.6.0 wrote it, without the group of retired hosts."""
+    without_header = re.sub(r"(?m)^#.*\n", "", inventory)
+    cluster_group = without_header.rpartition(f"\n{RETIRED}:\n")[0]
+    return HEADER + cluster_group.replace(f" &{ANCHOR}", "", 1) + "\n"
 
 
 def _dump(data: Values, dumper: type[_Dumper]) -> str:

@@ -63,6 +63,8 @@ def write_inventory(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> 
     if in_execution_environment():  # A job's inventory is a copy in another directory.
         location = repr(secrets_path)
     inventory, secrets = adopted.render(_plain(plan.group), hosts, location)
+    if text_of(path) == adopted.in_earlier_layout(inventory):
+        inventory = text_of(path)
     texts = {secrets_path: secrets, path: inventory} if secrets else {path: inventory}
     changed = _write(texts, plan.check_mode)
     jobs.mark_home(plan, run_module)  # Jobs with the new inventory would refuse an empty home.

@@ -183,19 +183,28 @@ def _judge_host(plan: Plan, earlier: PlanResult, server: Departure, outcome: Out
     if was_found or not (server["is_member"] or outcome.state in (SEALED, UNSEALED, READING)):
         return None
     cause = f"{host} was not wiped, because no server was found where its variables say{_variables_hint(plan, host)}"
-    return _Note(f"{cause}. If it has one, correct them and finish with: {again}", is_error=server["is_alive"])
+    return _Note(f"{cause}. With the right variables, finish with: {again}", is_error=server["is_alive"])
 
 
 def _variables_hint(plan: Plan, host: str) -> str:
+    """Return advice for a host that may have left its variables behind in the cluster's group, or an empty string."""
     if host in plan.groups[plan.group]:
         return ""
-    return f". A host in {RETIRED} does not get the variables of the group {plan.group}"
+    return (
+        f". A host in {RETIRED} does not get the variables of the group {plan.group} by itself. "
+        f"If {host} lacks them, move it back and name it in holdfast_remove"
+    )
+
+
+def wipe_advice(plan: Plan) -> str:
+    """Return the way to stop and wipe a removed server that works with every inventory."""
+    return f"list its host in the group {plan.group}, and run shrink with that host in holdfast_remove"
 
 
 def _stop_advice(plan: Plan, name: str, default_unit: str) -> str:
     """Return a sentence with the command that stops a server for good. The cluster's variables fill in for its own."""
     if not plan.has_systemd and not plan.service:
-        return f"Stop its process, or put its host into {RETIRED} and run shrink again"
+        return f"Stop its process, or {wipe_advice(plan)}"
     own_values = plan.hostvars[name] if name in plan.leavers else {}
 
     def text(variable: str) -> str:

@@ -99,7 +99,7 @@ def _not_wiped(plan: Plan, info: ClusterInfo, removals: removal.RemovalPlan, wip
             place = f"in the group {plan.group}" if node_id in plan.groups["all"] else "in the inventory"
             warnings.append(
                 f"{node_id} ({addresses[node_id]}) leaves the cluster but is not {place}, so {consequence}. "
-                "To finish, put its host into the group holdfast_retired and run this playbook again"
+                f"To finish, {departures.wipe_advice(plan)}"
             )
         elif hosts[node_id] not in wiped:
             warnings.append(
@@ -136,10 +136,7 @@ def left_behind(host: str, plan: Plan) -> str:
             f"{cause} its service {service} was not stopped. If the host is not lost, run there: "
             f"systemctl disable --now {service}"
         )
-    remedy = (
-        f"Once the login works, run this playbook again with holdfast_remove={host}, or with the host in the group "
-        "holdfast_retired: that wipes it."
-    )
+    remedy = f"Once the login works, run this playbook again with holdfast_remove={host}: that wipes it."
     if plan.release:
         return (
             f"{cause} nothing was removed from it: its data, configuration, TLS key and service are still there. "
