@@ -115,6 +115,25 @@ shrink: plays ## Shrink the local cluster from five servers to three
 snapshot: plays ## Save a snapshot of the local cluster in snapshots/
 	@$(RUN_PLAYBOOK)
 
+# A file that is named in the wrong way must not mean the newest snapshot. Make would notice a stray goal only afterwards.
+ifneq ($(filter restore,$(MAKECMDGOALS)),)
+ALL_TARGETS := $(shell sed -n 's/^\.PHONY://p' Makefile)
+UNCLEAR_ARGUMENTS := $(filter-out $(ALL_TARGETS),$(MAKECMDGOALS))
+ifeq ($(origin FILE),undefined)
+ARGUMENT_NAMES := $(foreach name,$(.VARIABLES),$(if $(filter command,$(origin $(name))),$(name)))
+OTHER_SETTINGS := INVENTORY SHELL PATH HOME TMPDIR RELEASED PYTHON% ANSIBLE_% HOLDFAST_% BAO_% VAULT_% PIP_% SSL_% %_CA_BUNDLE
+NAMES_LIKE_FILE := FIL% Fil% fil% %_file FIEL FLIE F f SNAP% snap% FROM from %_from
+is_snapshot = $(filter %.snap %.dump,$(value $(1)))
+is_like_file = $(and $(filter-out $(OTHER_SETTINGS),$(1)),$(filter $(NAMES_LIKE_FILE),$(1))$(realpath $(value $(1))))
+UNCLEAR_ARGUMENTS += $(foreach name,$(ARGUMENT_NAMES),$(if $(call is_snapshot,$(name))$(call is_like_file,$(name)),$(name)=$(value $(name))))
+else ifeq ($(strip $(value FILE)),)
+UNCLEAR_ARGUMENTS += FILE=
+endif
+ifneq ($(strip $(UNCLEAR_ARGUMENTS)),)
+$(error make restore does not understand "$(strip $(UNCLEAR_ARGUMENTS))". Nothing was restored. Give FILE=path, or no argument for the newest snapshot)
+endif
+endif
+
 # A `$` in the file's name is not a variable.
 restore: override export FILE := $(value FILE)
 

@@ -16,7 +16,9 @@ import typing as t
 
 import requests
 
-from plugins.module_utils._cluster.backup.names import ID_LENGTH, SnapshotName
+from plugins.module_utils._base.errors import RaftError
+from plugins.module_utils._cluster.backup import choice
+from plugins.module_utils._cluster.backup.names import ID_LENGTH, SnapshotName, with_checksums
 from plugins.plugin_utils._plan import members
 
 THREE_SERVERS = "inventories/local.yml"
@@ -115,7 +117,23 @@ def newest_snapshot() -> str:
             f"The snapshots in {directory} are of an earlier cluster, which had other keys. Nothing was restored. "
             'Run make snapshot first, or see "A snapshot of an earlier cluster" in docs/start/local-cluster.md'
         )
-    return str(directory / max(own).file)
+    return str(directory / newest_of_history(own, cluster_id))
+
+
+def newest_of_history(snapshots: list[SnapshotName], cluster_id: str) -> str:
+    """Return the name of the file that `latest` means among the running cluster's snapshots, or raise Refused."""
+    memory = members.read_if_intact(str(state_directory() / "cluster.json"))
+    lineage = memory.lineage if memory and memory.cluster_id.startswith(cluster_id) else None
+    files = [name.file for name in snapshots]
+    files += [path.name for path in snapshot_directory().glob("*.from-*")]
+    sizes = with_checksums(dict.fromkeys(files, 1))
+    try:
+        chosen = choice.choose(sizes, max(snapshots).cluster, cluster_id, time.time(), cluster_id, lineage=lineage)
+    except RaftError as exc:
+        raise Refused(f"In {snapshot_directory()}, {exc}. Nothing was restored. Name a file with FILE=") from None
+    for note in choice.passed_over(sizes, chosen, time.time(), cluster_id, lineage).values():
+        print(f"WARNING: {note}. To restore the other, name it with FILE=")
+    return chosen.file
 
 
 def restore_options(is_local: bool) -> list[str]:

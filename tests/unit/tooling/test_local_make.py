@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import pathlib
 import shlex
+import subprocess
 import time
 
 import pytest
@@ -19,6 +20,7 @@ THREE = "etc/n1 etc/n2 etc/n3"
 FIVE = f"{THREE} etc/n4 etc/n5"
 SHRINKING = f"{THREE_SERVERS} -i {RETIRED_SERVERS} playbooks/shrink.yml"
 CLUSTER_ID = "1a2b3c4d-0000"
+HISTORY = "h000000010000"
 
 
 @pytest.fixture(autouse=True)
@@ -33,8 +35,8 @@ def install(directories: str) -> None:
         (local_make.state_directory() / directory).mkdir(parents=True)
 
 
-def save(cluster_id: str, age: int, occasion: str = "") -> pathlib.Path:
-    name = SnapshotName(int(time.time()) - age, "local", cluster_id[:8], occasion=occasion)
+def save(cluster_id: str, age: int, occasion: str = "", history: str = "") -> pathlib.Path:
+    name = SnapshotName(int(time.time()) - age, "local", cluster_id[:8], history, occasion=occasion)
     path = local_make.snapshot_directory() / name.file
     path.parent.mkdir(exist_ok=True)
     path.touch()
@@ -120,6 +122,17 @@ def test_restore_takes_the_newest_snapshot_of_this_cluster(monkeypatch: pytest.M
     assert restored_file() == str(newest.absolute())
 
 
+@pytest.mark.parametrize(("own", "other"), [("", HISTORY), (HISTORY, "")])
+def test_restore_stays_in_the_clusters_history(monkeypatch: pytest.MonkeyPatch, own: str, other: str) -> None:
+    install(THREE)
+    monkeypatch.setattr(local_make, "running_cluster_id", lambda: CLUSTER_ID)
+    own_file = save(CLUSTER_ID, age=20, history=own)
+    save(CLUSTER_ID, age=10, history=other)
+    own_file.with_name(f"local-{CLUSTER_ID[:8]}-{HISTORY}.from-original").touch()
+    members.write(".state/local/cluster.json", members.Members("local", CLUSTER_ID, [], tuple(own.split())))
+    assert restored_file() == str(own_file.absolute())
+
+
 def test_restore_takes_the_named_file(monkeypatch: pytest.MonkeyPatch) -> None:
     install(THREE)
     path = pathlib.Path('a "b" é.snap')
@@ -128,6 +141,39 @@ def test_restore_takes_the_named_file(monkeypatch: pytest.MonkeyPatch) -> None:
         restored_file()
     path.touch()
     assert restored_file() == str(path.absolute())
+
+
+def dry_run(arguments: str) -> subprocess.CompletedProcess[str]:
+    command = ["make", "--dry-run", "--no-print-directory", *shlex.split(arguments)]
+    return subprocess.run(command, cwd=local_cluster.ROOT, capture_output=True, text=True, check=False)
+
+
+@pytest.mark.parametrize(
+    "arguments",
+    [
+        "older.snap",
+        "README.md",
+        "FILE=my older.snap",
+        "file=older",
+        "FIEL=",
+        "BACKUP=README.md",
+        "HOLDFAST_SNAPSHOT_FILE=older.snap",
+        "FILE=",
+        "'FILE= '",
+    ],
+)
+def test_restore_refuses_an_unclear_file_before_anything_runs(arguments: str) -> None:
+    result = dry_run(f"snapshot restore {arguments}")
+    assert (result.returncode, result.stdout) == (2, "")
+    assert "Nothing was restored. Give FILE=path" in result.stderr
+
+
+@pytest.mark.parametrize(
+    "arguments",
+    ["", "status venv", "'FILE=a $(b), c.snap'", "VERBOSE= V=1", f"INVENTORY={FIVE_SERVERS} HOLDFAST_STATE_DIR=."],
+)
+def test_restore_accepts_other_targets_and_settings(arguments: str) -> None:
+    assert "tools.local_make restore" in dry_run(f"restore {arguments}").stdout
 
 
 def test_the_undo_command_keeps_the_settings(monkeypatch: pytest.MonkeyPatch) -> None:
