@@ -118,7 +118,7 @@ def list_controller_files(plan: Plan, run_module: RunModule, earlier: PlanResult
     return {
         "unknown_urls": unknown_urls,
         "saved": saved,
-        "saved_note": _describe_saved(plan, backups, unknown_urls) if backups else "",
+        "saved_note": _describe_saved(plan, backups, unknown_urls),
         "files": [path for path in files if os.path.lexists(path)],
         "directories": [paths.secrets, paths.home],
         "certified": certified,
@@ -159,15 +159,33 @@ def _unknown_urls(plan: Plan, nodes: t.Iterable[NodeStatus]) -> list[str]:
     return [url for url in urls if url not in stopped_urls]
 
 
-def _describe_saved(plan: Plan, backups: t.Iterable[str], unknown_urls: t.Sequence[str]) -> str:
-    files = " and ".join(backups)
-    if not unknown_urls:
-        return f"The remaining snapshots can be opened only with {files}. Delete these keys with the last of them"
-    snapshots = ", and with the last of the cluster's snapshots" if _has_snapshots(plan) else ""
-    return (
-        f"It is not known whether a server still runs at {', '.join(unknown_urls)}, so its keys were saved in {files}. "
-        f"Delete these files when it is gone{snapshots}"
-    )
+def _describe_saved(plan: Plan, backups: t.Sequence[str], unknown_urls: t.Sequence[str]) -> str:
+    """Say which keys must be kept, and for how long. `backups` are the copies of the current ones."""
+    sentences = []
+    if unknown_urls and backups:
+        sentences.append(
+            f"It is not known whether a server still runs at {', '.join(unknown_urls)}, so its keys were saved in "
+            f"{' and '.join(backups)}. Keep these files until it is gone"
+        )
+    if _has_snapshots(plan) and (places := _key_places(plan, backups)):
+        sentences.append(
+            f"Each remaining snapshot opens only with the keys of its time. Keep {' and '.join(places)} until the last "
+            "snapshot is deleted"
+        )
+        if backups and not unknown_urls:
+            sentences.append(f"The newest keys are in {' and '.join(backups)}")
+    return ". ".join(sentences)
+
+
+def _key_places(plan: Plan, backups: t.Sequence[str]) -> list[str]:
+    """Return the places with the keys of snapshots. Version 0.2.0 saved them beside the snapshots."""
+    places = []
+    if backups or glob.glob(f"{glob.escape(plan.paths.old_keys)}/*"):
+        places.append(f"all files in {plan.paths.old_keys}")
+    for ending in ("keys.json", "seal.key"):
+        if glob.glob(f"{glob.escape(plan.paths.snapshots)}/*.{ending}"):
+            places.append(f"{plan.paths.snapshots}/*.{ending}")
+    return places
 
 
 def _is_from_before_adoption(plan: Plan, key_file: str) -> bool:

@@ -7,6 +7,7 @@ They belong to clean, decommission, rekey and restore.
 from __future__ import annotations
 
 import os
+import pathlib
 
 import pytest
 
@@ -145,7 +146,14 @@ def test_clean_names_an_earlier_copy_of_the_keys_that_the_snapshots_need(home):
     earlier_copy = home.add("old-keys/before-restore.snap.keys.json", text="the keys")
     result = home.clean()
     assert result["saved"] == []
-    assert f"can be opened only with {earlier_copy}." in result["saved_note"]
+    assert result["saved_note"].endswith(f"The newest keys are in {earlier_copy}")
+
+
+@pytest.mark.parametrize("current_keys", [KEYS, ()])
+def test_clean_names_the_keys_of_earlier_snapshots_too(home, current_keys):
+    home.add("snapshots/a.snap", "snapshots/a.snap.keys.json", *current_keys)
+    old_keys = pathlib.Path(home.add("old-keys/before-rekey.keys.json", text="old keys")).parent
+    assert f"Keep all files in {old_keys} and {old_keys.parent}/snapshots/*.keys.json " in home.clean()["saved_note"]
 
 
 def test_clean_deletes_the_certificates_of_removed_servers_only(home):
