@@ -130,7 +130,7 @@ def test_the_job_follows_the_history_that_the_controller_records(job: ScheduledJ
     ("script", "message"),
     [
         ('real "$@"; [ "$1" = copyto ] && truncate -s 100 "$last"; true', "differs from what was uploaded"),
-        ('[ "$1" = copyto ] && exit 0; real "$@" || true', "differs from what was uploaded"),
+        ('[ "$1" = copyto ] && exit 0; real "$@" || true', "reading it returns nothing"),
         ('[ "$1" = copyto ] && { echo half > "$last"; echo no space left >&2; exit 1; }; real "$@"', "no space left"),
         (
             '[ "$1" = copyto ] && { echo half > "$last"; kill $PPID; exec sleep 60; }; real "$@"',

@@ -33,6 +33,9 @@ from ..._host.account import switch_to
 ACCOUNT = "holdfast-snapshot"  # The snapshot job runs as this account.
 PR_SET_PDEATHSIG = 1
 CHUNK = 1 << 18
+EMPTY_SHA256 = hashlib.sha256().hexdigest()
+# rclone reports no error if S3 denies a read.
+READ_ADVICE = "Check that the credentials may read files there, which on S3 needs s3:GetObject"
 DIRECTORY_NOT_FOUND = 3  # An exit status of rclone.
 REQUEST_TIMEOUT_S = 120.0
 TRANSFER_TIMEOUT_S = 6 * 3600.0
@@ -97,7 +100,10 @@ class Target:
     def upload(self, path: str, name: str, sha256: str) -> None:
         """Store the local file `path`, read it back, and raise ArchiveError unless it has the hash `sha256`."""
         self._run("write to", ["copyto", "--no-check-dest"], path, self._path(name), timeout=TRANSFER_TIMEOUT_S)
-        if self._read(name) != sha256:
+        stored_sha256 = self._read(name)
+        if stored_sha256 != sha256:
+            if stored_sha256 == EMPTY_SHA256:
+                raise ArchiveError(f"{self._path(name)} was uploaded, but reading it returns nothing. {READ_ADVICE}")
             raise ArchiveError(f"{self._path(name)} differs from what was uploaded, when it is read back")
         self.sync(name)
 
@@ -135,7 +141,8 @@ class Target:
         expected = b"".join(line).decode("ascii", "replace")[:64]
         if not expected:
             raise ArchiveError(
-                f"{self._path(name)} has no checksum file, so it is missing or its upload was never finished"
+                f"{self._path(name)} has no checksum file that can be read. {READ_ADVICE}. If they may, the snapshot "
+                "is missing or its upload was never finished"
             )
         if self._read(name, write) != expected:
             raise ArchiveError(

@@ -54,7 +54,7 @@ def store(tmp_path, monkeypatch):
 
 def test_a_snapshot_is_stored_with_its_checksum(store, tmp_path):
     store().upload(str(tmp_path / "local"), "a.snap", DIGEST)
-    with pytest.raises(ArchiveError, match="has no checksum file"):
+    with pytest.raises(ArchiveError, match=r"has no checksum file.*s3:GetObject"):
         store().download("a.snap", len)
     store().mark_complete("a.snap", DIGEST)
     assert (tmp_path / "a.snap.sha256").read_text() == f"{DIGEST}  a.snap\n"
@@ -65,11 +65,18 @@ def test_a_snapshot_is_stored_with_its_checksum(store, tmp_path):
         store().download("a.snap", len)
 
 
-@pytest.mark.parametrize("before", ["[ $command = cat ] || exit 0", '[ $command = copyto ] || echo damage >> "$2"'])
-def test_an_upload_is_judged_by_what_is_read_back(store, tmp_path, before):
-    with pytest.raises(ArchiveError, match="differs from what was uploaded"):
+@pytest.mark.parametrize(
+    ("before", "message"),
+    [
+        ("[ $command = cat ] || exit 0", "returns nothing"),
+        ("[ $command = copyto ] || exit 0", "returns nothing.*s3:GetObject"),
+        ('[ $command = copyto ] || echo damage >> "$2"', "differs from what was uploaded"),
+    ],
+)
+def test_an_upload_is_judged_by_what_is_read_back(store, tmp_path, before, message):
+    with pytest.raises(ArchiveError, match=message):
         store(before).upload(str(tmp_path / "local"), "a.snap", DIGEST)
-    with pytest.raises(ArchiveError, match="differs from what was uploaded"):
+    with pytest.raises(ArchiveError, match=message):
         store(before).mark_complete("a.snap", DIGEST)
 
 
