@@ -11,7 +11,7 @@ import typing as t
 
 from ansible.errors import AnsibleError
 
-from ..module_utils._base.errors import RaftError
+from ..module_utils._base.errors import RaftError, describe_os_error
 from ..modules.cluster_plan import SPEC
 from ..plugin_utils._actions.controller import Action, Templated, Values, run_module, use_controller, with_api_defaults
 from ..plugin_utils._actions.proxy.action import uses_proxy
@@ -80,7 +80,7 @@ class ActionModule(Action):
             error = command_line.with_override_launch(str(exc), plan.playbook.overrides, plan.variables)
             raise RaftError(with_needed_policies(error, plan.playbook)) from None
         except OSError as exc:
-            raise RaftError(f"{exc.filename} cannot be used: {exc.strerror}. Remove the cause, and run again") from None
+            raise RaftError(f"{describe_os_error(exc)}. Remove the cause, and run again") from None
         finally:
             installed.discard_generated(self._generated.by_password_lookup())
             self._generated.sync()

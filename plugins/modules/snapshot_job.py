@@ -141,7 +141,7 @@ import typing as t
 from ansible.module_utils.basic import AnsibleModule
 
 from ..module_utils._base import progress
-from ..module_utils._base.errors import RaftError, Sealed, Unreachable
+from ..module_utils._base.errors import RaftError, Sealed, Unreachable, describe_os_error
 from ..module_utils._cluster.backup.schedule import Schedule
 from ..module_utils._features.snapshot import job, timer
 
@@ -245,7 +245,7 @@ def main() -> None:
     except OSError as exc:
         module.fail_json(
             **progress.failure(
-                f"{exc.filename}: {exc.strerror}; this task needs root", changed=bool(installation.changes.done)
+                f"{describe_os_error(exc)}; this task needs root", changed=bool(installation.changes.done)
             )
         )
     changes = installation.changes

@@ -31,23 +31,63 @@ PARTIAL_PREFIX = ".new-"
 
 
 def write(path: str, content: bytes, mode: int = 0o600, owner: tuple[int, int] | None = None) -> None:
-    """Replace a file or a symbolic link with `content`. `owner` is a user ID and a group ID. Raises OSError."""
-    with temporary_file_for(path) as stream:
-        stream.write(content)
-        stream.flush()
+    """Replace a file or a symbolic link with `content`. `owner` is a user ID and a group ID. Raises OSError.
+
+    If the file system refuses the mode, nothing is written.
+    """
+    with _replacing(path) as stream:
         if owner:
             os.fchown(stream.fileno(), *owner)
-        os.fchmod(stream.fileno(), mode)
-        publish(stream.name, path)
+        _set_mode(stream, mode)
+        stream.write(content)
+
+
+def write_note(path: str, text: str, mode: int = 0o600) -> None:
+    """Replace a file that holds no secret, also on a file system with fixed modes, such as SMB. Raises OSError."""
+    with _replacing(path) as stream:
+        with contextlib.suppress(OSError):
+            _set_mode(stream, mode)
+        stream.write(text.encode())
 
 
 def copy(source: str, path: str, mode: int = 0o600) -> None:
     """Replace a file or a symbolic link with a copy of `source`, which may be large. Raises OSError."""
-    with open(source, "rb") as original, temporary_file_for(path) as stream:
+    with open(source, "rb") as original, _replacing(path) as stream:
+        _set_mode(stream, mode)
         shutil.copyfileobj(original, stream)
+
+
+@contextlib.contextmanager
+def _replacing(path: str) -> t.Iterator[t.IO[bytes]]:
+    """Yield a new, open file that replaces `path` afterwards."""
+    with _naming(path), temporary_file_for(path) as stream:
+        yield stream
         stream.flush()
-        os.fchmod(stream.fileno(), mode)
         publish(stream.name, path)
+
+
+@contextlib.contextmanager
+def _naming(path: str) -> t.Iterator[None]:
+    """Put `path` into an OSError that names a temporary file, or none, as that of a descriptor does."""
+    try:
+        yield
+    except OSError as exc:
+        is_named = isinstance(exc.filename, str) and not os.path.basename(exc.filename).startswith(PARTIAL_PREFIX)
+        if is_named or not exc.errno:
+            raise
+        raise OSError(exc.errno, exc.strerror, path) from exc
+
+
+def _set_mode(stream: t.IO[bytes], mode: int) -> None:
+    """Change a file's mode only if it differs, because some file systems refuse every chmod."""
+    actual_mode = stat.S_IMODE(os.fstat(stream.fileno()).st_mode)
+    if actual_mode == mode:
+        return
+    try:
+        os.fchmod(stream.fileno(), mode)
+    except OSError as exc:
+        reason = f"the file system does not change its mode from {actual_mode:04o} to {mode:04o} ({exc.strerror})"
+        raise OSError(exc.errno, reason) from exc
 
 
 def make_directories(path: str, mode: int = 0o700) -> None:
@@ -176,7 +216,8 @@ def sync(path: str) -> None:
     """Sync a file or a directory to disk. Raises OSError."""
     descriptor = os.open(path, os.O_RDONLY)
     try:
-        sync_descriptor(descriptor)
+        with _naming(path):
+            sync_descriptor(descriptor)
     finally:
         os.close(descriptor)
 

@@ -118,6 +118,11 @@ def os_error_as(error_class: t.Callable[[str], Exception], failure: str) -> t.It
         raise error_class(f"{failure}: {exc.strerror}") from exc
 
 
+def describe_os_error(error: OSError, subject: str = "a file") -> str:
+    """Return the path and the reason of an error. `subject` stands in if the error has no path."""
+    return f"{error.filename or subject} cannot be used: {error.strerror or error}"
+
+
 def api_error(url: str, status: int, messages: t.Iterable[object], fallback: str = "no reason given") -> ApiError:
     """Return the exception for a response with an error status and the server's messages."""
     errors = [_one_line(str(message)) for message in messages]

@@ -64,4 +64,4 @@ def write(path: str, members: Members) -> None:
     """Replace the record if it has changed."""
     text = json.dumps({name: value for name, value in members._asdict().items() if value is not None})
     if text_of(path) != text:
-        durable.write(path, text.encode(), 0o600)
+        durable.write_note(path, text)

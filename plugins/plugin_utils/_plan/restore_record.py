@@ -2,13 +2,18 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The controller's record of a restore that has not finished."""
+"""The controller's record of a restore that has not finished.
+
+It only improves messages, so the functions that change it return warnings instead of raising errors.
+"""
 
 from __future__ import annotations
 
 import dataclasses
 import json
+import math
 import os
+import time
 
 from ...module_utils._base import durable
 from ...module_utils._cluster.backup import names
@@ -47,23 +52,52 @@ def read(plan: Plan) -> Attempt | None:
         return None
 
 
-def write(plan: Plan, attempt: Attempt) -> None:
-    if _may_write(plan):
-        durable.write(path_of(plan), json.dumps(dataclasses.asdict(attempt)).encode())
+def age(plan: Plan, attempt: Attempt) -> float:
+    """Return the seconds since an attempt began, or infinity without a backup. Only the record is ever rewritten."""
+    if not attempt.backup_name:
+        return math.inf
+    try:
+        began = min(os.path.getmtime(path_of(plan)), os.path.getmtime(backup_of(plan, attempt)))
+    except OSError:
+        return math.inf
+    return time.time() - began
 
 
-def remove(plan: Plan) -> None:
-    if _may_write(plan):
-        durable.remove(path_of(plan))
+def write(plan: Plan, attempt: Attempt) -> list[str]:
+    try:
+        if _may_write(plan):
+            durable.write_note(path_of(plan), json.dumps(dataclasses.asdict(attempt)))
+    except OSError as exc:
+        return [
+            f"{path_of(plan)} cannot be written: {exc.strerror}. If this restore is interrupted, note the name of its "
+            "backup and repeat it, because no later run will remind you"
+        ]
+    return []
+
+
+def remove(plan: Plan) -> list[str]:
+    try:
+        if _may_write(plan):
+            _delete_or_empty(path_of(plan))
+    except OSError as exc:
+        return [
+            f"{path_of(plan)} cannot be deleted: {exc.strerror}. Delete it, or later runs will report an unfinished "
+            "restore"
+        ]
+    return []
+
+
+def _delete_or_empty(path: str) -> None:
+    try:
+        durable.remove(path)
+    except OSError:  # A share for backups may forbid deletions.
+        durable.write_note(path, "")
 
 
 def set_warning(plan: Plan, needs_warning: bool) -> None:
-    """Turn the warning of a recorded restore on or off. The file keeps the time of the first attempt."""
-    attempt = read(plan)
-    if attempt and _may_write(plan):
-        began = os.path.getmtime(path_of(plan))
+    """Turn the warning of a recorded restore on or off, if possible."""
+    if attempt := read(plan):
         write(plan, dataclasses.replace(attempt, needs_warning=needs_warning))
-        os.utime(path_of(plan), (began, began))
 
 
 def is_unfinished(plan: Plan) -> bool:

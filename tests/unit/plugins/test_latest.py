@@ -13,6 +13,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import 
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup.names import SnapshotName
 from ansible_collections.holdfast.raft.plugins.module_utils._features.status import risks
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.snapshot import histories
+from ansible_collections.holdfast.raft.tests.unit.plugins import fake_share
 from ansible_collections.holdfast.raft.tests.unit.plugins.clusters import evidence
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_history_world import World
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_snapshot_site import HOUR, ID
@@ -136,6 +137,14 @@ def test_the_history_goes_on_in_another_directory(manual):
     manual.snapshot()
     assert manual.files() == {manual.live.newest, f"prod-{ID[:8]}-{history_id}.from-original"}
     assert history_of(manual.live) == history_id
+
+
+def test_the_history_is_recorded_on_a_share_with_fixed_modes(world, monkeypatch):
+    fake_share.fix_modes(monkeypatch)
+    world.rebuild()
+    history_id = history_of(world.live)
+    assert f"prod-{ID[:8]}-{history_id}.from-original" in world.files()
+    assert history_id in (world.live.home / "cluster.json").read_text()
 
 
 def test_the_names_give_the_history_of_an_earlier_versions_files(manual):

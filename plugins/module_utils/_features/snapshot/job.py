@@ -175,7 +175,7 @@ class Job:
         self._is_history_in_doubt = memory.is_damaged and self._lineage == memory.lineage
         with contextlib.suppress(OSError):  # With a full disk, the next run finds the same history again.
             if self._lineage != memory.lineage:
-                durable.write(str(lineage_file(self._state, self._cluster_id)), " ".join(self._lineage).encode())
+                durable.write_note(str(lineage_file(self._state, self._cluster_id)), " ".join(self._lineage))
             if memory.started:
                 (self._state / STARTED_HISTORY).unlink()
 
@@ -186,7 +186,7 @@ class Job:
             self._note(stored=0, file="")
         try:
             files = self._target.files()
-            self._record_ancestors(files)
+            record_error = self._record_ancestors(files)
             newest = max((name.time for name in self._complete(files)), default=0)
             if is_due(self._schedule, newest, self._record, self._request, time.time()):
                 self._delete_unfinished(files)
@@ -200,6 +200,8 @@ class Job:
             self._note(stored=stored[-1].time, file=stored[-1].file, descendants=descendants)
             self._mark_replaced(files)
             self._delete_surplus(files)
+            if record_error:
+                raise RaftError(record_error)
         except (RaftError, OSError) as exc:
             self._note(error=_reason(exc))
             raise
@@ -216,11 +218,18 @@ class Job:
         snapshots = names.complete(files, self._settings.cluster, now)
         return [name for name in snapshots if name.stem == stem and not name.occasion]
 
-    def _record_ancestors(self, files: t.Collection[str]) -> None:
-        """Record at the target from which histories this one descends, also after a lifecycle rule has deleted that."""
+    def _record_ancestors(self, files: t.Collection[str]) -> str:
+        """Record at the target from which histories this one descends, also after a lifecycle rule has deleted that.
+
+        Return an error instead of raising it, because the target may still accept a snapshot.
+        """
         for file, text in names.ancestor_records(self._settings.cluster, self._cluster_id, self._lineage).items():
-            if file not in files:
-                self._target.write(file, text)
+            try:
+                if file not in files:
+                    self._target.write(file, text)
+            except RaftError as exc:
+                return f"the snapshots are stored, but the target must also accept {file}: {exc}"
+        return ""
 
     def _store(self, newest: int) -> str:
         """Download a snapshot, verify it, upload it, and mark it as complete."""
@@ -230,7 +239,7 @@ class Job:
         try:
             digest = self._download(path)
             _verify(path)
-            durable.write(str(self._state / UNFINISHED), name.file.encode())
+            durable.write_note(str(self._state / UNFINISHED), name.file)
             self._target.upload(str(path), name.file, digest)
         except OSError as exc:
             raise RaftError(f"the snapshot cannot be written to {self._state}: {exc.strerror}") from exc
@@ -347,7 +356,7 @@ class Job:
             metric = f"holdfast_snapshot_{name}"
             lines += [f"# HELP {metric} {help_text}", f"# TYPE {metric} gauge", f"{metric}{labels} {value}"]
         with contextlib.suppress(OSError):  # With a full disk, the old time stays and the alert fires.
-            durable.write(str(self._state / METRICS), ("\n".join(lines) + "\n").encode(), 0o644)
+            durable.write_note(str(self._state / METRICS), "\n".join(lines) + "\n", 0o644)
 
 
 def _reason(error: Exception) -> str:

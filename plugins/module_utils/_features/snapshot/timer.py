@@ -149,7 +149,7 @@ class Timer:
     def start_history(self, history_id: str) -> None:
         """Tell the job that the cluster has a new history. That changes nothing if the job knows it already."""
         if history_id and not self.changes.dry:
-            durable.write(f"{self.state}/{STARTED_HISTORY}", history_id.encode(), 0o644)
+            durable.write_note(f"{self.state}/{STARTED_HISTORY}", history_id, 0o644)
 
     def stop(self) -> None:
         """Stop the job until the next installation or reboot. This writes no file."""

@@ -19,7 +19,7 @@ import types
 import typing as t
 
 from ....module_utils._base import durable
-from ....module_utils._base.errors import RaftError
+from ....module_utils._base.errors import RaftError, describe_os_error
 from ....module_utils._base.lists import UNKNOWN_HOME
 from ....module_utils._host.installation.release import Release, is_release, read
 
@@ -91,7 +91,7 @@ class Packages:
                 json.dump([*release, _checksum_of(release)], cache_file)
                 return release
         except OSError as exc:
-            raise RaftError(f"{exc.filename} cannot be used: {exc.strerror}") from None
+            raise RaftError(describe_os_error(exc, str(self._cache))) from None
 
     def _check_cache(self) -> None:
         if str(self._cache).startswith("~"):

@@ -88,8 +88,8 @@ class RecoveryTask:
                 journal.begin(before, [entry.name for entry in due if entry.state in (MISSING, DELETED)])
             except OSError as exc:
                 self.display.warning(
-                    f"holdfast_home cannot be written ({exc.strerror}). If this run is interrupted, repeat it with the "
-                    "same snapshot"
+                    f"{journal.path} in holdfast_home cannot be written ({exc.strerror}). If this run is interrupted, "
+                    "repeat it with the same snapshot"
                 )
             self._has_written = True
             recovery.write()

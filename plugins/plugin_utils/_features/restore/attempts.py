@@ -38,6 +38,7 @@ def begin_restore(plan: Plan, _run_module: RunModule, earlier: PlanResult) -> Mo
     saves_backup = (earlier["backup"] or plan.in_database) and not plan.check_mode
     was_unfinished = restore_record.is_unfinished(plan)
     summary = ""
+    record_warnings = []
     if plan.variables.flag("_hf_nested"):  # A rebuild replaces the cluster, and has its own record.
         restore_record.remove(plan)
         first = None
@@ -47,14 +48,14 @@ def begin_restore(plan: Plan, _run_module: RunModule, earlier: PlanResult) -> Mo
     else:
         if was_unfinished or not saves_backup:
             attempt = dataclasses.replace(attempt, needs_warning=True)
-        restore_record.write(plan, attempt)
+        record_warnings = restore_record.write(plan, attempt)
         if saves_backup and os.access(directory, os.W_OK):
             backup = backup_of(plan, attempt)
             summary = f"if the snapshot passes its checks, any present data is first saved as {backup}"
     passed_over = plan.registered(plan.play_hosts[0]).result("_hf_fetched").get("passed_over", {})
     warnings = alternatives.describe(plan, passed_over, "restore")
     return {
-        "warnings": warnings,
+        "warnings": [*warnings, *record_warnings],
         "choice_warnings": warnings,
         "backup_name": backup_name,
         "first_backup": backup_of(plan, first) if first else "",
@@ -104,8 +105,7 @@ def keep_history(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> Mod
 def check_result(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
     """Run the closing check. Once that has passed, a later restore of the same snapshot is no repetition."""
     result = closing.check_result(plan, run_module, earlier)
-    restore_record.remove(plan)
-    return result
+    return {**result, "warnings": [*result.get("warnings", ()), *restore_record.remove(plan)]}
 
 
 def _snapshot(earlier: PlanResult) -> str:
@@ -116,9 +116,6 @@ def _snapshot(earlier: PlanResult) -> str:
 def _unfinished(plan: Plan, earlier: PlanResult) -> Attempt | None:
     """Return the unfinished attempt at this restore, if it has saved its backup. Until then, it changed nothing."""
     attempt = restore_record.read(plan)
-    if attempt is None:
-        return None
-    age = time.time() - os.path.getmtime(restore_record.path_of(plan))
-    if age < LIFETIME_S and attempt.snapshot == _snapshot(earlier) and os.path.isfile(backup_of(plan, attempt)):
+    if attempt and attempt.snapshot == _snapshot(earlier) and restore_record.age(plan, attempt) < LIFETIME_S:
         return attempt
     return None

@@ -186,7 +186,7 @@ def record_ancestors(plan: Plan, cluster_id: str, lineage: Lineage) -> None:
     for file, text in names.ancestor_records(cluster, cluster_id, lineage).items():
         if not os.path.exists(f"{directory}/{file}"):
             durable.make_directories(directory)
-            durable.write(f"{directory}/{file}", text.encode())
+            durable.write_note(f"{directory}/{file}", text)
 
 
 def stored_descendants(plan: Plan, nodes: t.Sequence[NodeStatus], job_record: record.Record | None) -> dict[str, str]:

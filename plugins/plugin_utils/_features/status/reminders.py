@@ -57,7 +57,7 @@ def record(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> ModuleRe
     text = "".join(f"{fingerprint}\n" for fingerprint in plan.result["fingerprints"])
     if not plan.check_mode:
         with contextlib.suppress(OSError):
-            durable.write(plan.paths.reminders, text.encode())
+            durable.write_note(plan.paths.reminders, text)
     return {}
 
 

@@ -40,7 +40,7 @@ def prepare_cache(variables: RunVariables, configured: str) -> str:
         cache.mkdir(mode=0o700, exist_ok=True)
         for name, content in MARKERS.items():
             if not (cache / name).exists():
-                durable.write(str(cache / name), content.encode(), 0o644)
+                durable.write_note(str(cache / name), content, 0o644)
         if os.access(cache, os.W_OK):
             return str(cache)
     return configured

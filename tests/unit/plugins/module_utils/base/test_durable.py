@@ -15,6 +15,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import 
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot import saving
 from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate import record
 from ansible_collections.holdfast.raft.plugins.module_utils._host import changes
+from ansible_collections.holdfast.raft.tests.unit.plugins import fake_share
 
 
 @pytest.fixture
@@ -172,3 +173,27 @@ def test_macos_also_flushes_the_drive(path, monkeypatch, error, is_stored):
             durable.write(str(path), b"new")
     assert set(commands) == {51}
     assert path.read_bytes() == (b"new" if is_stored else b"old")
+
+
+def test_a_private_file_needs_no_chmod(path, monkeypatch):
+    fake_share.refuse(monkeypatch, "fchmod")
+    durable.write(str(path), b"new")
+    assert (path.read_bytes(), stat.S_IMODE(path.stat().st_mode)) == (b"new", 0o600)
+
+
+def test_a_share_with_a_fixed_mode_gets_notes_but_no_secrets(path, monkeypatch):
+    fake_share.fix_modes(monkeypatch)
+    durable.write_note(str(path), "note")
+    monkeypatch.setattr(os, "unlink", lambda _path: None)  # This keeps the temporary file.
+    with pytest.raises(KeyStoreError, match=f"{path} cannot be written: .* from 0644 to 0600"):
+        durable.write_credential(str(path), b"secret", 0o600)
+    monkeypatch.undo()
+    assert {file.read_text() for file in path.parent.iterdir()} == {"note", ""}
+
+
+@pytest.mark.parametrize("call", ["fchown", "fchmod", "fsync", "replace"])
+def test_an_error_names_the_file(path, monkeypatch, call):
+    fake_share.refuse(monkeypatch, call)
+    with pytest.raises(PermissionError) as error:
+        durable.write(str(path), b"new", 0o644, (os.getuid(), os.getgid()))
+    assert error.value.filename == str(path)

@@ -106,6 +106,17 @@ def test_neither_side_deletes_or_counts_the_files_of_the_other(world, old, keep)
     assert sum(file.endswith(".snap") for file in world.files) == 2 * keep
 
 
+def test_a_target_that_refuses_the_record_still_gets_the_snapshot(world, old):
+    def refuse(_name, _text):
+        raise job.RaftError("denied")
+
+    child = world.recover(old)
+    child.write = refuse
+    with pytest.raises(job.RaftError, match=r"from-original: denied"):
+        world.store(child)
+    assert history_of(world.choose()) == child.history
+
+
 def test_released_versions_recognise_no_file_of_a_new_history(world, old):
     before = set(world.files)
     child = world.recover(old)

@@ -10,6 +10,7 @@ import pytest
 
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.restore import attempts
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import restore_record
+from ansible_collections.holdfast.raft.tests.unit.plugins import fake_share
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import Servers, plan, step
 
 
@@ -95,6 +96,27 @@ def test_runs_that_leave_a_restore_unfinished(restore, tmp_path, runs, is_unfini
     for options in runs:
         restore(**options)
     assert restore_record.is_unfinished(plan("status", holdfast_snapshot_dir=str(tmp_path))) is is_unfinished
+
+
+def test_a_share_with_fixed_modes_keeps_the_record(restore, monkeypatch):
+    fake_share.fix_modes(monkeypatch)
+    first, _announcement, _report = restore()
+    assert restore(until="end")[2]["backup_file"] == first
+
+
+@pytest.mark.parametrize("until", ["end", "refusal after the backup"])
+@pytest.mark.parametrize("call", ["fsync", "replace", "unlink"])
+def test_the_record_never_stops_a_restore(restore, tmp_path, monkeypatch, call, until):
+    with monkeypatch.context() as patch:
+        fake_share.refuse(patch, call)
+        restore(until=until)
+    assert not restore_record.is_unfinished(plan("status", holdfast_snapshot_dir=str(tmp_path)))
+
+
+def test_a_rewritten_record_keeps_the_age_of_its_backup(restore):
+    os.utime(restore()[0], (0, 0))
+    own, _announcement, report = restore()
+    assert report["backup_file"] == own
 
 
 def test_an_attempt_of_yesterday_is_not_repeated(restore, tmp_path):
