@@ -147,6 +147,19 @@ def test_the_history_is_recorded_on_a_share_with_fixed_modes(world, monkeypatch)
     assert history_id in (world.live.home / "cluster.json").read_text()
 
 
+def test_a_controller_that_has_missed_a_recovery_warns_with_each_snapshot(manual):
+    path = manual.live.home / "cluster.json"
+    before = path.read_text()
+    manual.recover()
+    history_id = history_of(manual.live)
+    assert not manual.warnings
+    path.write_text(before)
+    manual.snapshot()
+    (warning,) = manual.warnings
+    assert history_id in warning
+    assert str(path) in warning
+
+
 def test_the_names_give_the_history_of_an_earlier_versions_files(manual):
     manual.rebuild()
     manual.recover()
@@ -192,7 +205,9 @@ def test_status_finds_only_a_descendant(world):
     assert list(descendants(world)) == [history_of(copy)]
 
 
-def test_the_printed_command_removes_an_abandoned_history(manual):
+def test_the_printed_command_removes_an_abandoned_history(manual, tmp_path):
+    (tmp_path / "link").symlink_to(manual.live.snapshots)
+    manual.live.snapshots = tmp_path / "link"
     manual.rebuild()
     copy = manual.rehearse()
     own_files = {file for file in manual.files() if history_of(copy) not in file}

@@ -341,7 +341,7 @@ def later_history(evidence: Evidence) -> t.Iterator[Diagnosis]:
         pattern = shlex.quote(f"*-{evidence.observed.cluster_id[:ID_LENGTH]}-{history_id}*")
         command = f"rclone delete {shlex.quote(place)} --max-depth 1 --include {pattern}"
         if place.startswith("/"):
-            command = f"find {shlex.quote(place)} -maxdepth 1 -name {pattern} -delete"
+            command = f"find -H {shlex.quote(place)} -maxdepth 1 -name {pattern} -delete"
         cause = (
             f"{place} has the history {history_id} of a recovered or rebuilt copy of this cluster, and a rebuild would "
             "take its snapshots"

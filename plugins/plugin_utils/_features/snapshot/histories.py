@@ -208,5 +208,19 @@ def stored_descendants(plan: Plan, nodes: t.Sequence[NodeStatus], job_record: re
     return places
 
 
+def descendant_warnings(plan: Plan, name: names.SnapshotName) -> list[str]:
+    """Warn if a new snapshot will rank below another history's. This controller may have missed the start of that."""
+    directory, cluster = location(plan)
+    ancestors = history.derived_ancestors(_listed(directory), cluster, name.cluster_id)
+    descendants = history.descendants(history.parse(name.history), ancestors)
+    if not descendants:
+        return []
+    return [
+        f"{directory} has the later history {descendants[-1]}, whose snapshots a rebuild would prefer to this one. If "
+        f"another controller has recovered or rebuilt these servers, copy its cluster.json to {plan.paths.mark}. If "
+        "that history is abandoned, as after a rehearsal, remove it (docs/operate/scheduled-snapshots.md)"
+    ]
+
+
 def _listed(directory: str) -> list[str]:
     return os.listdir(directory) if os.path.isdir(directory) and os.access(directory, os.R_OK) else []

@@ -35,7 +35,7 @@ def snapshot(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanRes
     directory, _cluster = histories.location(plan)
     name, doubt = _new_name(plan, run_module, asks_cluster=bool(keep) or not named_path)
     path = named_path or f"{directory}/{name.file}"
-    warnings = []
+    warnings = [] if named_path else histories.descendant_warnings(plan, name)
     if doubt and keep:
         warnings.append(f"No old snapshot is deleted, because the cluster's history is in doubt: {doubt}")
         keep = 0

@@ -358,7 +358,13 @@ def test_a_cluster_counts_as_rebuilt_only_if_it_rejects_the_snapshots_keys(home,
     servers = Servers(raft_info={**members("n1"), "nodes": nodes}, raft_keys_info=proofs)
     given = {"holdfast_restore_from": wanted, "holdfast_restore_shares_file": "/old.json"}
     found = home.run("restore", "plan", servers, **given)
-    assert found["source"] == {"snapshot": wanted, "host": "n3", "cluster_id": "running", "rebuilt": rebuilt}
+    assert found["source"] == {
+        "snapshot": wanted,
+        "host": "n3",
+        "cluster_id": "running",
+        "lineage": "",
+        "rebuilt": rebuilt,
+    }
     assert home.run("restore", "plan", Servers(raft_info=members("n1")), found, **given)["source"] == found["source"]
 
 
