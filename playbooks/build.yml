@@ -7,6 +7,8 @@
 # grow, upgrade and rotate_certificates run the same plays with other checks.
 #
 # The plan selects the hosts of each play, so most plays have none when there is nothing to do.
+# After an unreachable host, any_errors_fatal fails only the hosts of that play or batch, and Ansible goes on with the
+# others. max_fail_percentage ends the run there. A lower value would also skip the rescue of a failed task.
 - name: Plan and check the build
   ansible.builtin.import_playbook: steps/plan.yml
   vars:
@@ -17,6 +19,7 @@
   strategy: linear
   gather_facts: false
   any_errors_fatal: true
+  max_fail_percentage: 99
   vars_files: [vars/plan.yml]
   tasks:
     - name: Open and check the ports
@@ -27,6 +30,7 @@
   strategy: linear
   gather_facts: false
   any_errors_fatal: true
+  max_fail_percentage: 99
   vars_files: [vars/plan.yml]
   tasks:
     - name: Manage the CA and the certificates on the controller
@@ -62,32 +66,35 @@
         # Only servers that serve no clients restart here. The others restart one at a time, below.
         holdfast_node_restart: "{{ inventory_hostname in holdfast_plan.fresh }}"
 
-- name: Initialize, unseal and join the servers
+- name: Ensure that each server is an unsealed member
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='unsettled') }}"
   strategy: linear
   gather_facts: false
   any_errors_fatal: true
+  max_fail_percentage: 99
   vars_files: [vars/plan.yml]
   tasks:
     - name: Initialize the cluster
       block:
-        - name: Initialise the first server of a new cluster
-          holdfast.raft.raft_bootstrap:
-            url: "{{ holdfast_plan.first }}"
-            peers: "{{ holdfast_plan.api.url | difference([holdfast_plan.first]) }}"
-            secret_shares: "{{ holdfast_plan.new_cluster.secret_shares }}"
-            secret_threshold: "{{ holdfast_plan.new_cluster.secret_threshold }}"
-            recovery_shares: "{{ holdfast_plan.new_cluster.secret_shares }}"
-            recovery_threshold: "{{ holdfast_plan.new_cluster.secret_threshold }}"
-            pgp_key_files: "{{ holdfast_plan.new_cluster.pgp_key_files or omit }}"
-            share_dir: "{{ holdfast_plan.new_cluster.share_dir or omit }}"
-            allow_ephemeral: "{{ holdfast_plan.new_cluster.allow_ephemeral }}"
-            unseal: "{{ not holdfast_plan.leave_sealed }}"
-            ha_storage: "{{ holdfast_plan.in_database and not holdfast_plan.leave_sealed }}"
-            wait_timeout: "{{ _hf_wait_timeout }}"
-          register: _hf_bootstrap
-          run_once: true
-          when: inventory_hostname not in holdfast_plan.predicted
+        - name: Let a failure reach the rescue on all hosts
+          block:
+            - name: Initialise the first server, unless the cluster exists
+              holdfast.raft.raft_bootstrap:
+                url: "{{ holdfast_plan.first }}"
+                peers: "{{ holdfast_plan.api.url | difference([holdfast_plan.first]) }}"
+                secret_shares: "{{ holdfast_plan.new_cluster.secret_shares }}"
+                secret_threshold: "{{ holdfast_plan.new_cluster.secret_threshold }}"
+                recovery_shares: "{{ holdfast_plan.new_cluster.secret_shares }}"
+                recovery_threshold: "{{ holdfast_plan.new_cluster.secret_threshold }}"
+                pgp_key_files: "{{ holdfast_plan.new_cluster.pgp_key_files or omit }}"
+                share_dir: "{{ holdfast_plan.new_cluster.share_dir or omit }}"
+                allow_ephemeral: "{{ holdfast_plan.new_cluster.allow_ephemeral }}"
+                unseal: "{{ holdfast_plan.activates_first }}"
+                ha_storage: "{{ holdfast_plan.in_database and holdfast_plan.activates_first }}"
+                wait_timeout: "{{ _hf_wait_timeout }}"
+              register: _hf_bootstrap
+              run_once: true
+              when: inventory_hostname not in holdfast_plan.predicted
       rescue:
         - name: Fail with the errors in the logs
           ansible.builtin.import_tasks: tasks/fail.yml
@@ -118,15 +125,30 @@
         # No server can join before the key holders have unsealed the first one. The next run continues from there.
         - holdfast_plan.initialized or not holdfast_plan.leave_sealed
       block:
-        - name: Unseal the members that are sealed
-          holdfast.raft.raft_unseal:
-            url: "{{ holdfast_plan.asked }}"
-            recovery_keys: "{{ holdfast_plan.leaves_a_seal }}"
-            ignore: "{{ holdfast_plan.unseal_ignores }}"
-            wait_timeout: "{{ _hf_wait_timeout }}"
-          register: _hf_unsealed
+        - name: Let a failure reach the rescue on all hosts
+          block:
+            - name: Unseal the members that are sealed
+              holdfast.raft.raft_unseal:
+                url: "{{ holdfast_plan.asked }}"
+                recovery_keys: "{{ holdfast_plan.leaves_a_seal }}"
+                ignore: "{{ holdfast_plan.unseal_ignores }}"
+                wait_timeout: "{{ _hf_wait_timeout }}"
+              register: _hf_unsealed
+              run_once: true
+              when: not holdfast_plan.leave_sealed
+
+        - name: Go on without a leader, if too few servers run
           run_once: true
-          when: not holdfast_plan.leave_sealed
+          when: holdfast_plan.may_lack_quorum
+          block:
+            - name: Check whether the servers can elect a leader
+              holdfast.raft.cluster_plan:
+                step: check_election
+              register: _hf_election
+
+            - name: Leave out the work that has to wait for a leader
+              ansible.builtin.set_fact:
+                holdfast_plan: "{{ [holdfast_plan, _hf_election.entries] | combine }}"
 
         - name: Check whether the votes would move
           holdfast.raft.cluster_plan:
@@ -155,6 +177,7 @@
   strategy: linear
   gather_facts: false
   any_errors_fatal: true
+  max_fail_percentage: 99
   vars_files: [vars/plan.yml]
   tasks:
     - name: Check the types of the mounts and the seal
@@ -166,6 +189,7 @@
   strategy: linear
   gather_facts: false
   any_errors_fatal: true
+  max_fail_percentage: 99
   vars_files: [vars/plan.yml]
   tasks:
     - name: Save the snapshot
@@ -176,9 +200,13 @@
   strategy: linear
   gather_facts: false
   any_errors_fatal: true
+  max_fail_percentage: 99
   serial: 1
   vars_files: [vars/plan.yml]
   tasks:
+    - name: Stop if an earlier host was lost
+      ansible.builtin.import_tasks: tasks/check_earlier_hosts.yml
+
     - name: Check the restart
       block:
         - name: Wait until this server can restart without quorum loss

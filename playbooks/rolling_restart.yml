@@ -19,6 +19,7 @@
   strategy: linear
   gather_facts: false
   any_errors_fatal: true
+  max_fail_percentage: 99
   vars_files: [vars/plan.yml]
   tasks:
     - name: Check the types of the mounts and the seal
@@ -29,9 +30,13 @@
   strategy: linear
   gather_facts: false
   any_errors_fatal: true
+  max_fail_percentage: 99
   serial: 1
   vars_files: [vars/plan.yml]
   tasks:
+    - name: Stop if an earlier host was lost
+      ansible.builtin.import_tasks: tasks/check_earlier_hosts.yml
+
     - name: Check the restart
       block:
         # A restart could hide the reason why an unmanaged server has failed.

@@ -13,11 +13,13 @@
     - name: Confirm that the cluster serves requests
       when: _hf_nested is undefined
       block:
-        - name: Wait until the leader and the changed servers serve requests
-          holdfast.raft.cluster_plan:
-            step: check_result
-          register: _hf_report
-          run_once: true
+        - name: Let a failure reach the rescue on all hosts
+          block:
+            - name: Wait until the leader and the changed servers serve requests
+              holdfast.raft.cluster_plan:
+                step: check_result
+              register: _hf_report
+              run_once: true
       rescue:
         - name: Show the cluster, and what to do next
           ansible.builtin.debug:

@@ -65,6 +65,7 @@
   strategy: linear
   gather_facts: false
   any_errors_fatal: true
+  max_fail_percentage: 99
   vars_files: [../vars/plan.yml]
   tasks:
     - name: Try the seal
@@ -84,6 +85,7 @@
   strategy: linear
   gather_facts: false
   any_errors_fatal: true
+  max_fail_percentage: 99
   vars_files: [../vars/plan.yml]
   tasks:
     - name: Check the types of the mounts and the seal
@@ -94,6 +96,7 @@
   strategy: linear
   gather_facts: false
   any_errors_fatal: true
+  max_fail_percentage: 99
   vars_files: [../vars/plan.yml]
   tasks:
     - name: Save the snapshot

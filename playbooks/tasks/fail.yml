@@ -2,6 +2,8 @@
 ---
 # Fails the run, and quotes the servers' logs if they may explain why. The error is _hf_error or, in a rescue, that of
 # the failed task.
+# If a run_once task fails directly in the rescued block, Ansible rescues only the first host. Such a task needs a block
+# of its own, or an import, so that all logs are read.
 - name: Find the hosts whose logs may explain the failure
   holdfast.raft.cluster_plan:
     step: find_logs

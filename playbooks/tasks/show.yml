@@ -3,13 +3,15 @@
 # Reads the cluster's state and proves the stored keys. steps/check_result.yml prints them, if the run gets there.
 - name: Confirm that the cluster serves requests
   block:
-    - name: Read the state of the cluster
-      holdfast.raft.cluster_plan:
-        step: show
-        result:
-          check_follows: "{{ _hf_nested is undefined }}"
-      register: _hf_summary
-      run_once: true
+    - name: Let a failure reach the rescue on all hosts
+      block:
+        - name: Read the state of the cluster
+          holdfast.raft.cluster_plan:
+            step: show
+            result:
+              check_follows: "{{ _hf_nested is undefined }}"
+          register: _hf_summary
+          run_once: true
 
     - name: Find out why a server does not receive the log
       ansible.builtin.include_tasks: show_with_logs.yml

@@ -77,7 +77,8 @@ class ActionModule(Action):
             step_result = self._run_step(plan, options["step"], earlier, controller_values)
             return {"changed": False, **with_released_keys(step_result)}
         except (AnsibleError, RaftError) as exc:
-            error = command_line.with_override_launch(str(exc), plan.playbook.overrides, plan.variables)
+            error = command_line.with_this_inventory(str(exc), plan.variables)
+            error = command_line.with_override_launch(error, plan.playbook.overrides, plan.variables)
             raise RaftError(with_needed_policies(error, plan.playbook)) from None
         except OSError as exc:
             raise RaftError(f"{describe_os_error(exc)}. Remove the cause, and run again") from None

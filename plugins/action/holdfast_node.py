@@ -11,6 +11,7 @@ import copy
 from ..module_utils._base.errors import RaftError
 from ..modules.holdfast_node import SPEC
 from ..plugin_utils._actions.controller import Action, Values, is_controller, run_module, use_controller
+from ..plugin_utils._actions.lost_host import advises_on_lost_host
 from ..plugin_utils._actions.packages import check_offered, install_package, package_offered
 from ..plugin_utils._actions.proxy.action import serving_routes
 from ..plugin_utils._actions.release import installations
@@ -23,6 +24,8 @@ MODULE = "holdfast.raft.holdfast_node"
 
 class ActionModule(Action):
     """The host of a NodeTask."""
+
+    run = advises_on_lost_host(Action.run)
 
     def _run(self, task_vars: Values) -> Values:
         if is_controller(self, task_vars):

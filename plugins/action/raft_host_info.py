@@ -6,7 +6,7 @@
 
 from __future__ import annotations
 
-from ansible.errors import AnsibleError
+from ansible.errors import AnsibleConnectionFailure, AnsibleError
 
 from ..plugin_utils._actions.controller import Action, Values, is_controller
 from ..plugin_utils._actions.host_python import explain_old_python
@@ -22,6 +22,8 @@ class ActionModule(Action):
             fork_modules(self)
         try:
             inspection = explain_old_python(self._execute_module("holdfast.raft.raft_host_info", task_vars=task_vars))
+        except AnsibleConnectionFailure as exc:
+            return {**without_failure({"failed": True, "msg": str(exc)}), "is_lost": True}
         except AnsibleError as exc:
             inspection = {"failed": True, "msg": str(exc)}
         return without_failure(inspection)

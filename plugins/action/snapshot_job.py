@@ -14,6 +14,7 @@ import typing as t
 from ..modules.snapshot_job import SPEC
 from ..plugin_utils._actions.controller import Action, Values, run_module, use_controller, with_api_defaults
 from ..plugin_utils._actions.host_python import explain_old_python
+from ..plugin_utils._actions.lost_host import advises_on_lost_host
 from ..plugin_utils._actions.packages import install_package
 from ..plugin_utils._actions.proxy.action import uses_proxy
 from ..plugin_utils._ansible import internals
@@ -27,7 +28,7 @@ class ActionModule(Action):
 
     _connection: t.Any
 
-    run = uses_proxy(Action.run)
+    run = advises_on_lost_host(uses_proxy(Action.run))
 
     def _run(self, task_vars: Values) -> Values:
         _result, options = self.validate_argument_spec(

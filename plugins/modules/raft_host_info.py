@@ -119,6 +119,12 @@ log:
   type: list
   elements: str
   sample: ["vault.service: Failed with result 'oom-kill'."]
+is_lost:
+  description: Private. Whether the connection to the host has failed.
+  returned: when it has
+  type: bool
+  sample: true
+  version_added: 0.7.0
 errors:
   description: Up to two errors from the last 15 minutes of the server's log. The one that best explains a failure comes
     first.
@@ -290,7 +296,7 @@ def inspect_log(module: AnsibleModule, server: location.Installation, info: Host
         raise NotPossible("journalctl is not installed")
     lines = server.service.recent_log(strict=True).splitlines()
     info["log"] = lines[-LOG_LINES:]
-    info["errors"] = log.errors_in(lines, time.time())
+    info["errors"] = log.errors_in(lines, time.time(), has_clients=True)
 
 
 def commands_of(server: location.Installation) -> dict[str, str]:

@@ -191,7 +191,10 @@ def _report(module: AnsibleModule, outcome: membership.Outcome) -> dict[str, obj
         module_base.warn(module, warning)
     voter_count = len(outcome.after.voters)
     if outcome.steps and voter_count % 2 == 0:
-        module.warn(f"{voter_count} voters tolerate no more failures than {voter_count - 1}")
+        module.warn(
+            f"the cluster has {voter_count} voters, and stops if it loses {voter_count // 2} of them. An even number "
+            "adds no failure tolerance, so add a voter"
+        )
 
     removed_ids = [step.node_id for step in outcome.steps if step.action == "remove"]
     changes = module_base.changes(outcome.before.summary(), outcome.after.summary())

@@ -232,6 +232,7 @@ class HostInfo(TaskResult, total=False):
     open_files_hard_limit: int
     certificate: str
     log: list[str]
+    is_lost: bool
     errors: list[str]
     commands: t.Mapping[str, str]
     obstacles: list[Obstacle]

@@ -10,6 +10,9 @@ import json
 import shlex
 import typing as t
 
+# A module knows no inventory. In a playbook, the plan completes such a command at the end of an error.
+PLAYBOOK_COMMAND = "ansible-playbook -i INVENTORY holdfast.raft."
+
 
 def aligned(rows: t.Sequence[t.Sequence[str]]) -> list[str]:
     """Return the lines of a table with aligned columns."""

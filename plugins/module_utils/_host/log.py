@@ -29,6 +29,10 @@ SYMPTOMS = (
     "forward",
     "peer",
 )
+# OpenBao and Vault log these whenever they seal, stop or step down.
+ROUTINE = ("transport shutdown", "raft rpc layer closed", "unlocking ha lock failed")
+# The loggers of mounts, leases and tokens. Their errors concern one client's request or credential.
+CLIENT_ERROR = re.compile(r"(secrets|auth)\.\S+: |(expiration|token): ")
 STANDARD = re.compile(r"(\d{4}-\S+?)(?:([+-]\d\d):?(\d\d))? +\[(\w+)\] +(.*)", re.DOTALL)
 PLAIN_ERROR = re.compile(r"(?i)error\b|fatal\b|panic\b|.*failed with result")
 # An entry continues in indented and empty lines, and in the parts of an error from the API of another server.
@@ -56,10 +60,10 @@ def names_address(entry: str, addresses: t.Iterable[str]) -> bool:
     return any(re.search(rf"(?<![\w.-]){re.escape(address)}(?!\d)", entry) for address in addresses)
 
 
-def errors_in(lines: t.Sequence[str], now: float) -> list[str]:
+def errors_in(lines: t.Sequence[str], now: float, has_clients: bool = False) -> list[str]:
     """Return the recent errors that best explain a failure, the best one first.
 
-    `now` is the Unix time of the server's host.
+    `now` is the Unix time of the server's host. With `has_clients`, the errors of their requests are left out.
     """
     entries = [_parse(text) for text in entries_of(lines)]
     newest: dict[str, tuple[int, int, str]] = {}
@@ -75,6 +79,8 @@ def errors_in(lines: t.Sequence[str], now: float) -> list[str]:
             continue
         if is_cause:
             rank = 2
+        elif any(phrase in lower for phrase in ROUTINE) or (has_clients and CLIENT_ERROR.match(lower)):
+            continue
         elif any(phrase in lower for phrase in SYMPTOMS):
             rank = 0
         else:

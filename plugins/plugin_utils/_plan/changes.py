@@ -113,10 +113,24 @@ def _of_installations(plan: Plan, planned: PlanResult) -> t.Iterator[Change]:
             yield Change(f"{action} {', '.join(hosts)}")
 
 
+def _unsealed_by_build(plan: Plan, planned: PlanResult, hosts: t.Sequence[str]) -> list[str]:
+    """Return the hosts that raft_unseal has unsealed, and the one that raft_bootstrap has unsealed before it."""
+    unsealed = _unsealed_hosts(plan, planned)
+    if not planned["initialized"] or planned["leave_sealed"] or not _has_changed(plan, "_hf_bootstrap"):
+        return unsealed
+    before = planned["before"]
+    if plan.check_mode:  # raft_unseal was skipped.
+        return [host for host in hosts if host in before["sealed"]]
+    for host in hosts:
+        if planned["members"][host]["url"] == planned["first"] and host not in before["unsealed"]:
+            unsealed.append(host)
+    return [host for host in hosts if host in unsealed]
+
+
 def _of_membership(plan: Plan, planned: PlanResult) -> t.Iterator[Change]:
     """Yield the unsealing, the joins and the changes of roles."""
     hosts = _in_run(planned, planned["unsettled"])
-    if hosts and (unsealed := _unsealed_hosts(plan, planned)):
+    if hosts and (unsealed := _unsealed_by_build(plan, planned, hosts)):
         yield Change(f"unsealed {', '.join(unsealed)}")
 
     joined = _changed_hosts(plan, hosts, "_hf_joined")

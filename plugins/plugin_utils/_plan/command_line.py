@@ -20,6 +20,7 @@ from ansible.parsing.dataloader import DataLoader
 from ansible.parsing.splitter import parse_kv
 
 from ...module_utils._base.overrides import Check
+from ...module_utils._base.text import PLAYBOOK_COMMAND
 from .inventory.invocation import read_invocation
 from .inventory.values import RunVariables, absolute
 from .inventory.variables import LAUNCH_VARIABLES, LOCATION_VARIABLES
@@ -79,6 +80,15 @@ def for_this_inventory(words: str, variables: RunVariables) -> str:
     return command(words, variables.text("playbook_dir"), sources)
 
 
+def with_this_inventory(error: str, variables: RunVariables) -> str:
+    """Complete the command at the end of a module's error, which has only a placeholder for the inventory."""
+    text, placeholder, words = error.partition(PLAYBOOK_COMMAND)
+    if not placeholder or text.endswith(OUTSIDE_AWX):
+        return error
+    words, full_stop, later_sentences = words.partition(". ")
+    return f"{text}{for_this_inventory(words, variables)}{full_stop}{later_sentences}"
+
+
 def is_awx_job(variables: RunVariables) -> bool:
     """Return whether AWX has started this run. The files of its inventory and its variables end with it."""
     return variables.has("awx_job_id") or variables.has("tower_job_id")
@@ -97,7 +107,7 @@ def launch(words: str, variables: RunVariables) -> str:
             continue
         answers = json.loads(value) if value.startswith("{") else parse_kv(value)
         if not set(answers) <= set(LAUNCH_VARIABLES):
-            return f"{OUTSIDE_AWX}ansible-playbook -i INVENTORY holdfast.raft.{words}"
+            return f"{OUTSIDE_AWX}{PLAYBOOK_COMMAND}{words}"
         inputs += [f"{variable}={answer}" for variable, answer in answers.items()]
     launch_text = f"launch {template_name(name.replace('_', ' '), variables)}"
     return f"{launch_text} with {' and '.join(inputs)}" if inputs else launch_text

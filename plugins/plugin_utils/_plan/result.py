@@ -205,6 +205,8 @@ class PlanResult(t.TypedDict, total=False):
     non_voters: list[str]  # node IDs
     switchover: str  # the description of the votes that move to the active zone, or empty
     checks_switchover: bool  # The roles can be read only after the servers are unsealed.
+    may_lack_quorum: bool  # The cluster has no leader, and the run is limited to fewer voters than a quorum.
+    activates_first: bool  # raft_bootstrap unseals the first server, and may wait until it leads.
     new_cluster: Options
     join_keys: Options  # shares_file and shares_command, which are empty if the key holders unseal
     unseal_ignores: list[str]  # the states of servers that raft_unseal skips

@@ -42,3 +42,20 @@ def test_playbooks_read_only_keys_that_the_plan_declares() -> None:
     read = {*re.findall(r"holdfast_plan\.(\w+)", text), *re.findall(r"planned='(\w+)'", text)}
     assert "restarting" in read
     assert read - set(PlanResult.__annotations__) == set()
+
+
+def test_a_lost_host_ends_a_build_in_every_play_that_has_only_some_hosts() -> None:
+    for name in ("build", "upgrade", "rolling_restart", "steps/plan"):
+        for play in yaml.load((ROOT / f"playbooks/{name}.yml").read_text(), yaml.CSafeLoader):
+            has_some_hosts = re.search(r"planned='(?!wanted|(un)?managed_hosts)", play.get("hosts", ""))
+            if has_some_hosts and play.get("any_errors_fatal"):
+                assert play.get("max_fail_percentage") == 99, play["name"]
+
+
+def test_a_failed_wait_of_a_build_is_rescued_on_all_hosts() -> None:
+    """Ansible rescues only the first host if the task that runs once is directly in the rescued block."""
+    for name in ("build", "steps/check_result"):
+        plays = yaml.load((ROOT / f"playbooks/{name}.yml").read_text(), yaml.CSafeLoader)
+        blocks = [task["block"] for play in plays for task in play.get("tasks", ()) if "rescue" in task]
+        assert blocks
+        assert [task["name"] for block in blocks for task in block if "register" in task] == []

@@ -11,6 +11,7 @@ import typing as t
 
 from ..._base import progress
 from ..._base.errors import ApiError, RaftError, Refused, Sealed, TimedOut, Unreachable
+from ..._base.text import PLAYBOOK_COMMAND, playbook_arguments
 from ..._base.waiter import Waiter
 from ..._http.client import Client, check_address
 from ..models import LEARNER, VOTER, ClusterView, Node, Server, is_port_closed, role_of
@@ -78,13 +79,21 @@ def request_of(params: t.Mapping[str, t.Any]) -> dict[str, t.Any]:
     return body
 
 
-def taken(node_id: str, url: str) -> str:
-    """Return the error message for a joining server that has no data, but has the node ID of an existing voter."""
+def taken(node_id: str, url: str, host: str = "") -> str:
+    """Return the error message for a joining server that has no data, but has the node ID of an existing voter.
+
+    Only a playbook knows the name of its `host`.
+    """
+    removal = PLAYBOOK_COMMAND + playbook_arguments("shrink", remove=host or node_id, wipe="false")
+    cause = f"{node_id} is a voter of this cluster already, but {url} is empty"
+    if host:
+        return (
+            f"{cause}; nothing was changed. If it is another server, give it its own holdfast_node_id. If it lost its "
+            f"disk, remove the old member with this command, and then repeat this run: {removal}"
+        )
     return (
-        f"{node_id} is a voter of this cluster already, but {url} is empty: give it another node_id, or, if it lost "
-        "its disk, remove the old member first: with playbooks, ansible-playbook holdfast.raft.shrink -e "
-        f"holdfast_remove={node_id} -e holdfast_wipe=false (the host's name), then holdfast.raft.build; with modules, "
-        "raft_peer with state=absent, or replace"
+        f"{cause}: give it another node_id, or, if it lost its disk, remove the old member first. With modules, use "
+        f"raft_peer with state=absent, or replace. With playbooks, run this with the name of its host: {removal}"
     )
 
 

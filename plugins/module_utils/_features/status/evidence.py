@@ -191,6 +191,7 @@ class Controller:
     - `wrong_keys`: the stored keys that the cluster does not accept. `old_keys`: the directory of earlier keys.
     - `unfinished_restore`: the path of the record of a restore that has not finished.
     - `changes_cluster`: this run may have changed the members' health for a moment.
+    - `can_shrink`: the playbook shrink accepts this inventory, and would want the same hosts as this run.
     - `retired_leaders`: the retired or removed hosts that lead a copy of the cluster. If there is one, `retired` has
       the node ID of every retired or removed host.
     - `descendants`: the histories of snapshots that descend from the cluster's, each with the place of its files.
@@ -211,6 +212,7 @@ class Controller:
     old_keys: str = ""
     unfinished_restore: str = ""
     changes_cluster: bool = False
+    can_shrink: bool = True
     active_zone: str = ""
     retired_leaders: t.Sequence[str] = ()
     descendants: t.Mapping[str, str] = dataclasses.field(default_factory=dict, hash=False)

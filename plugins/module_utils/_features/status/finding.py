@@ -11,7 +11,7 @@ import json
 import shlex
 import typing as t
 
-from ..._base.text import playbook_arguments
+from ..._base.text import PLAYBOOK_COMMAND, playbook_arguments
 
 Severity = t.Literal["problem", "warning"]
 
@@ -96,7 +96,7 @@ class Shell:
     `playbook` turns a playbook's name and options into a command line. `module_options` completes a module's arguments.
     """
 
-    playbook: t.Callable[[str], str] = "ansible-playbook -i INVENTORY holdfast.raft.{}".format
+    playbook: t.Callable[[str], str] = (PLAYBOOK_COMMAND + "{}").format
     module_options: t.Callable[[str, t.Mapping[str, t.Any]], t.Mapping[str, t.Any]] = _unchanged_options
     ansible: str = "ansible"
 

@@ -221,9 +221,7 @@ def dead_member(evidence: Evidence) -> t.Iterator[Diagnosis]:
             yield Diagnosis(member.node_id, cause, "After a change, that can pass. Run the playbook status")
         elif evidence.has_inventory and not candidates:
             cause = f"the member {member.node_id} ({member.address}) is dead, and is not in the inventory"
-            yield Diagnosis(
-                member.node_id, cause, "Remove it", [module("raft_peer", node_ids=[member.node_id], state="absent")]
-            )
+            yield Diagnosis(member.node_id, cause, "Remove it", [remedies.remove_dead(evidence, member.node_id)])
         elif not is_explained:
             remedy = (
                 "If it is one of the inventory's hosts, set that host's holdfast_node_id. If it is gone, remove it "

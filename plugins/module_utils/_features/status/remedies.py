@@ -122,6 +122,18 @@ def join(evidence: Evidence, server: ServerFacts) -> list[Command]:
     return [systemctl(server, "start"), join_command]
 
 
+def remove_dead(evidence: Evidence, node_id: str) -> Command:
+    """Return the command that removes a dead member which the inventory does not name.
+
+    The playbook shrink removes all such members. It needs a confirmation to leave only one.
+    """
+    are_all_dead = all(member.healthy is False for member in evidence.unmatched)
+    staying = [server for server in evidence.servers if server.member]
+    if not are_all_dead or len(staying) < 2 or not evidence.controller.can_shrink:
+        return module("raft_peer", node_ids=[node_id], state="absent")
+    return playbook("shrink")
+
+
 def rejoin(evidence: Evidence, server: ServerFacts) -> list[Command]:
     """Return the commands that remove a server from the cluster, move its data aside, and let it join again."""
     commands = []

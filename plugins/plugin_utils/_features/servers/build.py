@@ -25,7 +25,7 @@ from ..._plan.plan import REBOOT_LOCK_S, RESTART_LOCK_S, Plan
 from ..._plan.result import ModuleResult, Options, PlanResult
 from ..configure.rules import check_new_mounts
 from ..status import leaders
-from . import firewall, ports, restarts, seal_check, standby_setting, switchover, version_change
+from . import election, firewall, ports, replacement, restarts, seal_check, standby_setting, switchover, version_change
 from .options import ca_key, new_cluster, pki_options, preflight_hosts, preflight_options, server_versions
 
 
@@ -38,16 +38,17 @@ def build(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResult
     hosts = preflight_hosts(plan)
     for entry in hosts:
         entry["new_defaults"] = bool(plan.registered(entry["host"]).inspection.get("new_defaults"))
-    preflight = raft_preflight(
-        run_module,
-        hosts=hosts,
-        restart=may_restart,
-        pki=pki or None,
-        ca_key=ca_key(plan),
-        audit=bool(plan.variables.value("holdfast_audit")),
-        **preflight_options(plan),
-        **_closed_ports(plan, hosts),
-    )
+    with replacement.explained(plan, run_module, symptom="holds unseal keys already"):
+        preflight = raft_preflight(
+            run_module,
+            hosts=hosts,
+            restart=may_restart,
+            pki=pki or None,
+            ca_key=ca_key(plan),
+            audit=bool(plan.variables.value("holdfast_audit")),
+            **preflight_options(plan),
+            **_closed_ports(plan, hosts),
+        )
     leaders.check_former_members(plan, preflight)
     switchover_plan = switchover.plan_switchover(plan, run_module, preflight)
     seal_key_due = _seal_key_due(plan, preflight)
@@ -80,6 +81,7 @@ def build(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResult
         "audited": _needs_audit_api(plan, preflight["initialized"]),
         "serves": _will_serve(plan, preflight),
         "configures": _configures(plan, preflight),
+        **election.plan_election(plan, preflight),
     }
 
 

@@ -12,6 +12,7 @@ import typing as t
 from ....module_utils._base.errors import RaftError
 from ....module_utils._features.status.rules import diagnose
 from ....module_utils._host.log import UNKNOWN_KEY
+from ..._actions import lost_host
 from ..._plan.modules import RunModule
 from ..._plan.plan import Plan
 from ..._plan.result import ModuleResult, PlanResult
@@ -42,7 +43,16 @@ def fail(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult
     """
     message = with_logs(plan, plan.result["fault"], plan.result["inspecting"])
     notes = rollback.restore_certificates(plan)
-    raise RaftError(". ".join([message, *notes, *_describe_lockouts(plan, run_module, earlier)]))
+    lockouts = _describe_lockouts(plan, run_module, earlier)
+    raise RaftError(". ".join([message, *notes, *lockouts, *_describe_lost_hosts(plan)]))
+
+
+def _describe_lost_hosts(plan: Plan) -> list[str]:
+    """Return the remedy for the hosts that were lost while the run used only their servers' API."""
+    hosts = ",".join(host for host in plan.result["inspecting"] if plan.registered(host).host_info.get("is_lost"))
+    if not hosts or plan.playbook.name not in lost_host.PLAYBOOKS:
+        return []
+    return [f"The login to {hosts} fails too", lost_host.remedy(hosts, plan.variables)]
 
 
 def _describe_lockouts(plan: Plan, run_module: RunModule, earlier: PlanResult) -> list[str]:

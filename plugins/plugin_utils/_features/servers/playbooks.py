@@ -14,7 +14,7 @@ from ..._plan.playbook import Playbook, Repair
 from ..._plan.validation import SCHEDULE_RULES
 from ..configure.playbooks import CONFIG_VARIABLES
 from ..configure.rules import check_config
-from . import build, departures, restarts, rules, shrink, switchover
+from . import build, departures, election, restarts, rules, shrink, switchover
 
 SERVER_VARIABLES = (
     *role_variables(),
@@ -71,6 +71,7 @@ BUILD = Playbook[Plan](
     policies=("members",),
     steps={
         "plan": build.build,
+        "check_election": election.check_election,
         "check_switchover": switchover.check_after_unseal,
         "instruct_key_holders": build.instruct_key_holders,
         "plan_rollback": restarts.plan_rollback_unless_denied,

@@ -18,7 +18,7 @@ from ..._plan.plan import Plan
 from ..._plan.result import PlanResult
 from ..status import leaders
 from ..status.evidence import from_mapping
-from . import departures, firewall
+from . import departures, firewall, replacement
 
 Members = t.Iterable[t.Mapping[str, t.Any]]
 
@@ -37,9 +37,10 @@ def shrink(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResul
         urls = [plan.members[host].url for host in rivals if host in plan.wanted]
         if len(urls) != 1:
             raise leaders.two_leaders_error(rivals)
-    info = raft_info(run_module, probe=False, url=urls)
-    if not info["members"]:
-        raise RaftError(f"The membership cannot be read: {info['membership_error']}")
+    with replacement.explained(plan, run_module):
+        info = raft_info(run_module, probe=False, url=urls)
+        if not info["members"]:
+            raise RaftError(f"The membership cannot be read: {info['membership_error']}")
     removals = leaving(info, map(vars, plan.members.values()), map(vars, leavers.values()), only=bool(plan.removed))
     if rivals and removals.leave:  # The old side still lists the recovered servers, but not the other way round.
         raise leaders.two_leaders_error(rivals)
@@ -48,6 +49,8 @@ def shrink(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResul
             f"{removals.problem}. Nothing was removed. Set holdfast_node_id to the name that the server has in the "
             "cluster"
         )
+    if not removals.stay:
+        raise replacement.error(plan, removals.leave)
     if len(removals.stay) < 2 and len(info["members"]) > 2 and plan.variables.text("holdfast_confirm") != plan.name:
         raise RaftError(
             f"Of the {len(info['members'])} members of the cluster {plan.name} only {''.join(removals.stay)} would be "

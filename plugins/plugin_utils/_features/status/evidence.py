@@ -61,6 +61,7 @@ def gather(plan: Plan, info: ClusterInfo, earlier: PlanResult, with_reports: boo
         missing_files=missing_files(earlier["api"]),
         unfinished_restore=_unfinished_restore(plan, earlier),
         changes_cluster=plan.playbook.changes is not None and not plan.check_mode,
+        can_shrink=not plan.removed and not plan.foreign(installs=False),
         wrong_keys=earlier.get("wrong_keys", ()),
         old_keys=plan.paths.old_keys if glob.glob(f"{glob.escape(plan.paths.old_keys)}/*") else "",
     )

@@ -32,6 +32,8 @@ MISSING_FILE = re.compile(
     r"""(?:access(?:ing)? the file|file matching) ['"]([^'"\n]+)['"]|template file '?([^'\n]+?)'? could not"""
 )
 LOOKUP = re.compile(r"""(?:lookup plugin|The) '([\w.]+)'(?: lookup| failed|\. Error)""")
+# The name of a fact, or a key of ansible_facts that has a host's address or name.
+FACT = re.compile(r"ansible_\w+|(default|all)_ipv[46]\w*|fqdn|hostname|nodename|(eth|en[ops]|bond)\d\w*")
 LATER = ("holdfast_plan", "holdfast_api")  # The playbooks define these after their first step.
 
 
@@ -140,6 +142,11 @@ def _reason(error: AnsibleError) -> str:
         )
     if missing in LATER:
         return ""
+    if FACT.fullmatch(missing):
+        return (
+            f"it needs {missing}, which is undefined. The playbooks gather no facts: write the value into the "
+            "inventory, or gather the facts in a play of your own before you import the playbook"
+        )
     return f"it needs {missing}, which is undefined: define that, or correct its name"
 
 

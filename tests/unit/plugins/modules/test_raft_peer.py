@@ -321,3 +321,10 @@ def test_members_on_several_lines_stay_with_a_warning(lab, cluster, monkeypatch,
     assert not run(lab.params(cluster, node_ids="n2\nn3\n", state="absent"), check)["changed"]
     assert cluster.calls == []
     assert "It seems to mean n2, n3." in warnings[0]
+
+
+def test_an_even_number_of_voters_gets_a_warning(lab, cluster, monkeypatch):
+    warnings = []
+    monkeypatch.setattr(basic.AnsibleModule, "warn", lambda self, text: warnings.append(text))
+    run(lab.params(cluster, node_ids=["n3"], state="absent"))
+    assert "has 4 voters, and stops if it loses 2 of them" in warnings[-1]

@@ -28,6 +28,7 @@ NOISE = [entry("entering standby mode", "info")] * 200
     [
         ([], []),
         (NOISE, []),
+        ([entry("failed to accept connection", error="Raft RPC layer closed"), entry("unlocking HA lock failed")], []),
         ([FAILED, *NOISE], [SETUP]),
         ([FAILED] * 100, [SETUP]),
         ([FAILED, entry("a"), entry("b")], [SETUP, "core: b"]),
@@ -55,3 +56,17 @@ NOISE = [entry("entering standby mode", "info")] * 200
 )
 def test_errors_in(lines, errors):
     assert errors_in(lines, NOW) == errors
+
+
+@pytest.mark.parametrize(
+    ("text", "is_quoted"),
+    [
+        ('secrets.system.system_1a: error occurred during enable mount: error="path is already in use"', False),
+        ("auth.ldap.auth_ldap_1a: bind failed", False),
+        ("expiration: failed to revoke lease", False),
+        ("secrets.kv.kv_1a: panic", True),
+        ("storage.raft: no space left on device", True),
+    ],
+)
+def test_the_errors_of_clients_do_not_explain_a_failure(text, is_quoted):
+    assert bool(errors_in([f"2026-01-01T11:59:00.000Z [ERROR] {text}"], NOW, has_clients=True)) == is_quoted

@@ -451,12 +451,18 @@ CASES = {
     "an empty member that nobody can identify": (
         {**VAULT, "n3": {**EMPTY, "member": {**DEAD, "node_id": "x", "address": "x:1"}}},
         ["dead_member x", "not_joined n3"],
-        ["ansible localhost -m holdfast.raft.raft_peer", "ansible localhost -m holdfast.raft.raft_join"],
+        ["shrink", "ansible localhost -m holdfast.raft.raft_join"],
     ),
     "a new host": ({"hosts": list(URL), "n4": STOPPED}, ["not_joined n4"], ["build"]),
     "a removed host that is still listed": ({"hosts": list(URL), "n4": LOST}, ["not_joined n4"], []),
-    "a dead member": (
-        {"hosts": ["n1", "n2"], "n3": LOST},
+    "a dead member": ({"hosts": ["n1", "n2"], "n3": LOST}, ["dead_member n3"], ["shrink"]),
+    "a dead member beside a healthy one that shrink would remove too": (
+        {"hosts": ["n1"], "n3": LOST},
+        ["dead_member n3", "unknown_member "],
+        ["ansible localhost -m holdfast.raft.raft_peer"],
+    ),
+    "a dead member of an inventory that shrink refuses": (
+        {"hosts": ["n1", "n2"], "n3": LOST, "controller": {"can_shrink": False}},
         ["dead_member n3"],
         ["ansible localhost -m holdfast.raft.raft_peer"],
     ),

@@ -90,3 +90,10 @@ def test_only_a_follower_without_the_snapshot_is_emptied():
 def test_a_repair_that_is_impossible_is_left_to_the_operator(n3, result, ending):
     with pytest.raises(RaftError, match=f"^the steps. The snapshot's keys are valid.*{ending}$"):
         repair(n3, **result)
+
+
+def test_a_host_that_was_lost_during_a_wait_is_named():
+    hosts = {"n1": {}, "n2": {"_hf_host": {"error": "no route", "is_lost": True}}}
+    run = plan("grow", hosts=hosts, result={"fault": TIMEOUT, "inspecting": list(hosts)})
+    with pytest.raises(RaftError, match=r"The login to n2 fails too.*repeat this run"):
+        step("grow", "fail")(run, None, {})

@@ -471,3 +471,13 @@ def test_runs_that_end_the_warning_of_an_unfinished_restore(tmp_path, playbook, 
     assert bool(show.gather(run, HEALTHY, planned).controller.unfinished_restore) is remains
     run_step(run, "check_result", planned, Servers(raft_info=HEALTHY))
     assert restore_record.is_unfinished(run) is remains
+
+
+@pytest.mark.parametrize(
+    ("registered", "check_mode", "line"),
+    [(unsealed("n2", "n3"), False, "unsealed n1, n2, n3"), ({}, True, "would have unsealed n1, n2, n3")],
+)
+def test_build_counts_the_first_server_among_the_unsealed(registered, check_mode, line):
+    work = {"unsettled": NAMES, "first": URL["n1"]}
+    run, planned = begin("build", ALL_SEALED, work, {"_hf_bootstrap": CHANGED, **registered}, check_mode=check_mode)
+    assert run_step(run, "check_result", planned, Servers(raft_info=HEALTHY))["summary"][0] == line

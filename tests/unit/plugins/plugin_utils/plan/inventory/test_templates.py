@@ -25,6 +25,16 @@ pytestmark = pytest.mark.slow
             "it needs address, which",
         ),
         ("build", {"holdfast_environment": {"A": "planted {{ 1 | no_such_filter }}"}}, "cannot be templated"),
+        (
+            "build",
+            {"holdfast_node_api_addr": "{{ ansible_default_ipv4.address }}"},
+            "it needs ansible_default_ipv4, which is undefined. The playbooks gather no facts",
+        ),
+        (
+            "build",
+            {"holdfast_node_api_addr": "{{ ansible_facts.fqdn }}"},
+            "it needs fqdn, which is undefined. The playbooks gather no facts",
+        ),
         ("build", {"holdfast_node_log_level": "{{ indirect }}"}, "it needs lost, which is undefined"),
         (
             "build",
