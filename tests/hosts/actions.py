@@ -256,6 +256,10 @@ class Actions:
         if hardened:
             self._lab.harden_controller()
 
+    def readme(self, follow: bool) -> None:
+        """Let later plays use the README's inventory, in which only the hosts are replaced."""
+        self._lab.follows_readme = follow
+
     def example(self, name: str) -> None:
         """Copy a repository from examples/. Later plays use its configuration, inventory and playbook files."""
         self._lab.copy_example(name)

@@ -23,7 +23,7 @@ from framework import layouts
 
 from . import jobs
 from .bastion import DOMAIN, Bastion
-from .example import Example
+from .example import Example, write_readme_inventory
 from .images import ADMIN
 from .machine import BRIDGE, Machine, call
 from .packages import ROOT, THEIRS, THIS, Packages
@@ -67,6 +67,7 @@ class Lab:
             description = layouts.describe(layout)
             self.service, self._scheme = description.product, description.scheme
         self.inventories: list[str] = []  # Files that plays use instead of the lab's own inventory.
+        self.follows_readme = False  # Plays use the README's inventory, until an example is copied.
         self.machines: dict[str, Machine] = {}
         self.members: list[str] = []  # The hosts in the inventory group.
         self.retired: list[str] = []
@@ -270,11 +271,14 @@ class Lab:
             if self.release in THEIRS:
                 arguments += ["-e", json.dumps({"holdfast_release": str(self.packages.archives[self.release])})]
             return [*arguments, name]
-        if not self._example:
-            return ["-i", self._inventory(), name]
         inventory = self._hosts()["all"]
-        self._example.update_inventory(inventory["children"], inventory["vars"])
-        return [name]  # The example's ansible.cfg names its inventory.
+        if self._example:
+            self._example.update_inventory(inventory["children"], inventory["vars"])
+            return [name]  # The example's ansible.cfg names its inventory.
+        if self.follows_readme:
+            sources = write_readme_inventory(ROOT / "README.md", self.home, inventory["children"], inventory["vars"])
+            return [*sources, name]
+        return ["-i", self._inventory(), name]
 
     def job(self, job: jobs.Job, answers: dict[str, t.Any], fails: bool = False) -> Play:
         """Run a job template as AWX would, and wait for it."""

@@ -8,6 +8,7 @@ steps:
   - install: [vault1, vault2, vault3]
   - play: adopt
     variables: {holdfast_export_file: production.yml}
+    prints: standbys answer reads.* After the adoption, add `disable_standby_reads
   - shell: stat -c %a production.secrets.yml
     prints: ^600$
   - inventory: production.yml
@@ -28,6 +29,9 @@ steps:
   - adopted: 3
   - play: build
     changed: 0
+    prints: standbys answer reads
+  - shell: "! grep -r disable_standby_reads /etc"
+    host: all
 
   - play: adopt
     variables: {holdfast_confirm: production, holdfast_undo_adoption: true}

@@ -1,10 +1,35 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-about: the example whose site.yml imports build between two other plays
+about: the README's inventory is built, grown, shrunk in both ways and restored; then the example whose site.yml
+  imports build between two other plays
 outage: 2
 steps:
-  - hosts: {vault1: bookworm, vault2: bookworm, vault3: bookworm, web1: bookworm}
+  - hosts: {vault1: bookworm, vault2: bookworm, vault3: bookworm}
+  - readme: true
+  - play: build
+    prints: cluster production is healthy
+  - play: snapshot
+    variables: {holdfast_snapshot_file: three.snap}
+  # web1 is a server for now, and gets the address that it has in the example.
+  - hosts: {web1: bookworm, vault5: bookworm}
+  - play: grow
+  - play: shrink
+    variables: {holdfast_remove: vault5}
+    without: [vault5]
+  - shell: &wiped >-
+      ! ls -d /etc/* /opt/* /var/lib/* /etc/systemd/system/* | grep holdfast && ! pgrep -f 'holdfast'
+    host: vault5
   - members: [vault1, vault2, vault3]
+  - play: shrink
+    prints: wiped web1
+  - shell: *wiped
+    host: web1
+  - members: [vault1, vault2, vault3]  # The wiped hosts also leave the group of retired hosts.
+  - play: restore
+    variables: {holdfast_snapshot_file: three.snap}
+  - play: clean
+    variables: {holdfast_clean: production}
+
   - example: own-repository
   - check: site.yml
     prints: \+VAULT_ADDR=https://192.0.2.11:8200

@@ -1,11 +1,44 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-about: the example whose site.yml imports build between two other plays, on Vault or OpenBao
+about: the README's inventory is built, grown, shrunk in both ways and restored; then the example whose site.yml
+  imports build between two other plays, on Vault or OpenBao
 outage: 30
 steps:
   - release: live
-  - hosts: {vault1: bookworm, vault2: bookworm, vault3: bookworm, web1: bookworm}
+  - hosts: {vault1: bookworm, vault2: bookworm, vault3: bookworm}
+  - readme: true
+  - variables: {holdfast_node_settings: {disable_standby_reads: false}}  # A removed OpenBao server then serves.
+  - play: build
+    prints: cluster production is healthy
+  - play: snapshot
+    variables: {holdfast_snapshot_file: three.snap}
+  # web1 is a server for now, and gets the address that it has in the example.
+  - hosts: {web1: bookworm, vault5: bookworm}
+  - play: grow
+  - play: shrink
+    variables: {holdfast_remove: vault5}
+    without: [vault5]
+  - shell: &wiped >-
+      ! ls -d /etc/* /opt/* /var/lib/* /etc/systemd/system/* | grep -e openbao -e vault && ! pgrep -f 'bin/(bao|vault)'
+    host: vault5
   - members: [vault1, vault2, vault3]
+  - shell: "mkdir host_vars && echo 'ansible_user: nobody' > host_vars/web1.yml"
+  - play: shrink
+    prints: The login to web1 has failed.*Permission denied
+  - shell: curl -fsS --noproxy '*' --cacert .holdfast/production/pki/ca.pem https://192.0.2.14:8200/v1/sys/seal-status
+    prints: '"sealed":true'
+  - shell: rm -r host_vars
+  - play: shrink
+    prints: wiped web1
+  - shell: *wiped
+    host: web1
+  - members: [vault1, vault2, vault3]  # The wiped hosts also leave the group of retired hosts.
+  - play: restore
+    variables: {holdfast_snapshot_file: three.snap}
+  - play: clean
+    variables: {holdfast_clean: production}
+
+  - variables: {holdfast_node_settings: {}}
   - example: own-repository
   - check: site.yml
     prints: \+VAULT_ADDR=https://192.0.2.11:8200
