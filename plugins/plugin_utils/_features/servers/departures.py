@@ -54,7 +54,7 @@ def find(plan: Plan, run_module: RunModule, info: ClusterInfo, removals: removal
         "servers": servers,
         "product": next((node["product"] for node in info["nodes"] if node["product"]), HOLDFAST.name),
         "cluster_id": cluster_id,
-        "member_urls": [member["api_address"].rstrip("/") for member in info["members"]],
+        "member_urls": [member["api_address"].rstrip("/") for member in info["members"] if member["api_address"]],
     }
 
 

@@ -11,7 +11,7 @@ import pytest
 from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.controller import with_api_defaults
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status import steps as status
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import run_module
-from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import HOSTS, plan, step
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import HOSTS, Servers, members, plan, step
 
 NO_LOGIN = {"_hf_reached": {"unreachable": True, "msg": "ada@n3: Permission denied (publickey)."}}
 LOGIN = {"_hf_reached": {"ping": "pong"}}
@@ -167,3 +167,10 @@ def test_status_asks_a_retired_host_that_is_no_member(lab, cluster, is_member, e
     info = shrink.module("raft_info", probe=False)
     assert status._retired_states(shrink.run, shrink.module, info, ["n3"]) == expected
     assert sealed(lab) == []
+
+
+def test_a_dead_member_adds_no_empty_address():
+    info = members("n1", "n2", "n3", "n4")
+    info["members"][-1].update(api_address="", healthy=False)
+    planned = step("shrink", "plan")(plan("shrink"), Servers(raft_info=info), {})
+    assert planned["departures"]["member_urls"] == [f"https://n{number}:8200" for number in (1, 2, 3)]
