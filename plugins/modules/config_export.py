@@ -73,9 +73,9 @@ from ..module_utils._base import durable
 from ..module_utils._base.errors import RaftError, Refused, os_error_as
 from ..module_utils._base.text import grouped, shortened
 from ..module_utils._cluster import module_base
+from ..module_utils._cluster.contents.reader import Reader
 from ..module_utils._features.export_config import document
 from ..module_utils._features.export_config.reading import Reading
-from ..module_utils._features.migrate.reader import Reader
 
 MAX_LISTED_PATHS = 5
 

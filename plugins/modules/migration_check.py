@@ -178,8 +178,8 @@ import typing as t
 from ansible.module_utils.basic import AnsibleModule
 
 from ..module_utils._cluster import module_base
+from ..module_utils._cluster.contents.reader import Reader
 from ..module_utils._features.migrate.check import Check
-from ..module_utils._features.migrate.reader import Reader
 from ..module_utils._features.migrate.tables import PRODUCTS
 
 

@@ -150,13 +150,13 @@ from ansible.module_utils.basic import AnsibleModule
 from ..module_utils._base.errors import ApiError, RaftError, Refused
 from ..module_utils._base.text import counted, shortened
 from ..module_utils._cluster import module_base
+from ..module_utils._cluster.contents.reader import Reader
 from ..module_utils._features.migrate import record
 from ..module_utils._features.migrate.canaries import Canaries, derive
 from ..module_utils._features.migrate.check import token_refusal
 from ..module_utils._features.migrate.comparison import Comparison, Expected, difference
 from ..module_utils._features.migrate.findings import UNUSABLE
 from ..module_utils._features.migrate.inventory import GONE, Survey
-from ..module_utils._features.migrate.reader import Reader
 
 MAX_RETURNED = 1000
 MAX_IN_MESSAGE = 10

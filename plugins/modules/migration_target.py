@@ -93,9 +93,9 @@ from ansible.module_utils.basic import AnsibleModule
 
 from ..module_utils._base import kv, progress
 from ..module_utils._cluster import module_base
+from ..module_utils._cluster.contents.reader import Reader
+from ..module_utils._cluster.contents.source import mounts_of
 from ..module_utils._features.migrate import target
-from ..module_utils._features.migrate.inventory import mounts_of
-from ..module_utils._features.migrate.reader import Reader
 
 
 def run(module: AnsibleModule) -> dict[str, object]:

@@ -25,10 +25,10 @@ from framework.products import LIVE, LIVE_GATE
 from framework.single_server import HOLDFAST, Api, SingleServer
 from framework.waiting import until
 
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.contents.reader import Reader
 from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate import logins, record
 from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.canaries import canary_token
 from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.openbao_fields import FIELDS
-from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.reader import Reader
 from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client, Settings
 from ansible_collections.holdfast.raft.plugins.modules import (
     migration_canaries,

@@ -7,9 +7,9 @@ import json
 
 import pytest
 
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.contents.reader import Reader
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.contents.source import Unreadable
 from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.canaries import canary_token
-from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.reader import Reader
-from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.source import Unreadable
 from ansible_collections.holdfast.raft.plugins.modules import migration_canaries, migration_proof, migration_target
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 

@@ -16,8 +16,8 @@ from tools.checkout import ROOT, collections_path
 
 sys.path.insert(0, str(collections_path()))
 
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.contents.reader import Reader
 from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate import tables, target
-from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.reader import Reader
 from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client, Settings
 
 PATH = ROOT / "plugins" / "module_utils" / "_features" / "migrate" / "openbao_fields.py"

@@ -7,7 +7,7 @@
 """The table of what all products store alike, but with which some products or versions behave differently.
 
 docs/compatibility.md shows the same table. To add a row, define it, find its objects in the converter and in the
-collection's migrate/differences.py, prove it in tests/servers/test_behaviour.py, and run `make generate tables`.
+collection's contents/affected.py, prove it in tests/servers/test_behaviour.py, and run `make generate tables`.
 """
 
 from __future__ import annotations

@@ -12,10 +12,10 @@ import typing as t
 import graphlib
 
 from ..._base.errors import RaftError
+from ..._cluster.contents.reader import Reader
 from ..configure import identity
 from ..configure.entries import Entry, Fields, api_path
 from ..configure.mounts import Table
-from ..migrate.reader import Reader
 from .references import Targets
 
 GENERATED_NAME = re.compile(r"entity_[0-9a-f-]{8,}(\.\w+)?")

@@ -14,12 +14,12 @@ import typing as t
 
 from ..._base import kv
 from ..._cluster.backup import record as snapshots
+from ..._cluster.contents.reader import Reader
+from ..._cluster.contents.source import Unreadable, mounts_of, policy_names
 from ..configure import accessors, mounts, objects, passwords, path_help, pruning, record, values
 from ..configure.entries import POLICIES, Entry, Fields, texts_in
 from ..migrate import inventory, schema
 from ..migrate import tables as migration
-from ..migrate.reader import Reader
-from ..migrate.source import Unreadable
 from . import principals, references, tables
 
 ALWAYS_MOUNTED = ("system", "identity", "cubbyhole", "token", *migration.OWN_MOUNTS)
@@ -50,7 +50,7 @@ class Reading:
     def __init__(self, reader: Reader) -> None:
         self._reader = reader
         self._export = Export()
-        self._table = inventory.mounts_of(reader)
+        self._table = mounts_of(reader)
         self._targets = references.Targets()
         self._schemas: dict[str, schema.Schema] = {}  # By the type of mount.
         self._writable: dict[str, Fields] = {}  # The default of each field that can be written, by route.
@@ -120,7 +120,7 @@ class Reading:
         return paths == [snapshots.PATH]
 
     def _policies(self) -> None:
-        all_names = inventory.policy_names(self._reader)
+        all_names = policy_names(self._reader)
         names = [name for name in all_names if name == "default" or name not in pruning.BUILT_IN_POLICIES]
         paths = [f"{POLICIES}/{name}" for name in names]
         policies = self._reader.each(self._reader.get, paths)

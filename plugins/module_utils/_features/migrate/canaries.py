@@ -18,8 +18,8 @@ import typing as t
 
 from ..._base import kv, progress
 from ..._base.errors import ApiError, Forbidden, NotFound, RaftError
+from ..._cluster.contents.source import Json
 from ..._http.client import Client
-from .source import Json
 from .tables import CANARY_PREFIX
 
 LOGIN = "canary"  # The name of the role and of the user.

@@ -15,12 +15,14 @@ from ..._cluster import capabilities, plugin_catalog
 from ..._cluster.audit import masked
 from ..._cluster.behaviour import rows
 from ..._cluster.behaviour.model import Server
-from . import findings, openbao_fields, tables, templates
-from .differences import Differences, listed
-from .inventory import POLICIES, Survey, mounts_of, policy_names
-from .reader import Reader
+from ..._cluster.contents import templates
+from ..._cluster.contents.affected import listed
+from ..._cluster.contents.reader import Reader
+from ..._cluster.contents.source import POLICIES, Json, Unreadable, mounts_of, policy_names
+from . import findings, openbao_fields, tables
+from .differences import Differences
+from .inventory import Survey
 from .record import Hasher, Item
-from .source import Json, Unreadable
 
 DEFAULT_TTL_S = 768 * 3600
 NEEDS = {

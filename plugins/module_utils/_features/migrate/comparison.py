@@ -11,9 +11,10 @@ import dataclasses
 import typing as t
 
 from ..._base.errors import RaftError
+from ..._cluster.contents.source import POLICIES
 from . import findings, tables
 from .findings import Finding
-from .inventory import CAPABILITIES, POLICIES
+from .inventory import CAPABILITIES
 from .logins import CLOCK_TOLERANCE_S, Logins
 from .record import WHOLE, Inventory, Item, same
 

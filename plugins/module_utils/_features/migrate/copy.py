@@ -8,26 +8,13 @@ from __future__ import annotations
 
 import typing as t
 
+from ..._cluster.contents.source import Copy, Unreadable
 from ..._host.sandbox.browser import Browser
 from ..._host.sandbox.order import Order
-from ..._http.bulk.connection import Connection
-from ..._http.host_client import Api
 from ..drill import inside
 from . import tables
 from .inventory import Survey
 from .record import Hasher, pack
-from .source import Source, Unreadable
-
-
-class Copy(Source):
-    """The server in the sandbox."""
-
-    def __init__(self, api: Api, product: str, version: str) -> None:
-        super().__init__(api.url, product, version)
-        self._api = api
-
-    def _connect(self, after_outage: bool) -> Connection:
-        return self._api.bulk_connection()
 
 
 def survey(order: Order, report: dict[str, t.Any]) -> None:

@@ -2,189 +2,72 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""The objects of a running cluster to which the table of differences applies. See decision 56."""
+"""The consequences of the table of differences for a move. See decision 56."""
 
 from __future__ import annotations
 
-import contextlib
 import typing as t
 
-from ..._base import kv
-from ..._base.errors import Forbidden, RaftError
-from ..._base.text import shortened
+from ..._base.errors import Forbidden
 from ..._cluster import capabilities
-from ..._cluster.behaviour import acl, objects, rows
+from ..._cluster.behaviour import rows
 from ..._cluster.behaviour.model import Difference, Outcome, Server, Store
-from . import policy_blocks, templates
-from .inventory import POLICIES
-from .reader import Reader
-from .source import Json, Unreadable
-
-MAX_LISTED = 10
-OWN_ENTITY = "identity/entity/name/{{identity.entity.name}}"  # The default policy lets each entity read this.
-# For each row, the characters that it rejects in a template's value, and the policy's setting that allows them.
-POLICY_TEMPLATES = {
-    rows.TEMPLATE_SLASHES: ("/", "allow_slashes_in_identity_templates"),
-    rows.TEMPLATE_WILDCARDS: ("*+", "allow_wildcards_in_identity_templates"),
-}
-ROLE_TEMPLATES = {rows.PKI_TEMPLATES: "*", rows.PKI_TEMPLATE_PLUS: "+", rows.SSH_TEMPLATES: ","}
+from ..._cluster.contents import templates
+from ..._cluster.contents.affected import AffectedObjects, listed
+from ..._cluster.contents.reader import Reader
+from ..._cluster.contents.source import POLICIES, Json, Unreadable
+from . import tables
 
 
-class Differences:
+class Differences(AffectedObjects):
     """The changes of behaviour in one move. `mounts` are those that move, and `accepted` has names of rows.
 
     After `conclude`, the lists `findings`, `refusals`, `notes` and `settings` have the entries for the report.
     """
 
+    _reader: Reader
+
     def __init__(
         self, reader: Reader, target: Server, mounts: t.Mapping[str, Json], accepted: t.Collection[str]
     ) -> None:
-        self._reader = reader
-        self._source = Server(reader.product, reader.version)
-        self._target = target
-        self._mounts = mounts
+        super().__init__(reader, target, mounts)
         self._accepted = accepted
-        self._values = templates.Values(reader, mounts)
-        self._affected: dict[Difference, set[str]] = {}
         self._uncertain: set[Difference] = set()  # The rows whose objects could not all be read.
         self.findings: list[dict[str, t.Any]] = []
-        self.refusals: list[str] = []
         self.notes: list[str] = []
         self.settings: list[dict[str, t.Any]] = []
 
-    def _differs(self, *candidates: Difference) -> bool:
-        return any(row.outcome(self._source, self._target) is not Outcome.NONE for row in candidates)
-
-    def _add(self, path: str, applies: t.Mapping[Difference, object]) -> None:
-        for row, value in applies.items():
-            if value and self._differs(row):
-                self._affected.setdefault(row, set()).add(path)
-
-    @contextlib.contextmanager
-    def _reading(self, path: str, *candidates: Difference) -> t.Iterator[None]:
+    def _note_unreadable(self, path: str, error: Unreadable, candidates: t.Sequence[Difference]) -> None:
         """Count what cannot be read as affected by the rows."""
-        try:
-            yield
-        except Unreadable as exc:
-            self._uncertain.update(candidates)
-            self._add(f"{path} (perhaps: {exc.path} {exc.reason})", dict.fromkeys(candidates, True))
+        self._uncertain.update(candidates)
+        self._add(f"{path} (perhaps: {error.path} {error.reason})", dict.fromkeys(candidates, True))
 
     def examine_policies(self, names: t.Sequence[str], staying: t.Collection[str]) -> None:
         """Find the affected policies. Rules for the mounts in `staying` do not count."""
         if not self._differs(*rows.TABLE):
             return
-        blocks = {}
-        policies = self._reader.each(lambda name: self._reader.get(POLICIES + name), names)
-        for name, policy in zip(names, policies):
-            self._policy_templates(name, policy)
-            try:
-                parsed = policy_blocks.parse(policy["policy"])
-            except RaftError as exc:
-                candidates = (rows.PARAMETER_LISTS, rows.LIST_RULES, rows.NAME_CASE)
-                self._add(f"{POLICIES}{name} (perhaps: {exc})", dict.fromkeys(candidates, True))
-                continue
-            served = [(path, body) for path, body in parsed.blocks if not path.startswith(tuple(staying))]
-            blocks[name] = [acl.Block(path, body) for path, body in served]
-            self._add(POLICIES + name, acl.of_policy(blocks[name]))
-            self._add(POLICIES + name, {rows.REPEATED_ATTRIBUTE: parsed.repeats_attribute})
-        types = {path: "kv2" if kv.version(mount) == 2 else mount["type"] for path, mount in self._mounts.items()}
-        for row, name in (*acl.list_conflicts(blocks, types), *acl.name_conflicts(blocks)):
-            self._add(POLICIES + name, {row: True})
+        responses = self._reader.each(lambda name: self._reader.get(POLICIES + name), names)
+        policies = dict(zip(names, responses))
+        for name, policy in policies.items():
+            self.examine_templates(name, policy)
+            if self._differs(rows.ALIAS_METADATA):
+                self._refuse_alias_metadata(name, policy["policy"])
+        self.examine_rules(policies, staying)
 
-    def _policy_templates(self, name: str, policy: Json) -> None:
-        text = policy["policy"]
-        significant = templates.used_in(text.replace(OWN_ENTITY, ""))
+    def _refuse_alias_metadata(self, name: str, text: str) -> None:
+        """Refuse deny rules that need this field. For others, the finding that it is dropped asks for consent."""
         for template, denies in templates.used_in(text).items():
-            for row, (characters, setting) in POLICY_TEMPLATES.items():
-                if policy.get(setting) or not self._differs(row, rows.TEMPLATE_ERRORS):
-                    continue
-                owners = listed(self._values.containing(template, characters))
-                if not owners:
-                    continue
-                if denies and row.is_inward(self._source, self._target):
-                    self.refusals.append(
-                        f"{self._target} does not apply the rules with {template} in the policy {name} to a value with "
-                        f"{' or '.join(characters)}: {owners}. One of them is a deny rule, so change the value or the "
-                        "policy."
-                    )
-                else:
-                    applies = {row: template in significant, rows.TEMPLATE_ERRORS: True}
-                    self._add(f"{POLICIES}{name} (for {owners})", applies)
-            # For other rules, the finding that the field is dropped asks for consent.
-            if denies and self._differs(rows.ALIAS_METADATA) and (logins := self._values.set_at_login(template)):
+            if denies and (logins := self._values.set_at_login(template, _login_folders)):
                 self.refusals.append(
                     f"A deny rule of the policy {name} needs the alias_metadata of {listed(logins)}, which "
                     f"{self._target} ignores. Change the policy, or remove that setting."
                 )
 
-    def examine_mounts(self) -> None:
-        """Find the affected roles, keys and logins."""
-        examiners: dict[str, tuple[t.Callable[[str], None], tuple[Difference, ...]]] = {
-            "pki": (self._roles, (rows.PKI_TEMPLATES, rows.PKI_TEMPLATE_PLUS, rows.ANY_KEY_TYPE, rows.NOT_BEFORE)),
-            "ssh": (self._roles, (rows.SSH_TEMPLATES,)),
-            "transit": (self._keys, (rows.RSA_PADDING,)),
-            "cert": (self._certificate_logins, (rows.CERT_RENEWAL,)),
-        }
-        for path, mount in self._mounts.items():
-            if mount["type"] in examiners:
-                examine, candidates = examiners[mount["type"]]
-                if self._differs(*candidates):
-                    with self._reading(path, *candidates):
-                        examine(path)
-
-    def _roles(self, mount: str) -> None:
-        kind = self._mounts[mount]["type"]
-        for path, role in templates.read_all(self._reader, f"{mount}roles/").items():
-            applies = objects.of_role(kind, role)
-            applies[rows.NOT_BEFORE] = kind == "pki" and not role.get("not_before_bound")
-            for row, characters in ROLE_TEMPLATES.items():
-                # Only existing values count, unless a later one could allow further names in the target.
-                may_widen = row is not rows.PKI_TEMPLATE_PLUS and not row.is_inward(self._source, self._target)
-                if applies.get(row) and not may_widen:
-                    text = " ".join(str(role.get(field)) for field in objects.templated_fields(kind, role))
-                    used = templates.TEMPLATE.findall(text)
-                    applies[row] = any(self._values.containing(template, characters) for template in used)
-            self._add(path, applies)
-
-    def _keys(self, mount: str) -> None:
-        for path, key in templates.read_all(self._reader, f"{mount}keys/").items():
-            self._add(path, {rows.RSA_PADDING: key["type"].startswith("rsa-")})
-
-    def _certificate_logins(self, mount: str) -> None:
-        if not self._reader.find(f"{mount}config").get("disable_binding"):
-            has_tokens = self._reader.keys(f"sys/leases/lookup/{mount}")
-            self._add(mount, {rows.CERT_RENEWAL: has_tokens, rows.LATER_CERT_RENEWAL: not has_tokens})
-
-    def examine_sizes(self, secrets: t.Mapping[str, t.Sequence[str]]) -> None:
-        """Find the secrets and groups that the target would not accept in a request. `secrets` has names by mount."""
-        candidates = (rows.MANY_STRINGS, rows.MANY_ENTRIES, rows.DEEP_VALUES)
-        if not self._differs(*candidates):
-            return
-        for mount, names in secrets.items():
-            with self._reading(mount, *candidates):
-                self._secrets(mount, names)
-        if not self._reader.is_earlier_holdfast:
-            with self._reading("identity/", *candidates):
-                for path, group in templates.read_all(self._reader, "identity/group/id/").items():
-                    if group.get("type") != "external":
-                        self._add(path, objects.of_request({"member_entity_ids": group.get("member_entity_ids")}))
-
-    def _secrets(self, mount: str, names: t.Sequence[str]) -> None:
-        def examine(name: str) -> None:
-            body: Json
-            if kv.version(self._mounts[mount]) == 2:
-                body = {"data": self._reader.find(f"{mount}data/{name}").get("data")}
-            else:
-                body = self._reader.find(mount + name)
-            self._add(mount + name, objects.of_request(body))
-
-        self._reader.each(examine, names)
-
     def conclude(self) -> None:
         """Turn the affected objects into the entries for the report."""
         consents: dict[str, list[str]] = {}
         for row in rows.TABLE:
-            paths = self._affected.get(row)
+            paths = self.affected.get(row)
             if not paths:
                 continue
             outcome = row.outcome(self._source, self._target)
@@ -208,10 +91,13 @@ class Differences:
         if row.name in self._accepted or row in self._uncertain:
             return False
         try:
-            return capabilities.check(self._reader.leader, dict.fromkeys(self._affected[row], ("patch",)))
+            return capabilities.check(self._reader.leader, dict.fromkeys(self.affected[row], ("patch",)))
         except Forbidden:
             return False
 
 
-def listed(names: t.Sequence[str]) -> str:
-    return shortened(sorted(names), MAX_LISTED)
+def _login_folders(method_type: str) -> list[str]:
+    """Return the folders that hold the users and roles of an auth method."""
+    if method_type == "approle":
+        return ["role/"]
+    return [listing.folder for listing in tables.AUTH_METHODS.get(method_type, ()) if listing.folder]

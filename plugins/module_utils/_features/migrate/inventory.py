@@ -16,26 +16,18 @@ from ..._base.errors import RaftError
 from ..._cluster.backup.record import PATH as SNAPSHOT_RECORD
 from ..._cluster.behaviour import objects
 from ..._cluster.capabilities import PATHS_PER_REQUEST
+from ..._cluster.contents import policy_blocks
+from ..._cluster.contents.source import INTERNAL_POLICIES, POLICIES, Json, Source, Unreadable, mounts_of, policy_names
 from ..._http.bulk import metadata
 from ..._http.bulk.meter import Meter
-from . import key_samples, logins, policy_blocks, schema, tables
+from . import key_samples, logins, schema, tables
 from .record import WHOLE, Hasher, Hashes, Inventory, Item
-from .source import Json, Source, Unreadable
 
-POLICIES = "sys/policies/acl/"
 CAPABILITIES = "capabilities from "  # Followed by a policy's name, this is a field of a token.
 NOT_CONFIGURED = ("haven't been configured", "no default issuer")  # The SSH engine says so with the status 400.
 ENTERPRISE_ONLY = "enterprise-only feature"  # The community edition of Vault declares such paths too.
 # It has expired since it was listed.
 GONE = ("invalid accessor", "bad token", "token not found", "failed to find accessor entry")
-
-
-def mounts_of(reader: Source) -> dict[str, Json]:
-    """Return the secrets engines and auth methods by their API paths."""
-    mounts = dict(reader.get("sys/mounts"))
-    for path, mount in reader.get("sys/auth").items():
-        mounts[f"auth/{path}"] = mount
-    return mounts
 
 
 def look_up(reader: Source, path: str, body: Json) -> Json | None:
@@ -46,11 +38,6 @@ def look_up(reader: Source, path: str, body: Json) -> Json | None:
         if not exc.says(*GONE):
             raise
         return None
-
-
-def policy_names(reader: Source) -> list[str]:
-    """Return the names of all policies that can be written."""
-    return [name for name in reader.walk(POLICIES, reader.keys) if name not in tables.INTERNAL_POLICIES]
 
 
 def sample_paths(policy: str) -> list[str]:
@@ -81,7 +68,7 @@ def _expiry(timestamp: object) -> dict[str, int]:
 
 def _usable(policies: t.Iterable[str] | None) -> list[str]:
     """Return the policies of an entity or group as a conversion stores them."""
-    return sorted({name.strip().lower() for name in policies or ()} - {"", *tables.INTERNAL_POLICIES})
+    return sorted({name.strip().lower() for name in policies or ()} - {"", *INTERNAL_POLICIES})
 
 
 def _comparable(principal: Json) -> Json:

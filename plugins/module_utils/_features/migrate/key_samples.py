@@ -12,7 +12,7 @@ from __future__ import annotations
 import base64
 import typing as t
 
-from .source import Json, Source, Unreadable
+from ..._cluster.contents.source import Json, Source, Unreadable
 from .tables import TRANSIT_KEY_TYPES
 
 Samples = t.Mapping[str, t.Sequence[t.Sequence[str]]]  # The kind and the text of each sample, by the path of its key.

@@ -13,9 +13,9 @@ import typing as t
 
 from ..._base.duration import seconds
 from ..._base.errors import RaftError
+from ..._cluster.contents.source import Json, Source
 from . import tables
 from .record import plain
-from .source import Json, Source
 
 CONFIGURATION = re.compile(r"([\w/-]+[-/])?config(uration)?(/[\w/-]+)?")
 ENTRY = re.compile(r"([\w/-]+/)\{\}")

@@ -150,8 +150,6 @@ UNDECLARED_DEFAULTS: t.Mapping[str, t.Mapping[str, object]] = {
 FALLS_BACK: t.Mapping[str, t.Mapping[str, str]] = {"pki/config/auto-tidy": {"revoked_safety_buffer": "safety_buffer"}}
 # Settings that each product gives its own mounts whenever it starts, by the mount's type.
 SET_AT_START: t.Mapping[str, t.Collection[str]] = {"identity": ("allowed_response_headers",)}
-# Policies that cannot be written or given to a token. Not every product lists them.
-INTERNAL_POLICIES = ("root", "response-wrapping", "control-group")
 # Kinds of objects that a product does not have, although it has their mount.
 LACKS_KINDS: t.Mapping[str, t.Collection[str]] = {
     "holdfast": (
@@ -167,8 +165,7 @@ LACKS_KINDS: t.Mapping[str, t.Collection[str]] = {
     "openbao": (),
     "vault": (),
 }
-# The first version of holdfast with identity and token roles, and the lists that earlier versions do not serve.
-HOLDFAST_WITH_IDENTITY = "0.3.0"
+# The lists that holdfast did not serve before it had identity and token roles.
 NOT_IN_EARLIER_HOLDFAST = ("auth/token/roles/", "identity/entity/id/", "identity/group/id/")
 NOT_IN_EARLIER_VAULT = ("/certs/revoked/",)  # The ends of lists that old versions of Vault do not serve.
 # Capabilities that not every product knows. The texts of the policies are compared, so they cannot change unnoticed.

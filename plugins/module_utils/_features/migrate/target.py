@@ -11,10 +11,10 @@ import typing as t
 
 from ..._base.errors import ApiError, Forbidden, NotFound
 from ..._cluster import plugin_catalog
+from ..._cluster.contents.reader import Reader
+from ..._cluster.contents.source import Json, mounts_of
 from . import schema
-from .inventory import look_up, mounts_of
-from .reader import Reader
-from .source import Json
+from .inventory import look_up
 
 PROBE = "holdfast-probe"  # The path of a temporary mount.
 BUILT_IN_MOUNTS = (

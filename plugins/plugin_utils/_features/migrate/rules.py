@@ -12,7 +12,7 @@ import typing as t
 from ....module_utils._base import ephemeral
 from ....module_utils._base.products import version_numbers
 from ....module_utils._base.results import ClusterInfo
-from ....module_utils._features.migrate.tables import HOLDFAST_WITH_IDENTITY
+from ....module_utils._cluster.contents.source import HOLDFAST_WITH_IDENTITY
 from ..._plan.plan import Plan
 from ..._plan.result import ModuleResult
 from ..restore.rules import check_key_encryption, check_key_storage

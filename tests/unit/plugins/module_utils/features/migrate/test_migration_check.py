@@ -10,12 +10,12 @@ import types
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate import reader, source
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.contents import reader, source
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.contents.templates import used_in
 from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.check import DEFAULT_TTL_S, NEEDS, Check
 from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.comparison import Comparison, Expected
 from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.inventory import Survey
 from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.record import Hasher
-from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.templates import used_in
 
 POLICIES, SELF, LOOKUP = "sys/policies/acl/", "auth/token/lookup-self", "auth/token/lookup-accessor"
 RULES = 'path "a" { capabilities = ["read"] }'

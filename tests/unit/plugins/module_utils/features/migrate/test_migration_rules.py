@@ -12,11 +12,11 @@ import typing as t
 import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.contents.reader import Reader
 from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate import record
 from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.check import unknown_to_openbao
 from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.comparison import Comparison, Expected
 from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.inventory import Survey, sample_paths
-from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.reader import Reader
 from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.record import Hasher, Inventory, Item
 from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client, Settings
 from ansible_collections.holdfast.raft.tests.unit.plugins.http_stub import HttpStub, Request, server_context

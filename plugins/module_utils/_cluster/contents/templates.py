@@ -12,7 +12,7 @@ import typing as t
 
 from ..._base import hcl
 from ..._base.errors import RaftError
-from . import policy_blocks, tables
+from . import policy_blocks
 from .source import Json, Source
 
 TEMPLATE = re.compile(r"\{\{\s*(.*?)\s*\}\}")
@@ -35,13 +35,6 @@ def used_in(policy: str) -> dict[str, bool]:
         for template in TEMPLATE.findall("\n".join([rule.label, *values])):
             templates[template] = templates.get(template, False) or "deny" in values
     return templates
-
-
-def _login_folders(method_type: str) -> list[str]:
-    """Return the folders that hold the users and roles of an auth method."""
-    if method_type == "approle":
-        return ["role/"]
-    return [listing.folder for listing in tables.AUTH_METHODS.get(method_type, ()) if listing.folder]
 
 
 def read_all(reader: Source, folder: str) -> dict[str, Json]:
@@ -93,8 +86,11 @@ class Values:
                 labels.append(label)
         return labels
 
-    def set_at_login(self, template: str) -> list[str]:
-        """Return the users and roles whose alias_metadata, which OpenBao ignores, gives a template its value."""
+    def set_at_login(self, template: str, login_folders: t.Callable[[str], list[str]]) -> list[str]:
+        """Return the users and roles whose alias_metadata, which OpenBao ignores, gives a template its value.
+
+        `login_folders` returns their folders for a type of auth method.
+        """
         match = _FIELD.fullmatch(template)
         if not match:
             return []
@@ -103,7 +99,7 @@ class Values:
         for path, mount in self._mounts.items():
             if selector != _ALIASES + mount["accessor"] or field != "custom_metadata":
                 continue
-            for folder in _login_folders(mount["type"]):
+            for folder in login_folders(mount["type"]):
                 logins = read_all(self._reader, path + folder)
                 names += [name for name, login in logins.items() if key in (login.get("alias_metadata") or ())]
         return names

@@ -2,7 +2,7 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""The bulk reader of a move, whose errors never quote the server. It needs only the standard library."""
+"""The bulk reader of a cluster's objects, whose errors never quote the server. It needs only the standard library."""
 
 from __future__ import annotations
 
@@ -13,10 +13,15 @@ import typing as t
 
 from ..._base.errors import ApiError
 from ..._base.products import version_numbers
+from ..._http.bulk.connection import Connection
 from ..._http.bulk.reader import BulkReader
-from .tables import HOLDFAST_WITH_IDENTITY
+from ..._http.host_client import Api
 
 Json = t.Mapping[str, t.Any]
+POLICIES = "sys/policies/acl/"
+# Policies that cannot be written or given to a token. Not every product lists them.
+INTERNAL_POLICIES = ("root", "response-wrapping", "control-group")
+HOLDFAST_WITH_IDENTITY = "0.3.0"  # The first version with identity and token roles.
 # A float would hide a change in the last digits of a long number.
 _DECODER = json.JSONDecoder(parse_float=decimal.Decimal)
 
@@ -66,3 +71,27 @@ class Source(BulkReader):
 
     def _unreadable(self, path: str, error: ApiError) -> ApiError:
         return Unreadable(path, error.status, error.errors)
+
+
+class Copy(Source):
+    """The restored server in a sandbox."""
+
+    def __init__(self, api: Api, product: str, version: str) -> None:
+        super().__init__(api.url, product, version)
+        self._api = api
+
+    def _connect(self, after_outage: bool) -> Connection:
+        return self._api.bulk_connection()
+
+
+def mounts_of(reader: Source) -> dict[str, Json]:
+    """Return the secrets engines and auth methods by their API paths."""
+    mounts = dict(reader.get("sys/mounts"))
+    for path, mount in reader.get("sys/auth").items():
+        mounts[f"auth/{path}"] = mount
+    return mounts
+
+
+def policy_names(reader: Source) -> list[str]:
+    """Return the names of all policies that can be written."""
+    return [name for name in reader.walk(POLICIES, reader.keys) if name not in INTERNAL_POLICIES]

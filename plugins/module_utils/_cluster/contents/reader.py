@@ -9,9 +9,9 @@ from __future__ import annotations
 import contextlib
 
 from ..._base.errors import Unreachable
-from ..._cluster.session import Cluster, read_node
 from ..._http.bulk.connection import Connection
 from ..._http.client import Client
+from ..session import Cluster, read_node
 from .source import Source
 
 
