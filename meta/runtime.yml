@@ -33,6 +33,7 @@ action_groups:
     - snapshot_history
     - snapshot_token
     - standby_reload
+    - version_check
 # Released names are never removed. ansible-test demands a removal date for a deprecation, so each has the last possible
 # one.
 plugin_routing:
@@ -134,4 +135,6 @@ plugin_routing:
     snapshot_token:
       action_plugin: holdfast.raft.api_action
     standby_reload:
+      action_plugin: holdfast.raft.api_action
+    version_check:
       action_plugin: holdfast.raft.api_action

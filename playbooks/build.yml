@@ -180,6 +180,10 @@
   max_fail_percentage: 99
   vars_files: [vars/plan.yml]
   tasks:
+    - name: Check the differences between the versions
+      ansible.builtin.include_tasks: tasks/check_differences.yml
+      when: holdfast_plan.differing_version is defined
+
     - name: Check the types of the mounts and the seal
       ansible.builtin.include_tasks: tasks/check_types.yml
 

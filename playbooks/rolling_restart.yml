@@ -15,14 +15,14 @@
 
 - name: Check the programs of unmanaged servers
   hosts: >-
-    {{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='checking_programs') }}
+    {{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='inspecting_programs') }}
   strategy: linear
   gather_facts: false
   any_errors_fatal: true
   max_fail_percentage: 99
   vars_files: [vars/plan.yml]
   tasks:
-    - name: Check the types of the mounts and the seal
+    - name: Check a program that was replaced
       ansible.builtin.include_tasks: tasks/check_program.yml
 
 - name: Restart the servers, one at a time
@@ -72,7 +72,7 @@
       ansible.builtin.include_tasks: tasks/check_program.yml
       when:
         - holdfast_before_host | default('', true) | length > 0
-        - inventory_hostname in holdfast_plan.checking_programs
+        - inventory_hostname in holdfast_plan.inspecting_programs
 
     # A system update takes minutes, during which another server may have failed.
     - name: Repeat the restart check

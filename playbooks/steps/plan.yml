@@ -79,6 +79,17 @@
         step: check_seals
       run_once: true
 
+- name: Check the policies and roles
+  hosts: >-
+    {{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='checking_differences') }}
+  strategy: linear
+  gather_facts: false
+  any_errors_fatal: true
+  vars_files: [../vars/plan.yml]
+  tasks:
+    - name: Check the differences between the versions
+      ansible.builtin.include_tasks: ../tasks/check_differences.yml
+
 - name: Check the new version
   hosts: >-
     {{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='checking_types') }}

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-# Refuses to restart an unmanaged server whose program was replaced by one that lacks a type of a mount or of the seal.
+# Refuses to restart an unmanaged server whose program was replaced by one that lacks a type of a mount or of the seal,
+# or in which a policy or role would stop working or grant more.
 - name: Find out whether the program was replaced
   holdfast.raft.program_check:
     location: "{{ _hf_location }}"
@@ -11,11 +12,18 @@
   holdfast.raft.mount_info:
   register: _hf_mounts
   throttle: 1  # A command that supplies the token may ask its user.
-  when: _hf_program.replaced
+  when: _hf_program.replaced and inventory_hostname in holdfast_plan.checking_programs
 
 - name: Ask the new program for its types
   holdfast.raft.program_check:
     location: "{{ _hf_location }}"
     mounts: "{{ _hf_mounts.mounts }}"
   become: "{{ _hf_become }}"
-  when: _hf_program.replaced
+  when: _hf_program.replaced and inventory_hostname in holdfast_plan.checking_programs
+
+- name: Find the policies and roles that the new program treats differently
+  holdfast.raft.version_check:
+    version: "{{ _hf_program.version }}"
+    overridden: "{{ holdfast_plan.accepts_differences }}"
+  throttle: 1
+  when: _hf_program.version | length > 0

@@ -49,10 +49,10 @@ class ActionModule(Action):
     def execute(self, arguments: Values) -> Values:
         return dict(self._execute_module(MODULE, arguments, task_vars=self._task_vars))
 
-    def read_mounts(self, arguments: Values) -> Values:
+    def ask_cluster(self, module: str, arguments: Values) -> Values:
         action = copy.copy(self)  # This action keeps its connection to the host.
         with serving_routes(self, self._task_vars):
-            return run_module(action, use_controller(action, self._task_vars), "mount_info", optional=True, **arguments)
+            return run_module(action, use_controller(action, self._task_vars), module, optional=True, **arguments)
 
     def offers(self, package: str) -> bool:
         return bool(package_offered(self, package))

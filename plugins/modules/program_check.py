@@ -42,6 +42,11 @@ replaced:
   returned: success
   type: bool
   sample: true
+version:
+  description: Private. The version of a replaced program, if O(mounts) is not given.
+  returned: success
+  type: str
+  sample: 2.0.1
 """
 
 from ansible.module_utils.basic import AnsibleModule
@@ -55,16 +60,21 @@ def main() -> None:
     spec = {**location.SPEC, "mounts": {"type": "list", "elements": "dict"}}
     module = AnsibleModule(argument_spec=spec, supports_check_mode=True)
     program = ""
+    version = ""
     try:
         server = location.locate(module)
         program = unmanaged.replacement(server.service.pid, server.program)
         if program and module.params["mounts"] is not None:
             unmanaged.check_types(server, program, module.params["mounts"])
+        elif program:
+            version = unmanaged.version_of(server, program)
+            if not version:
+                module.warn(f"The policies and roles were not checked, because {program} does not tell its version")
     except PermissionError:
         module.warn("Whether the server's program was replaced was not checked, because that needs root")
     except (RaftError, OSError) as exc:
         module.fail_json(msg=str(exc))
-    module.exit_json(changed=False, replaced=bool(program))
+    module.exit_json(changed=False, replaced=bool(program), version=version)
 
 
 if __name__ == "__main__":

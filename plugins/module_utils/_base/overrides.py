@@ -37,6 +37,7 @@ SEAL_CHANGE = Check("seal_change", "change to a seal that seems unable to decryp
 KEY_VERIFICATION = Check("key_verification", "restart a server with unseal keys that could not be verified")
 AUDIT_CONFLICT = Check("audit_conflict", "add an audit device to OpenBao without comparing it with the enabled ones")
 MOUNT_TYPES = Check("mount_types", "start a version that lacks the type of a mount or of the seal")
+DIFFERENCES = Check("version_differences", "start a version in which a policy or role stops working or grants more")
 DAMAGED_FILES = Check("damaged_files", "restart the only server with the data, although its files may be damaged")
 # Members
 CLOSED_PORTS = Check("closed_ports", "add a server although a port between two hosts is closed")

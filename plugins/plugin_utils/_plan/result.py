@@ -174,7 +174,12 @@ class PlanResult(t.TypedDict, total=False):
     saving_first: list[str]  # one host, if that snapshot is saved before the first change
     checking_types: list[str]  # the hosts that ask the new version for its types
     checking_after_unseal: list[str]  # the same, if the cluster must be unsealed for that
-    checking_programs: list[str]  # the unmanaged hosts, whose program may have been replaced
+    inspecting_programs: list[str]  # the unmanaged hosts, whose program may have been replaced
+    checking_programs: list[str]  # those of them that ask a replaced program for its types
+    differing_version: str  # the new version, if it treats some objects differently
+    checking_differences: list[str]  # the host that looks for such objects, unless that follows the unsealing
+    differences_optional: bool  # whether the run goes on if it has no access to those objects
+    accepts_differences: bool  # whether that check is overridden
     mounts_optional: bool  # whether the run goes on if it has no access to the mounts
     saving_after_unseal: list[str]  # one host, if the cluster must be unsealed for that
     checks_policies: bool

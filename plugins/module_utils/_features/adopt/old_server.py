@@ -20,14 +20,13 @@ from ..._base import versions
 from ..._base.errors import RaftError
 from ..._base.products import OPENBAO, VAULT, Product
 from ..._host import facts
-from ..._host.account import switch_to
 from ..._host.configuration.settings import read_environment
+from ..._host.installation.identification import VERSION_TIMEOUT_S, ask_version
 from ..._host.next_start.launch import PROGRAM
 from . import hardening, joins, needs, unit
 from .old_configuration import SAVED_KEYS, OldConfiguration
 from .setup import Setup
 
-VERSION_TIMEOUT_S = 30
 SYSTEMD_PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 # The flags that override the setting of the same name.
 FLAGS = ("log-file", "log-format", "log-level", "log-rotate-bytes", "log-rotate-duration", "log-rotate-max-files")
@@ -201,21 +200,8 @@ def _account(directives: unit.Directives) -> tuple[pwd.struct_passwd, str]:
 
 
 def _identify(program: str, account: pwd.struct_passwd) -> tuple[Product, str]:
-    """Return the product and the version of an executable. The server's account runs it, because it may own it."""
-    try:
-        output = subprocess.run(  # pylint: disable=ansible-bad-function
-            [program, "version"],
-            env={"HOME": "/dev/null"},
-            cwd="/",
-            preexec_fn=switch_to(account.pw_uid, account.pw_gid),
-            stdin=subprocess.DEVNULL,
-            capture_output=True,
-            timeout=VERSION_TIMEOUT_S,
-            check=False,
-        ).stdout.decode(errors="replace")
-    except (OSError, subprocess.SubprocessError):
-        raise RaftError(f"its program {program} is missing, or does not run. Install the same version again") from None
-    name, text = versions.in_output(output)
+    """Return the product and the version of an executable."""
+    name, text = ask_version(program, account.pw_uid, account.pw_gid)
     product = {OPENBAO.name: OPENBAO, VAULT.name: VAULT}.get(name)
     version = versions.parse(text)
     if not product or not version:

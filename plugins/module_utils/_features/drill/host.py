@@ -199,6 +199,7 @@ class Drill:
             report.warnings.append(f"the namespace {namespace} has a seal of its own, and was not read")
         for mount in findings.get("repaired", ()):
             report.warnings.append(f"{mount} serves nothing until the upgrade, which repairs it")
+        report.warnings += findings.get("obstacles", []) + findings.get("differences", [])
         self.extra_fields["result"] = findings.get("result")
         if "error" in findings:
             error_class = Refused if findings["refused"] else RaftError

@@ -26,6 +26,8 @@ import typing as t
 from ..._base.errors import NotFound, RaftError, Refused
 from ..._base.products import HOLDFAST
 from ..._cluster.backup import record
+from ..._cluster.contents import version_changes
+from ..._cluster.contents.source import Copy
 from ..._host.configuration.plugins import PluginSetup
 from ..._host.installation import release
 from ..._host.sandbox import limits, relay
@@ -69,7 +71,7 @@ def drill(order: Order, findings: dict[str, t.Any]) -> None:
         contents.check_serving()
     else:
         try:
-            upgraded = _rehearse(order, server, contents)
+            upgraded = _rehearse(order, server, contents, findings)
         except Refused as exc:
             contents.check_serving()
             raise Refused(
@@ -83,6 +85,12 @@ def drill(order: Order, findings: dict[str, t.Any]) -> None:
         upgraded.check_serving()  # A mount that the upgrade repairs must not stop that upgrade.
         findings["upgrade"] = {"version": server.status["version"], "added": upgraded.missing_in(contents)}
         findings["repaired"] = sorted(contents.broken)
+        if findings.get("obstacles") and not order.accepts_differences:
+            raise RaftError(
+                f"the snapshot is good, but the upgrade to {order.package} could lock clients out or grant them more. "
+                f"{' '.join(findings.pop('obstacles'))} Then save a new snapshot, and run again. To accept all of "
+                "this instead, set holdfast_override=version_differences"
+            )
 
 
 def _check_downloaded(order: Order, error: RaftError) -> None:
@@ -95,12 +103,16 @@ def _check_downloaded(order: Order, error: RaftError) -> None:
         )
 
 
-def _rehearse(order: Order, server: Server, before: Contents) -> Contents:
-    """Start the new version on the restored data, and return its contents.
+def _rehearse(order: Order, server: Server, before: Contents, findings: dict[str, t.Any]) -> Contents:
+    """Start the new version on the restored data, and return its contents. Add its differences to `findings`.
 
     Raise RaftError if it loses anything.
     """
-    server.reopen(_install(order))
+    program, version = _install(order)
+    if version:  # Only the old version can read a policy that the new one rejects.
+        with contextlib.closing(Copy(server.api, order.product, server.status["version"])) as copy:
+            findings["obstacles"], findings["differences"] = version_changes.examine(copy, version)
+    server.reopen(program)
     after = Reader(server.api).read()
     before.check_kept_in(after)
     for proof in before.proofs:
@@ -108,8 +120,9 @@ def _rehearse(order: Order, server: Server, before: Contents) -> Contents:
     return after
 
 
-def _install(order: Order) -> str:
-    """Install the new version in the sandbox, and return its executable."""
+def _install(order: Order) -> tuple[str, str]:
+    """Install the new version in the sandbox. Return its executable, and the number of a release file's version."""
+    version = ""
     home = os.path.abspath("new")
     if order.product == HOLDFAST.name:
         with tarfile.open(order.package) as tar:
@@ -120,11 +133,11 @@ def _install(order: Order) -> str:
             raise limits.error_for(" ".join(process.stderr.split())[-300:])
         program = f"{home}/current/bin/{HOLDFAST.program}"
     else:
-        release.read(order.package, home)
+        version = release.read(order.package, home).version
         os.chmod(home, 0o700)
         program = home
     os.unlink(order.package)
-    return program
+    return program, version
 
 
 def _discard_syslog() -> None:

@@ -10,8 +10,10 @@ import dataclasses
 import os
 import typing as t
 
+from ..._base.errors import RaftError
 from ..._base.products import OPENBAO, VAULT
 from ..._host.configuration.plugins import PluginSetup
+from ..._host.installation.identification import ask_version
 from ..._host.location import Installation
 from . import types
 from .mounts import Mount
@@ -36,6 +38,15 @@ def _is_binary(path: str) -> bool:
         return False
     with open(path, "rb") as stream:
         return stream.read(4) == b"\x7fELF"
+
+
+def version_of(server: Installation, program: str) -> str:
+    """Return the version of the server's new program, or "" if it does not tell one."""
+    owner = os.stat(server.data_dir or f"/proc/{server.service.pid}")
+    try:
+        return ask_version(program, owner.st_uid, owner.st_gid)[1]
+    except RaftError:
+        return ""
 
 
 def check_types(server: Installation, program: str, mounts: t.Sequence[t.Mapping[str, str]]) -> None:

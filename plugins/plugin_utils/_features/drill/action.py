@@ -11,11 +11,13 @@ import dataclasses
 import os
 import typing as t
 
+from ....module_utils._base import overrides
 from ....module_utils._base.errors import RaftError, Refused
 from ....module_utils._cluster.backup.schedule import Schedule
 from ....module_utils._cluster.snapshot.archive import as_saved
 from ....module_utils._features.drill.report import FAILED, REFUSED, Report
 from ..._actions.controller import Values
+from ..._plan.inventory.overrides import overridden_checks
 from ..._plan.inventory.values import RunVariables
 from . import inputs
 from .sandbox_host import SandboxHost
@@ -74,6 +76,7 @@ def _drill(options: Values, host: SandboxHost, report: Report, variables: RunVar
             running=options["cluster_id"],
             lineage=options["lineage"],
             package=os.path.basename(package),
+            accepts_differences=overrides.DIFFERENCES.name in overridden_checks(variables),
             new_plugins=inputs.new_plugins(variables) if package else {},
             schedule=dataclasses.asdict(schedule) if schedule else None,
             seal={kind: block for kind, block in options["seal"].items() if kind != "static"},

@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+from ....module_utils._base import overrides
 from ..._plan import validation
 from ..._plan.inventory.variables import RELEASE_VARIABLES
 from ..._plan.plan import Plan
@@ -16,6 +17,7 @@ DRILL = Playbook[Plan](
     "drill",
     lock=Lock.IN_AWX,
     home=Home.OWN_OR_EMPTY,
+    overrides=(overrides.DIFFERENCES,),
     variables=(
         *RELEASE_VARIABLES,
         "holdfast_node_archive",

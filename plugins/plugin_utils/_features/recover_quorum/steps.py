@@ -16,6 +16,7 @@ from ....module_utils._base.errors import RaftError, Refused
 from ....module_utils._base.products import HOLDFAST, version_numbers
 from ....module_utils._base.results import NodeStatus
 from ....module_utils._cluster.backup import history
+from ....module_utils._cluster.contents.version_changes import not_checked
 from ....module_utils._cluster.models import hostport
 from ....module_utils._cluster.seal import blocks
 from ....module_utils._features.recover_quorum.log import Peer, Position
@@ -460,4 +461,7 @@ def _warnings(plan: Plan, hosts: t.Sequence[recovery.Host], decision: recovery.D
             f"No service {plan.service_of(without_service[0])} is installed on {', '.join(without_service)}. Install "
             "it, and join with raft_join."
         )
+    starting = [host.name for host in hosts if host.installed and not host.lost]
+    if version := version_change.differing_version(plan, version_change.detect(plan, starting)):
+        warnings.append(not_checked(version, "the cluster has no quorum"))
     return [f"WARNING: {warning}" for warning in warnings]

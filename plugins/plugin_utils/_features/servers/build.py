@@ -12,7 +12,6 @@ from __future__ import annotations
 import os
 import typing as t
 
-from ....module_utils._base import overrides
 from ....module_utils._base.errors import RaftError
 from ....module_utils._base.products import HOLDFAST, KINDS
 from ....module_utils._base.results import Preflight
@@ -272,14 +271,13 @@ def rolling_restart(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> 
     updating = preflight["restarting"] if installs else []
     # A managed server that does not come back from a reboot is installed again.
     reinstallable = [host for host in preflight["restarting"] if plan.registered(host).inspection.get("storage")]
-    checks_programs = service and not plan.use_override(overrides.MOUNT_TYPES)
     return {
         **_restart_entries(plan, preflight),
         **seal_check.plan_test(plan, preflight),
         **standby_setting.plan_value(plan, run_module, preflight["initialized"]),
         **version_change.plan_safeguards(plan, run_module, preflight, [], updating or reinstallable),
         **restarts.hand_over(plan, updating),
-        "checking_programs": preflight["restarting"] if checks_programs else [],
+        **version_change.plan_program_checks(plan, preflight["restarting"] if service else []),
         "restart_tasks": "restart_service" if service else "restart",
     }
 

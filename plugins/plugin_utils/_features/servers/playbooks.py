@@ -50,6 +50,7 @@ RESTART_CHECKS = (
     overrides.KEY_VERIFICATION,
     overrides.AUDIT_CONFLICT,
     overrides.MOUNT_TYPES,
+    overrides.DIFFERENCES,
     overrides.DAMAGED_FILES,
     overrides.OLDER_CERTIFICATES,
 )

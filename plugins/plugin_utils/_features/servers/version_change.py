@@ -6,7 +6,7 @@
 
 Such a run first saves a snapshot, because OpenBao and Vault have no other rollback. If it cannot, it only warns,
 because the run may be the repair that the cluster needs. It refuses a version that lacks the type of a mount or of
-the seal.
+the seal, or in which a policy or role would stop working or grant more.
 """
 
 from __future__ import annotations
@@ -17,6 +17,8 @@ import typing as t
 from ....module_utils._base import overrides
 from ....module_utils._base.products import HOLDFAST, version_numbers
 from ....module_utils._base.results import Preflight
+from ....module_utils._cluster.behaviour.model import Server
+from ....module_utils._cluster.contents.version_changes import differing_rows
 from ..._plan import installed
 from ..._plan.modules import RunModule
 from ..._plan.plan import Plan
@@ -75,9 +77,10 @@ def plan_safeguards(
     if not change.hosts or not preflight["initialized"]:
         return {}
     unseals_first = plan.playbook.builds and set(change.hosts) <= set(restarting)
-    type_check = _plan_type_check(plan, change, preflight, unseals_first)
+    checks = _plan_type_check(plan, change, preflight, unseals_first)
+    checks.update(_plan_difference_check(plan, change, preflight, "checking_after_unseal" in checks))
     if plan.playbook.upgrades:  # It has saved a snapshot already.
-        return type_check
+        return checks
     path = steps.rollback_path(plan, run_module)
     can_save_now = preflight["has_leader"] or plan.in_database
     obstacle = ""
@@ -92,7 +95,7 @@ def plan_safeguards(
         safeguards["saving_first"] = change.hosts[:1]
     else:
         safeguards["saving_after_unseal"] = change.hosts[:1]
-    return {**safeguards, **type_check}
+    return {**safeguards, **checks}
 
 
 def _plan_type_check(plan: Plan, change: VersionChange, preflight: Preflight, unseals_first: bool) -> PlanResult:
@@ -105,6 +108,41 @@ def _plan_type_check(plan: Plan, change: VersionChange, preflight: Preflight, un
     if not preflight["has_leader"] and unseals_first and not (plan.check_mode or plan.leave_sealed):
         return {"checking_after_unseal": hosts, "mounts_optional": False}
     return {"checking_types": hosts, "mounts_optional": not (preflight["has_leader"] and preflight["token"])}
+
+
+def differing_version(plan: Plan, change: VersionChange) -> str:
+    """Return the new version if a row of the table of differences separates it from an old one, or else ""."""
+    if not change.hosts:
+        return ""
+    product = plan.registered(change.hosts[0]).inspection["server"].partition(" ")[0].lower()
+    target = Server(product, max(_versions(change.new_builds), key=version_numbers))
+    differs = any(differing_rows(Server(product, version), target) for version in _versions(change.old_builds))
+    return target.version if differs else ""
+
+
+def _plan_difference_check(plan: Plan, change: VersionChange, preflight: Preflight, after_unseal: bool) -> PlanResult:
+    """Plan where and when the run looks for objects that the new version treats differently."""
+    version = differing_version(plan, change)
+    if plan.reboots or not version:
+        return {}
+    has_access = preflight["has_leader"] and preflight["token"]
+    return {
+        "checking_differences": [] if after_unseal else change.hosts[:1],
+        "differing_version": version,
+        "differences_optional": not (has_access or after_unseal),
+        "accepts_differences": overrides.DIFFERENCES.name in plan.override_names,
+    }
+
+
+def plan_program_checks(plan: Plan, hosts: list[str]) -> PlanResult:
+    """Plan the checks of unmanaged servers, whose program may have been replaced."""
+    checks_types = bool(hosts) and not plan.use_override(overrides.MOUNT_TYPES)
+    accepts_differences = overrides.DIFFERENCES.name in plan.override_names
+    return {
+        "inspecting_programs": hosts if checks_types or not accepts_differences else [],
+        "checking_programs": hosts if checks_types else [],
+        "accepts_differences": accepts_differences,
+    }
 
 
 def plan_report(plan: Plan, change: VersionChange, running_versions: t.Sequence[str] = ()) -> PlanResult:

@@ -19,6 +19,7 @@ from .....module_utils._base import overrides
 from .....module_utils._base.address import url
 from .....module_utils._base.errors import RaftError
 from .....module_utils._host.installation.install_holdfast import PYTHON_PACKAGE
+from .....module_utils._host.installation.release import Release
 from ...._actions import forecast
 from ...._actions.controller import Templated, Values
 from ...._actions.host_python import explain_old_python
@@ -63,8 +64,8 @@ class Host(t.Protocol):
     def upload(self, archive: str) -> str:
         """Copy a file to the host, and return its path there."""
 
-    def read_mounts(self, arguments: Values) -> Values:
-        """Run the module mount_info on the controller, and return its result."""
+    def ask_cluster(self, module: str, arguments: Values) -> Values:
+        """Run mount_info or version_check on the controller, and return its result."""
 
     def list_installations(self, prefix: str) -> str:
         """Run `installations.command`, and return its output."""
@@ -199,8 +200,8 @@ class NodeTask:
             # A dry run that needs no archive names the platform too, in a complete result.
             needs_archive = "archive_for" in result and not (dry_run and "running" in result)
             has_uploaded = "supervisor" in controller_inputs
-            if result.get("needs_mounts") and "mounts" not in controller_inputs:
-                controller_inputs["mounts"] = self._read_mounts(options)
+            if result.get("needs_mounts") and controller_inputs.pop("asks_for_mounts", False):
+                controller_inputs.update(self._check_new_version(options, controller_inputs))
             elif needs_archive and not has_uploaded and (not dry_run or "mounts" in controller_inputs):
                 package = packages.built(result["archive_for"])
                 controller_inputs.update(_description(package))
@@ -221,32 +222,40 @@ class NodeTask:
         if mounts is not None:
             return {"mounts": mounts}
         if forecast.is_users_play(self.task_vars) and options["state"] in ("present", "restarted"):
-            return {} if self._skips_type_check() else {"asks_for_mounts": True}
+            if error := override_error(self._run_variables()):
+                raise RaftError(error)
+            return {"asks_for_mounts": True}
         return {}
 
-    def _skips_type_check(self) -> bool:
-        """Return whether a user's play overrides that check, and warn of it. Raise RaftError for an unknown name."""
-        variables = RunVariables(Templated(self.task_vars, self.templar.template))
-        if error := override_error(variables):
-            raise RaftError(error)
-        is_overridden = overrides.MOUNT_TYPES.name in overridden_checks(variables)
-        if is_overridden:
-            self.warn(overrides.MOUNT_TYPES.notice)
-        return is_overridden
+    def _run_variables(self) -> RunVariables:
+        return RunVariables(Templated(self.task_vars, self.templar.template))
 
-    def _read_mounts(self, options: Values) -> list[Values]:
-        """Return the cluster's mounts for a user's play, which may have no token and no access to the API."""
-        variables = RunVariables(Templated(self.task_vars, self.templar.template))
+    def _check_new_version(self, options: Values, package: Values) -> Values:
+        """Check the policies and roles in a user's play, and return the inputs for the check of the types."""
+        overridden = overridden_checks(self._run_variables())
+        if package["release"]:
+            version = Release(*package["release"]).version
+            is_overridden = overrides.DIFFERENCES.name in overridden
+            self._ask_cluster("version_check", options, version=version, overridden=is_overridden)
+        if overrides.MOUNT_TYPES.name in overridden:
+            self.warn(overrides.MOUNT_TYPES.notice)
+            return {}
+        return {"mounts": self._ask_cluster("mount_info", options)["mounts"]}
+
+    def _ask_cluster(self, module: str, options: Values, **module_options: t.Any) -> Values:
+        """Return a module's result for a user's play, which may have no token and no access to the API."""
+        variables = self._run_variables()
         arguments = {
             "url": url(options["api_addr"]),
             "ca_cert": variables.path("holdfast_ca_cert") or options["tls_ca_src"],
             "token": variables.text("holdfast_token"),
             "token_file": variables.path("holdfast_token_file"),
+            **module_options,
         }
-        result = self.host.read_mounts({name: value for name, value in arguments.items() if value})
+        result = self.host.ask_cluster(module, {name: value for name, value in arguments.items() if value})
         for note in result["notes"]:
             self.warn(note)
-        return list(result["mounts"])
+        return result
 
     def _variable(self, name: str) -> t.Any:
         return self.templar.template(self.task_vars.get(name))

@@ -149,3 +149,40 @@ def test_the_report_names_the_file_or_warns(path, obstacle, arguments, line, cau
 def test_a_new_version_is_asked_for_its_types(arguments, first, after_unseal):
     result = planned(**arguments)
     assert (result.get("checking_types"), result.get("checking_after_unseal")) == (first, after_unseal)
+
+
+@pytest.mark.parametrize(
+    ("arguments", "hosts", "is_optional", "is_accepted"),
+    [
+        *(({"playbook": name}, ["n1"], False, False) for name in ("build", "grow", "upgrade", "rolling_restart")),
+        ({"check_mode": True}, ["n1"], False, False),
+        ({"preflight": {"has_leader": False}}, [], False, False),
+        ({"preflight": {"has_leader": False}, "check_mode": True}, ["n1"], True, False),
+        ({"holdfast_override": all_checks_except("version_differences")}, ["n1"], False, False),
+        ({"holdfast_override": "version_differences"}, ["n1"], False, True),
+        ({"holdfast_force": True}, ["n1"], False, True),
+    ],
+)
+def test_a_new_version_is_checked_for_differences(arguments, hosts, is_optional, is_accepted):
+    result = planned(**arguments)
+    assert (result["differing_version"], result["checking_differences"]) == ("2.0.1", hosts)
+    assert (result["differences_optional"], result["accepts_differences"]) == (is_optional, is_accepted)
+
+
+@pytest.mark.parametrize("inspection", [host(version="vault-1.19.5"), host("0.3.0-aa", "0.6.0-bb", server="holdfast")])
+def test_versions_without_differences_are_not_checked(inspection):
+    assert "differing_version" not in planned(hosts=dict.fromkeys(ALL, inspection))
+
+
+@pytest.mark.parametrize(
+    ("override", "inspecting", "checking_types"),
+    [
+        ("", ALL, ALL),
+        ("mount_types", ALL, []),
+        ("version_differences", ALL, ALL),
+        ("mount_types,version_differences", [], []),
+    ],
+)
+def test_each_check_of_a_replaced_program_has_its_own_override(override, inspecting, checking_types):
+    result = version_change.plan_program_checks(plan("rolling_restart", holdfast_override=override), ALL)
+    assert (result["inspecting_programs"], result["checking_programs"]) == (inspecting, checking_types)

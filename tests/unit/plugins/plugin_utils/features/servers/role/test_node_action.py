@@ -221,7 +221,20 @@ def test_only_check_mode_predicts_a_start(monkeypatch, has_data, empty):
 def test_a_new_version_gets_the_mounts_and_the_archive_for_its_check(check_mode):
     task = new_task(check_mode=check_mode)
     task.host.execute.side_effect = [{"needs_mounts": True}, NEEDS_ARCHIVE, {}]
-    task.host.read_mounts.return_value = {"mounts": [{"name": "ldap"}], "notes": []}
+    task.host.ask_cluster.return_value = {"mounts": [{"name": "ldap"}], "notes": []}
     run(task, state="restarted", api_addr="https://127.0.0.1:8200")
-    assert calls(task) == "execute read_mounts execute upload upload execute"
+    assert calls(task) == "execute ask_cluster execute upload upload execute"
     assert task.host.execute.call_args.args[0]["_given"]["mounts"] == [{"name": "ldap"}]
+
+
+@pytest.mark.parametrize("override", ["", "mount_types", "version_differences"])
+def test_a_new_release_is_checked_for_differences(override, monkeypatch):
+    monkeypatch.setattr(node_package, "Packages", lambda *arguments: mock.Mock(described=lambda: VAULT))
+    task = new_task(holdfast_override=override)
+    task.host.execute.side_effect = [{"needs_mounts": True}, {}]
+    task.host.ask_cluster.return_value = {"mounts": [], "notes": []}
+    run(task, state="restarted", api_addr="https://127.0.0.1:8200")
+    requests = dict(call.args for call in task.host.ask_cluster.call_args_list)
+    assert requests["version_check"]["version"] == "2.0.1"
+    assert ("overridden" in requests["version_check"]) == (override == "version_differences")
+    assert ("mount_info" in requests) == (override != "mount_types")

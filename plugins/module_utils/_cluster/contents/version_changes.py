@@ -1,0 +1,174 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""The consequences of the table of differences for a change of version. It needs only the standard library."""
+
+from __future__ import annotations
+
+import typing as t
+
+from ..._http.bulk.connection import Connection
+from ..._http.bulk.reader import is_transient
+from ..behaviour import rows
+from ..behaviour.model import Difference, Outcome, Server
+from .affected import SIZE_LIMITS, AffectedObjects, listed
+from .source import POLICIES, Json, Source, Unreadable, mounts_of, policy_names
+
+MANUAL = "docs/operate/restart-and-upgrade.md#the-check-of-differences"
+NAMESPACES = "sys/namespaces/"
+# By the name of each row that separates two versions of one product.
+REMEDIES = {
+    rows.REPEATED_ATTRIBUTE.name: "Write the policy again, with each attribute only once in a block.",
+    rows.STRICT_MATCHING.name: "Write the names in the policy's paths in lower case.",
+    rows.LIST_RULES.name: "Add a rule for the folder's exact path, with its final slash.",
+    rows.LEASE_PATHS.name: "Grant the paths below sys/leases/, and let the clients use them.",
+    rows.PARAMETER_VALUES.name: "Check that the policy is right if each item of a list is compared.",
+    rows.TEMPLATE_VALUES.name: "Change those values, or use an ID in the template.",
+    rows.NOT_BEFORE.name: "Deny the parameter not_before in the policies, or set not_before_bound afterwards.",
+    rows.PKI_TEMPLATES.name: "Change the values of the role's templates, or list the names in the role.",
+    rows.RSA_PADDING.name: "Rewrap the ciphertexts that have that padding.",
+    rows.CERT_RENEWAL.name: "Check that the clients log in again when a renewal fails.",
+    rows.MANY_STRINGS.name: "Raise the limit if you have such data.",
+}
+
+
+class Findings(t.NamedTuple):
+    """The messages about objects that would stop working or grant more, and all other messages."""
+
+    obstacles: list[str]
+    warnings: list[str]
+
+
+def differing_rows(source: Server, target: Server) -> list[Difference]:
+    """Return the rows that matter in a change from one version to another."""
+    return [row for row in rows.TABLE if row.outcome(source, target) is not Outcome.NONE]
+
+
+def not_checked(version: str, reason: str) -> str:
+    """Return the warning about objects that could not be examined."""
+    return f"Policies and roles may behave differently in {version}, and were not checked: {reason}. See {MANUAL}"
+
+
+def examine(reader: Source, version: str) -> Findings:
+    """Find what behaves differently in `version`, in all namespaces. No secret is read.
+
+    An object that cannot be read is named in a warning. Raise RaftError if the cluster fails meanwhile.
+    """
+    source = Server(reader.product, reader.version)
+    target = Server(reader.product, version)
+    findings = Findings([], [])
+    differing = differing_rows(source, target)
+    if not differing:
+        return findings
+    search = _Search(reader, target)
+    search.examine_namespace("")
+    findings.obstacles.extend(search.refusals)
+    for row in differing:
+        paths = search.affected.get(row, set())
+        subjects = {listed(list(paths))} if paths else set()
+        if row in SIZE_LIMITS:
+            subjects.add("such secrets, which were not checked")
+        if not subjects:
+            continue
+        text = row.describe(source, target, subjects, Outcome.NOTE)
+        if row.outcome(source, target) is Outcome.NOTE:
+            findings.warnings.append(text)
+        elif row in SIZE_LIMITS:  # The data stays readable, and the listener may have a higher limit already.
+            findings.warnings.append(f"{text} {REMEDIES[row.name]}")
+        else:
+            findings.obstacles.append(f"{text} {REMEDIES[row.name]}")
+    if search.unreadable:
+        findings.warnings.append(not_checked(str(target), listed(list(search.unreadable))))
+    return findings
+
+
+class _Namespace(Source):
+    """The part of a server below the path `prefix`."""
+
+    def __init__(self, root: Source, prefix: str) -> None:
+        super().__init__(root._url, root.product, root.version)
+        self._root = root
+        self._prefix = prefix
+
+    def _connect(self, after_outage: bool) -> Connection:
+        return self._root._connect(after_outage)
+
+    def get(self, path: str, query: str = "") -> Json:
+        return self._root.get(self._prefix + path, query)
+
+
+class _Objects(AffectedObjects):
+    """The affected objects of one namespace. `report` gets the error for each that cannot be read."""
+
+    def __init__(
+        self, reader: Source, target: Server, mounts: t.Mapping[str, Json], report: t.Callable[[Unreadable], None]
+    ) -> None:
+        super().__init__(reader, target, mounts)
+        self._report = report
+
+    def _note_unreadable(self, path: str, error: Unreadable, candidates: t.Sequence[Difference]) -> None:
+        self._report(error)
+
+    def examine_policies(self) -> None:
+        """Find the affected policies among those that can be read."""
+        policies = {}
+
+        def read(name: str) -> None:
+            with self._reading(POLICIES + name):
+                if policy := self._reader.find(POLICIES + name):
+                    policies[name] = policy
+
+        with self._reading(POLICIES):
+            self._reader.each(read, policy_names(self._reader))
+        self.examine_rules(policies)
+        with self._reading("identity/"):
+            for name in sorted(policies):
+                self.examine_templates(name, policies[name])
+
+
+class _Search:
+    """The affected objects of all namespaces, and the errors of those that cannot be read."""
+
+    def __init__(self, reader: Source, target: Server) -> None:
+        self._reader = reader
+        self._target = target
+        self.affected: dict[Difference, set[str]] = {}
+        self.refusals: list[str] = []
+        self.unreadable: set[str] = set()
+
+    def examine_namespace(self, prefix: str) -> None:
+        """Examine a namespace and those below it."""
+        reader = _Namespace(self._reader, prefix)
+        mounts = {}
+        try:
+            mounts = mounts_of(reader)
+        except Unreadable as exc:
+            if prefix and exc.says("sealed"):
+                self._reader.keys(NAMESPACES)  # This fails if more than the namespace is sealed.
+                self.unreadable.add(f"{prefix} is sealed")
+                return
+            self._note_unreadable(exc)
+        objects = _Objects(reader, self._target, mounts, self._note_unreadable)
+        objects.examine_policies()
+        objects.examine_mounts()
+        objects.examine_sizes({})
+        for row, paths in objects.affected.items():
+            self.affected.setdefault(row, set()).update(prefix + path for path in paths)
+        place = f"In the namespace {prefix}, " if prefix else ""
+        self.refusals += [place + refusal for refusal in objects.refusals]
+        for child in self._children(reader):
+            self.examine_namespace(prefix + child)
+
+    def _children(self, reader: Source) -> list[str]:
+        try:
+            return reader.keys(NAMESPACES)
+        except Unreadable as exc:
+            if exc.status != 404:  # Not every product has namespaces.
+                self._note_unreadable(exc)
+            return []
+
+    def _note_unreadable(self, error: Unreadable) -> None:
+        if is_transient(error):
+            raise error
+        self.unreadable.add(f"{error.path} {error.reason}")

@@ -1,0 +1,112 @@
+#!/usr/bin/python
+
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+from __future__ import annotations
+
+DOCUMENTATION = r"""
+module: version_check
+short_description: Internal. Private. Find the objects that another version treats differently
+version_added: 0.7.0
+description:
+  - Internal. Its options and results are private, and may change in any version.
+  - It fails if a policy or role would stop working or grant more. It warns of other differences, and of what the token
+    may not read. It reads no secrets.
+author:
+  - The holdfast developers (@holdfast)
+extends_documentation_fragment:
+  - holdfast.raft._attributes.info_module
+  - holdfast.raft._connection
+  - holdfast.raft._connection.many
+options:
+  version:
+    description: The new version of the cluster's product.
+    type: str
+    required: true
+  optional:
+    description: Only warn if no leader can be reached.
+    type: bool
+    default: false
+  overridden:
+    description: Warn instead of failing.
+    type: bool
+    default: false
+seealso:
+  - module: holdfast.raft.mount_info
+"""
+
+EXAMPLES = r"""
+- name: Check the policies and roles for a new version
+  holdfast.raft.version_check:
+    url: [https://10.0.0.1:8200]
+    ca_cert: /etc/pki/holdfast/ca.pem
+    token_file: ~/.holdfast/init.json
+    version: 2.0.1
+  delegate_to: localhost
+"""
+
+RETURN = r"""
+notes:
+  description: The warnings.
+  returned: success
+  type: list
+  elements: str
+  sample: []
+"""
+
+from ansible.module_utils.basic import AnsibleModule
+
+from ..module_utils._base.errors import RaftError
+from ..module_utils._base.overrides import DIFFERENCES
+from ..module_utils._cluster import module_base
+from ..module_utils._cluster.contents.reader import Reader
+from ..module_utils._cluster.contents.version_changes import Findings, examine, not_checked
+
+
+def read(module: AnsibleModule) -> Findings:
+    """Return the differences that apply to the cluster. Raise RaftError if it fails to respond."""
+    version = module.params["version"]
+    try:
+        leader = module_base.cluster_of(module).leader()
+    except RaftError as exc:
+        if not module.params["optional"]:
+            raise
+        return Findings([], [not_checked(version, str(exc))])
+    if not leader.settings.token:
+        return Findings([], [not_checked(version, "there is no token. Set holdfast_token_file")])
+    with Reader(leader) as reader:
+        return examine(reader, version)
+
+
+def run(module: AnsibleModule) -> dict[str, object]:
+    try:
+        obstacles, notes = read(module)
+    except RaftError as exc:
+        obstacles = [f"The policies and roles could not be checked: {exc}."]
+        notes = []
+    is_overridden = module.params["overridden"]
+    if obstacles and is_overridden:
+        notes = [*notes, *obstacles, DIFFERENCES.notice]
+    for note in notes:
+        module_base.warn(module, note)
+    if obstacles and not is_overridden:
+        heading = f"The change to version {module.params['version']} could lock clients out or grant them more."
+        advice = f"Then run again. To accept all of this instead, set {DIFFERENCES.setting}"
+        raise RaftError("\n".join([heading, *obstacles, advice]))
+    return {"changed": False, "notes": notes}
+
+
+def main() -> None:
+    options: module_base.Spec = {
+        "version": {"type": "str", "required": True},
+        "optional": {"type": "bool", "default": False},
+        "overridden": {"type": "bool", "default": False},
+    }
+    module = module_base.api_module(options)
+    module_base.run(module, run, assumed={"changed": False, "notes": []})
+
+
+if __name__ == "__main__":
+    main()
