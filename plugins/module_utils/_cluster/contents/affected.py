@@ -78,7 +78,12 @@ class AffectedObjects(abc.ABC):
             self._add(POLICIES + name, acl.of_policy(blocks[name]))
             self._add(POLICIES + name, {rows.REPEATED_ATTRIBUTE: parsed.repeats_attribute})
         types = {path: "kv2" if kv.version(mount) == 2 else mount["type"] for path, mount in self._mounts.items()}
-        for row, name in (*acl.list_conflicts(blocks, types), *acl.name_conflicts(blocks)):
+        conflicts: list[tuple[Difference, str]] = []
+        if self._differs(rows.LIST_RULES):
+            conflicts += acl.list_conflicts(blocks, types)
+        if self._differs(rows.NAME_CASE, rows.IDENTITY_CASE):
+            conflicts += acl.name_conflicts(blocks)
+        for row, name in conflicts:
             self._add(POLICIES + name, {row: True})
 
     def examine_templates(self, name: str, policy: Json) -> None:
@@ -86,7 +91,6 @@ class AffectedObjects(abc.ABC):
         text = policy["policy"]
         if "{{" not in text and "\\" not in text:  # An escape sequence could hide a brace.
             return
-        significant = templates.used_in(text.replace(OWN_ENTITY, ""))
         for template, denies in templates.used_in(text).items():
             for row, (characters, setting) in POLICY_TEMPLATES.items():
                 if policy.get(setting) or not self._differs(row, rows.TEMPLATE_ERRORS):
@@ -101,6 +105,7 @@ class AffectedObjects(abc.ABC):
                         "policy."
                     )
                 else:
+                    significant = templates.used_in(text.replace(OWN_ENTITY, ""))
                     applies = {row: template in significant, rows.TEMPLATE_ERRORS: True}
                     self._add(f"{POLICIES}{name} (for {owners})", applies)
 

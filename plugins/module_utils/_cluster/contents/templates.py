@@ -49,6 +49,7 @@ class Values:
     def __init__(self, reader: Source, mounts: t.Mapping[str, Json]) -> None:
         self._reader = reader
         self._mounts = mounts
+        self.containing = functools.lru_cache(maxsize=None)(self._containing)  # Many policies share a template.
 
     @functools.cached_property
     def _owners(self) -> dict[str, list[tuple[str, Json]]]:
@@ -69,7 +70,7 @@ class Values:
             owners[f"groups.names.{group['name']}"] = [(label, group)]
         return owners
 
-    def containing(self, template: str, characters: str) -> list[str]:
+    def _containing(self, template: str, characters: str) -> list[str]:
         """Return the entities and groups whose value for a template contains one of the characters."""
         match = _FIELD.fullmatch(template)
         if not match:

@@ -164,13 +164,42 @@ def of_policy(blocks: Sequence[Block]) -> dict[Difference, object]:
     return applies
 
 
+class _Index:
+    """A tree of blocks by their segments. Blocks with the same path and capabilities are kept once."""
+
+    def __init__(self) -> None:
+        self._children: dict[str, _Index] = {}
+        self._blocks: dict[tuple[str, frozenset[str]], Block] = {}
+
+    def add(self, block: Block) -> None:
+        node = self
+        for segment in block.segments:
+            node = node._children.setdefault(segment, _Index())
+        node._blocks[block.path, frozenset(block.capabilities)] = block
+
+    def candidates(self, segments: Sequence[str | None]) -> Iterator[Block]:
+        """Yield the blocks that may match the path with these segments. None stands for any segment."""
+        if not segments:
+            return
+        segment = segments[0]
+        if segment is None:
+            names = set(self._children)
+        else:
+            names = {"+", *(segment[:length] for length in range(len(segment) + 1))}
+        for name in names:
+            if child := self._children.get(name):
+                yield from child._blocks.values()
+                if segment is None or name in (segment, "+"):
+                    yield from child.candidates(segments[1:])
+
+
 def name_conflicts(policies: Mapping[str, Sequence[Block]]) -> Iterator[tuple[Difference, str]]:
     """Yield a row and a policy's name for each rule for a name that narrows the wildcard rule of another policy."""
-    wildcards = {}  # Equal blocks are kept once.
+    wildcards = _Index()
     for blocks in policies.values():
         for block in blocks:
             if not block.is_exact and block.path.startswith(("sys", "auth", "identity", "+", "*")):
-                wildcards[block.path, frozenset(block.capabilities)] = block
+                wildcards.add(block)
     for name, blocks in policies.items():
         for block in blocks:
             is_restriction = not block.capabilities or block.body.get("denied_parameters")
@@ -180,7 +209,7 @@ def name_conflicts(policies: Mapping[str, Sequence[Block]]) -> Iterator[tuple[Di
             # Most rules for the client's own name, or for an action such as role/NAME/secret-id, only mean to grant.
             if not is_restriction and ("{{" in block.path or "/" in block.path[match.end() :]):
                 continue
-            for other in wildcards.values():
+            for other in wildcards.candidates([None if segment == "+" else segment for segment in block.segments]):
                 if other in blocks or not other.matches(block.example(other)):
                     continue
                 if row := _row_for_capitals(block, [*blocks, other]):
@@ -216,27 +245,6 @@ def _list_conflict(blocks: Sequence[Block], folder: str) -> list[Block]:
     return deciding
 
 
-class _Index:
-    """A tree of blocks by their segments. Blocks that say the same about lists are kept once."""
-
-    def __init__(self) -> None:
-        self._children: dict[str, _Index] = {}
-        self._blocks: dict[tuple[str, bool, bool], Block] = {}
-
-    def add(self, block: Block) -> None:
-        node = self
-        for segment in block.segments[:-1]:
-            node = node._children.setdefault(segment, _Index())
-        node._blocks[block.path, block.denies, "list" in block.capabilities] = block
-
-    def candidates(self, segments: Sequence[str]) -> Iterator[Block]:
-        """Yield the blocks that may match the folder with these segments."""
-        yield from self._blocks.values()
-        if segments:
-            for segment in self._children.keys() & {segments[0], "+"}:
-                yield from self._children[segment].candidates(segments[1:])
-
-
 def list_conflicts(
     policies: Mapping[str, Sequence[Block]], mounts: Mapping[str, str]
 ) -> Iterator[tuple[Difference, str]]:
@@ -259,7 +267,7 @@ def list_conflicts(
         if _list_conflict(own_blocks, folder):
             applying.add(rows.LIST_RULES)
         else:
-            for other in index.candidates(folder.split("/")):
+            for other in index.candidates(f"{folder}/".split("/")):
                 if conflict := _list_conflict([*own_blocks, other], folder):
                     has_deny = any(block.denies for block in conflict)
                     applying.add(rows.LIST_RULES if has_deny else rows.COMBINED_LIST_RULES)
