@@ -35,5 +35,12 @@
           {{ _hf_jobs | map('regex_replace', '(.+)', 'policies/\1.hcl') | list }}
         _hf_policy_texts: "{{ query('ansible.builtin.file', *_hf_policy_files) }}"
 
+    - name: Warn of rules that replace wider ones
+      holdfast.raft.cluster_plan:
+        step: warn_of_lost_rights
+        result:
+          written: "{{ _hf_policies.written }}"
+      run_once: true
+
 - name: Check the result
   ansible.builtin.import_playbook: steps/check_result.yml

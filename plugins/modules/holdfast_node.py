@@ -220,7 +220,8 @@ options:
     default: json
   settings:
     description:
-      - Additional top-level configuration keys. Changing C(default_lease_ttl) or C(max_lease_ttl) needs no restart.
+      - Additional top-level configuration keys. holdfast applies C(default_lease_ttl) and C(max_lease_ttl) without a
+        restart, and Vault applies C(enable_unauthenticated_access).
       - Below C(listener), C(plugin), C(service_registration) and C(user_lockout), nested keys are the labels of a
         block, and a list repeats the block.
       - For OpenBao and Vault, C(plugin_directory) is created.
@@ -258,8 +259,8 @@ options:
     default: {}
   listener_settings:
     description:
-      - Additional keys for the C(listener) stanza. No restart is needed after a change to
-        C(custom_response_headers), C(disable_unauthed_generate_root_endpoints) or C(disable_unauthed_rekey_endpoints).
+      - Additional keys for the C(listener) stanza. A change to C(custom_response_headers) needs no restart. On
+        holdfast, nor does one to C(disable_unauthed_generate_root_endpoints) or C(disable_unauthed_rekey_endpoints).
       - With C(tls_cert_file) and C(tls_key_file), the server uses the host's own certificate, and needs none from the
         controller.
     type: dict

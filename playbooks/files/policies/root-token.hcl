@@ -8,3 +8,12 @@ path "sys/generate-root-token/attempt" {
 path "sys/generate-root-token/update" {
   capabilities = ["update"]
 }
+
+# The same for Vault 2.
+path "sys/generate-root/attempt" {
+  capabilities = ["read", "update", "delete"]
+}
+
+path "sys/generate-root/update" {
+  capabilities = ["update"]
+}

@@ -78,6 +78,7 @@ VAULT = Product(
     check=("operator", "diagnose", "-skip=Check Storage", "-skip=storage"),
     check_failure="Could not parse configuration",
     settings={"disable_mlock": True, "telemetry": TELEMETRY},
+    reloaded=("custom_response_headers", "enable_unauthenticated_access"),
     seals_standbys=False,
     has_non_voters=False,
     declares_audit=False,

@@ -9,6 +9,7 @@ from __future__ import annotations
 import pathlib
 import re
 import typing as t
+from unittest import mock
 
 import pytest
 from framework import ROOT
@@ -26,6 +27,7 @@ from ansible_collections.holdfast.raft.plugins.modules import (
     raft_tls,
     raft_upgrade,
 )
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.configure import shipped_policies
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import FakeCluster, Lab
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_state import Seal
@@ -138,6 +140,25 @@ def test_each_policy_is_sufficient_and_minimal(lab: Lab, tmp_path: pathlib.Path,
         optional |= {("auth/+/crls/*", "read"), ("auth/+/crls/*", "list")}
     needless = NEEDLESS if job in ("status", "upgrade") else NEEDLESS | MOUNTS
     assert (asked(work.cluster) - needless) | (OF_THE_JOB if job == "snapshot" else set()) == rights(job) - optional
+
+
+def test_each_read_only_rule_on_a_writable_path_is_reported_and_documented() -> None:
+    not_writable = {
+        *("sys/storage/raft/configuration", "sys/storage/raft/autopilot/state", "sys/storage/raft/snapshot-status"),
+        *("sys/ha-status", "sys/metrics", "sys/audit", "sys/mounts", "sys/auth", "sys/plugins/catalog"),
+        "auth/token/lookup-self",
+    }
+    manual = (ROOT / "docs/operate/tokens-and-policies.md").read_text()
+    for file in (ROOT / "playbooks/files/policies").iterdir():
+        name = f"holdfast-{file.stem}"
+        granted = rights(file.stem)
+        paths = {path for path, word in granted if word == "read" and (path, "update") not in granted} - not_writable
+        assert set(shipped_policies.READ_ONLY_RULES.get(name, ())) == paths
+        result = shipped_policies.warn_of_lost_rights(mock.Mock(result={"written": [name]}), mock.Mock(), {})
+        assert bool(result) == bool(paths)
+        for path in paths:
+            assert path in result["warnings"][0]
+            assert re.search(rf"(?m)^\| `{re.escape(path)}` \|.*`{name}`", manual)
 
 
 def test_every_policy_is_written_and_tested() -> None:

@@ -51,8 +51,8 @@ def check_token(work: Work, leave_sealed: bool, problem: str) -> None:
             alternative = ". With holdfast_restart=false the servers keep running without a restart"
         raise Refused(
             f"{work.described(leave_sealed) or _named(work)}: this needs a token that may read the membership, and "
-            f"{problem}; {UNCHANGED}. {_advice(work, leave_sealed)}{alternative}. If you have no valid token, see The "
-            "root token in docs/operate/tokens-and-policies.md"
+            f"{problem}; {UNCHANGED}. {_advice(work, leave_sealed)}{alternative}. If you have no valid token, see "
+            "docs/operate/tokens-and-policies.md#if-you-have-no-token-left"
         )
 
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 from ..._plan import changes
 from ..._plan.plan import Plan
 from ..._plan.playbook import Home, Playbook
-from . import rules
+from . import rules, shipped_policies
 
 CONFIG_VARIABLES = (
     "holdfast_config",
@@ -28,5 +28,6 @@ POLICIES = Playbook[Plan](
     "policies",
     home=Home.OWN_OR_EMPTY,
     sends_secrets=False,
+    steps={"warn_of_lost_rights": shipped_policies.warn_of_lost_rights},
     changes=changes.of_policies,
 )
