@@ -124,7 +124,7 @@ def test_hosts_that_were_joined_by_mistake_are_separated(tmp_path: pathlib.Path,
     local = {
         "ansible_connection": "local",
         "ansible_python_interpreter": "{{ ansible_playbook_python }}",
-        "holdfast_local_dir": str(tmp_path),
+        "holdfast_local_dir": str(tmp_path / "cluster"),
         "holdfast_home": f"{tmp_path}/{{{{ holdfast_cluster_name }}}}",
         "holdfast_node_archive": archive,
     }
@@ -137,7 +137,7 @@ def test_hosts_that_were_joined_by_mistake_are_separated(tmp_path: pathlib.Path,
 
     try:
         assert "could join them into one" in play("build", "!")
-        assert not (tmp_path / "etc").exists()
+        assert not (tmp_path / "cluster" / "etc").exists()
         play("build -e holdfast_cluster_name=production")  # This has the result of the mistake.
         assert "treats them all as the cluster production" in play("status")
 
