@@ -15,6 +15,21 @@ from tools.local_cluster import LocalCluster
 BROKEN = "{{ {'default_lease_ttl': '24h', 'max_lease_ttl': '1h'} if inventory_hostname == 'n1' else {} }}"
 
 
+def check_that_a_difference_stops_the_upgrade(cluster: LocalCluster, new_release: str) -> None:
+    """Vault 2.0.1 ignores a rule if the value of its template has a wildcard."""
+    session, api = cluster.session(), f"{cluster.url('n1')}/v1"
+    policy = 'path "kv/{{identity.entity.name}}" { capabilities = ["read"] }'
+    session.put(f"{api}/sys/policies/acl/own", json={"policy": policy}, timeout=20).raise_for_status()
+    session.put(f"{api}/identity/entity", json={"name": "ann+ci"}, timeout=20).raise_for_status()
+    pids = [cluster.pid(name) for name in cluster.members()]
+    cluster.variables = {"holdfast_release": new_release}
+    for playbook in ("upgrade", "drill"):
+        output = " ".join(cluster.play(playbook, fails=True).output.split())
+        assert "sys/policies/acl/own (for entity ann+ci). Change those values" in output
+    assert [cluster.pid(name) for name in cluster.members()] == pids
+    session.delete(f"{api}/sys/policies/acl/own", timeout=20).raise_for_status()
+
+
 @pytest.mark.gate
 @pytest.mark.skipif(
     not shutil.which("micromamba") and not shutil.which("conda"),
@@ -27,6 +42,7 @@ def test_the_last_leader_fails_and_stays_down_until_it_is_corrected(tmp_path: pa
     try:
         cluster.play("build")
         assert cluster.leader() == "n1"
+        check_that_a_difference_stops_the_upgrade(cluster, after)
         cluster.variables = {"holdfast_release": after, "holdfast_node_settings": BROKEN, "holdfast_wait_timeout": 30}
         said = " ".join(cluster.play("upgrade", fails=True).output.split())
         assert "and stays down. It was not rolled back, because the old version cannot follow" in said
