@@ -236,6 +236,7 @@ class PlanResult(t.TypedDict, total=False):
     # status
     inspecting: list[str]
     descendants: dict[str, str]  # the histories that descend from the cluster's, with the places of their files
+    history_doubt: str
     retired_states: dict[str, str]  # of the servers on retired hosts that are no members; see _cluster/raft/removed.py
     retired_leaders: list[str]  # the retired or removed hosts that lead a copy of the cluster
     cluster_urls: list[str]  # the addresses that each of those hosts connects to

@@ -6,6 +6,7 @@ from __future__ import annotations
 import dataclasses
 import os
 import pathlib
+import shutil
 import time
 import types
 
@@ -71,6 +72,7 @@ class World:
         monkeypatch.setitem(runner.SHARED_STEPS, "show", lambda *_arguments: {"key_fault": ""})
         self.live = self.new_side(self.new_directory(), self.new_directory())
         self.build(self.live, initialized=False)
+        self.other_home = shutil.copytree(self.live.home, self.directory / "other-home")
         self.snapshot()
 
     def new_directory(self):
@@ -149,16 +151,21 @@ class World:
     def rebuild(self):
         self.live = self._rebuilt(self.live.home, self.live.snapshots)
 
+    def rebuild_in_place(self):
+        self.live = self._rebuilt(self.live.home, self.live.snapshots, self.live.host)
+
     def rehearse(self):
         """Rebuild a copy from another controller, and abandon it. Its files end up beside those of the live side."""
         copy = self._rebuilt(self.new_directory(), self.new_directory())
         for path in copy.snapshots.iterdir():
-            (self.live.snapshots / path.name).touch()
+            if not (self.live.snapshots / path.name).exists():
+                shutil.copy(path, self.live.snapshots)
         self.snapshot()
         return copy
 
-    def _rebuilt(self, home, snapshots):
+    def _rebuilt(self, home, snapshots, host=""):
         side = self.new_side(home, snapshots)
+        side.host = host or side.host
         path = str(self.live.snapshots / self.live.newest)
         history_id = self._plan_rebuild(side, holdfast_snapshot_file=path)["rebuild"]["history"]
         self._load(side, self.live.newest)
@@ -179,6 +186,10 @@ class World:
     def lose_controller(self):
         self.live.home = self.new_directory()
         self.build(self.live)
+
+    def switch_controller(self):
+        """Go on from the other of two controllers, which share only the snapshots' directory."""
+        self.live.home, self.other_home = self.other_home, self.live.home
 
     def copy_snapshots(self):
         """Move to a place that gets only the snapshots."""

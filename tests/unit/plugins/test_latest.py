@@ -51,6 +51,27 @@ def test_the_live_sides_newest_snapshot_is_chosen_or_named(tmp_path, monkeypatch
             assert running_choice[0] == newest, events
 
 
+@pytest.mark.parametrize("seed", SEEDS)
+def test_two_controllers_save_under_the_live_history(tmp_path, monkeypatch, seed):
+    chance = random.Random(seed)
+    world = World(tmp_path, monkeypatch, is_scheduled=False, keep=chance.choice([0, 1, 3]))
+    live_history = ""
+    events = []
+    for event in chance.choices([*FORKS, "rebuild_in_place", "snapshot", "snapshot", "lose_controller"], k=8):
+        events.append(event)
+        getattr(world, event)()
+        if event in ("recover", "rebuild", "rebuild_in_place"):
+            live_history = history_of(world.live)
+        if chance.random() < 0.5:
+            events.append("switch_controller")
+            world.switch_controller()
+        assert history_of(world.live) == live_history, events
+        assert live_history not in descendants(world), events
+        assert world.latest_for_running_cluster()[0] == world.live.newest, events
+        file, text = world.latest_for_rebuild()
+        assert file == world.live.newest or ("rehearse" in events and world.live.newest in text), events
+
+
 @pytest.fixture
 def manual(tmp_path, monkeypatch):
     return World(tmp_path, monkeypatch, is_scheduled=False)
@@ -147,17 +168,59 @@ def test_the_history_is_recorded_on_a_share_with_fixed_modes(world, monkeypatch)
     assert history_id in (world.live.home / "cluster.json").read_text()
 
 
-def test_a_controller_that_has_missed_a_recovery_warns_with_each_snapshot(manual):
-    path = manual.live.home / "cluster.json"
-    before = path.read_text()
+def forget_servers(world, content=b"A quorum recovery or a rebuild began prod. It descends from: original\n"):
+    """Leave the records of the ancestors as version 0.6.0 writes them."""
+    for path in world.live.snapshots.glob("*.from-*"):
+        path.write_bytes(content)
+
+
+@pytest.mark.parametrize("content", [b"", b"\xff", b"Servers: https://n"])
+def test_a_missed_recovery_without_servers_deletes_nothing_until_they_are_recorded(manual, content):
     manual.recover()
     history_id = history_of(manual.live)
-    assert not manual.warnings
-    path.write_text(before)
+    forget_servers(manual, content)
+    before = manual.files()
+    manual.switch_controller()
+    manual.keep = 1
     manual.snapshot()
-    (warning,) = manual.warnings
-    assert history_id in warning
-    assert str(path) in warning
+    assert manual.files() > before
+    assert history_id in manual.warnings[0]
+    assert "delete" not in later_history(manual).remedy
+
+    for _controller in range(2):
+        manual.switch_controller()
+        manual.snapshot()
+        assert (history_of(manual.live), manual.warnings) == (history_id, [])
+
+
+def test_a_cluster_that_moves_to_a_rehearsals_host_keeps_its_history(manual):
+    manual.live.host = manual.rehearse().host
+    path = manual.live.home / "cluster.json"
+    fields = json.loads(path.read_text())
+    path.write_text(json.dumps({**fields, "servers": [f"https://{manual.live.host}:8200"]}))
+    manual.snapshot()
+    assert history_of(manual.live) == ""
+
+
+def test_an_earlier_versions_controller_does_not_adopt_a_rehearsal(manual):
+    manual.rehearse()
+    forget_lineage(manual)
+    assert manual.latest_for_running_cluster()[0] == manual.live.newest
+    manual.snapshot()
+    assert history_of(manual.live) == ""
+
+
+def test_an_earlier_versions_files_leave_the_history_unknown(manual):
+    copy = manual.rehearse()
+    copy.snapshots = manual.live.snapshots
+    manual.snapshot(copy)
+    forget_lineage(manual)
+    forget_servers(manual)
+    of_production = manual.live.newest
+    for _snapshot in range(2):
+        assert of_production in manual.latest_for_running_cluster()[1]
+        manual.snapshot()
+    assert "lineage" not in (manual.live.home / "cluster.json").read_text()
 
 
 def test_the_names_give_the_history_of_an_earlier_versions_files(manual):
@@ -192,10 +255,21 @@ def test_the_job_saves_and_deletes_nothing_with_a_damaged_memory(scheduled):
     assert scheduled.files() > before
 
 
-def descendants(world):
+def descendants_and_doubt(world):
     nodes = world.live.module("raft_info")["nodes"]
     job_record = world.live.site.record if world.is_scheduled else None
     return histories.stored_descendants(world.plan(world.live, "status"), nodes, job_record)
+
+
+def descendants(world):
+    return descendants_and_doubt(world)[0]
+
+
+def later_history(world):
+    places, doubt = descendants_and_doubt(world)
+    controller = {"descendants": places, "history_doubt": doubt}
+    (finding,) = risks.later_history(evidence(observed={"cluster_id": ID}, controller=controller))
+    return finding
 
 
 def test_status_finds_only_a_descendant(world):
@@ -211,9 +285,6 @@ def test_the_printed_command_removes_an_abandoned_history(manual, tmp_path):
     manual.rebuild()
     copy = manual.rehearse()
     own_files = {file for file in manual.files() if history_of(copy) not in file}
-    (finding,) = risks.later_history(
-        evidence(observed={"cluster_id": ID}, controller={"descendants": descendants(manual)})
-    )
-    subprocess.run(finding.remedy.partition("its files: ")[2], shell=True, check=True)
+    subprocess.run(later_history(manual).remedy.partition("its files: ")[2], shell=True, check=True)
     assert manual.files() == own_files
     assert manual.latest_for_rebuild() == (manual.live.newest, "")

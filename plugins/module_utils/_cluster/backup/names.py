@@ -26,6 +26,7 @@ ORIGINAL = "original"  # The history that has no ID, because it began with the c
 STEM = rf"(?P<cluster>.+)-(?P<id>[0-9a-f]{{8}})(?:-(?P<history>{HISTORY.pattern}))?"
 NAME = re.compile(STEM + r"-(?P<time>\d{8}T\d{6}Z)(?:-before-(?P<occasion>[a-z]+))?\.(?P<ending>snap|dump)")
 ANCESTOR_RECORD = re.compile(STEM + rf"\.from-(?P<ancestor>{HISTORY.pattern}|{ORIGINAL})")
+SERVERS_LINE = re.compile(r"^Servers: (.+)\n", re.MULTILINE)
 BEFORE_RESTORE = "before-restore"  # The beginning of the name of the backup that a restore saves.
 # rclone 1.63 and later upload to such a name, and then rename it.
 PARTIAL = re.compile(r"(.+\.snap)(?:\.sha256)?\.\w+\.partial")
@@ -96,20 +97,30 @@ def replaced_mark(cluster: str, cluster_id: str) -> str:
     return f"{file_safe(cluster)}-{cluster_id[:ID_LENGTH]}.replaced"
 
 
-def ancestor_records(cluster: str, cluster_id: str, lineage: t.Sequence[str]) -> dict[str, str]:
+def ancestor_records(
+    cluster: str, cluster_id: str, lineage: t.Sequence[str], servers: t.Collection[str] = ()
+) -> dict[str, str]:
     """Return the text of the files that say from which histories the last one in `lineage` descends, by name.
 
-    The names say it all, so a reader needs only the list of files. There is one for each ancestor, so that any other
-    history can be removed with all its files.
+    The choice of a snapshot needs only their names. There is one for each ancestor, so that any other history can be
+    removed with all its files. `servers` are the API addresses of the history's servers, if they are known.
     """
     if not lineage:
         return {}
     *ancestors, history = lineage
     stem = SnapshotName.new(cluster, cluster_id, 0, history).stem
-    return {
-        f"{stem}.from-{ancestor}": f"A quorum recovery or a rebuild began {stem}. It descends from: {ancestor}\n"
-        for ancestor in (ORIGINAL, *ancestors)
-    }
+    servers_line = f"Servers: {' '.join(sorted(servers))}\n" if servers else ""
+    records = {}
+    for ancestor in (ORIGINAL, *ancestors):
+        origin_line = f"A quorum recovery or a rebuild began {stem}. It descends from: {ancestor}\n"
+        records[f"{stem}.from-{ancestor}"] = origin_line + servers_line
+    return records
+
+
+def recorded_servers(text: str) -> set[str]:
+    """Return the servers in the text of an ancestor's record. Version 0.6.0 and the snapshot job write none."""
+    match = SERVERS_LINE.search(text)
+    return set(match[1].split()) if match else set()
 
 
 def recorded_ancestors(files: t.Iterable[str], cluster: str, cluster_id: str) -> dict[str, set[str]]:

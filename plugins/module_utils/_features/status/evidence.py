@@ -216,6 +216,7 @@ class Controller:
     active_zone: str = ""
     retired_leaders: t.Sequence[str] = ()
     descendants: t.Mapping[str, str] = dataclasses.field(default_factory=dict, hash=False)
+    history_doubt: str = ""  # the reason why a descendant may be the cluster's own
     retired_states: t.Mapping[str, str] = dataclasses.field(default_factory=dict, hash=False)
     retired: t.Mapping[str, str] = dataclasses.field(default_factory=dict, hash=False)
 

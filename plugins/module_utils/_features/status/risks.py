@@ -350,6 +350,9 @@ def later_history(evidence: Evidence) -> t.Iterator[Diagnosis]:
             "If clients use that copy, these servers are the old side. Only if it is abandoned, as after a rehearsal, "
             f"delete its files: {command}"
         )
+        if doubt := evidence.controller.history_doubt:
+            cause = f"a rebuild would take the snapshots of the history {history_id} in {place}, but {doubt}"
+            remedy = "Keep its files, which may be this cluster's. See Histories in docs/operate/scheduled-snapshots.md"
         yield Diagnosis("", cause, remedy)
 
 

@@ -36,6 +36,10 @@ class Current(t.NamedTuple):
     def known(self) -> Lineage | None:
         return self.lineage if self.is_known else None
 
+    @property
+    def is_certain(self) -> bool:
+        return self.is_known and not self.doubt
+
 
 def location(plan: Plan) -> tuple[str, str]:
     """Return the directory of the controller's snapshots, and the cluster's name in theirs. It may contain a slash."""
@@ -64,7 +68,7 @@ def current(plan: Plan, run_module: RunModule, nodes: t.Sequence[NodeStatus]) ->
     if plan.in_database or not cluster_id:
         return Current(())
     result = find(plan, nodes, recorded(run_module))
-    if result.is_known and not result.doubt:
+    if result.is_certain:
         memory = members.read_if_intact(plan.paths.mark)
         # A snapshot of another cluster or side must not replace the record.
         if memory and memory.cluster_id in ("", cluster_id) and not _is_other_side(memory, nodes):
@@ -85,6 +89,10 @@ def find(plan: Plan, nodes: t.Sequence[NodeStatus], recorded_lineage: Lineage | 
     if memory and memory.cluster_id not in ("", cluster_id):
         memory = None
     is_other_side = memory is not None and _is_other_side(memory, nodes)
+    if recorded_lineage is None and plan.schedule_state != "present":
+        stored = _from_files(plan, nodes, memory, is_other_side)
+        if stored:
+            return stored._replace(doubt=doubt or stored.doubt)
     if memory and memory.lineage is not None and not is_other_side:
         return Current(history.resolve(recorded_lineage or (), memory.lineage), is_known=True)
 
@@ -99,21 +107,87 @@ def find(plan: Plan, nodes: t.Sequence[NodeStatus], recorded_lineage: Lineage | 
         if other_lineage:
             doubt = f"the leader is none of the servers in {plan.paths.mark}, so it may be an old side"
         return Current(other_lineage[:-1], doubt=doubt)
-    if memory is None or plan.schedule_state == "present":  # The snapshot job knows better.
-        return Current(derived, doubt=doubt)
-    # Version 0.6.0 has noted the history only in these files.
-    if derived:
-        has_evidence = history.id_of(derived) in names.recorded_ancestors(files, cluster, cluster_id)
-    else:
-        has_evidence = bool(names.of_cluster(files, cluster, cluster_id))
-    return Current(derived, has_evidence)
+    return Current(derived, doubt=doubt)  # The snapshot job knows better.
+
+
+def _from_files(
+    plan: Plan, nodes: t.Sequence[NodeStatus], memory: members.Members | None, is_other_side: bool
+) -> Current | None:
+    """Return the history of a cluster that has no record, or None if the cluster may be an old side.
+
+    cluster.json may have missed a recovery or a rebuild, so a later history on the same servers overrides it.
+    """
+    directory, cluster = location(plan)
+    cluster_id = cluster_id_of(nodes)
+    servers = _active_servers(nodes) or _inventory_servers(plan)
+    snapshots = names.of_cluster(_listed(directory), cluster, cluster_id)
+    remembered = memory.lineage if memory else None
+    start_lineage = remembered or ()
+    possible = _possible_histories(plan, cluster_id, servers)
+    confirmed = {}
+    for history_id, ancestors in possible.items():
+        has_these_servers = servers <= _servers_of(plan, cluster_id, history_id)
+        if has_these_servers and not _has_outlived(history.id_of(start_lineage), history_id, snapshots):
+            confirmed[history_id] = ancestors
+    lineage = history.newest_descendant(start_lineage, confirmed)
+    if is_other_side and lineage == start_lineage:
+        return None
+
+    latest = history.newest_descendant(lineage, possible)
+    if latest != lineage and remembered is None:
+        return Current(latest)
+    if latest != lineage:
+        doubt = f"no record says whether the later history {history.id_of(latest)} is that of these servers"
+        return Current(lineage, is_known=True, doubt=doubt)
+    if lineage or remembered is not None:
+        return Current(lineage, is_known=True)
+    has_original_snapshot = any(not name.history for name in snapshots)
+    return Current((), is_known=memory is not None and has_original_snapshot)
+
+
+def _possible_histories(plan: Plan, cluster_id: str, servers: set[str]) -> dict[str, set[str]]:
+    """Return the ancestors of each history on the controller, unless its record names only other servers."""
+    directory, cluster = location(plan)
+    possible = {}
+    for history_id, ancestors in history.derived_ancestors(_listed(directory), cluster, cluster_id).items():
+        recorded_servers = _servers_of(plan, cluster_id, history_id)
+        if not recorded_servers or recorded_servers & servers:
+            possible[history_id] = ancestors
+    return possible
+
+
+def _has_outlived(ancestor: str, descendant: str, snapshots: t.Sequence[names.SnapshotName]) -> bool:
+    """Return whether an ancestor was in use last, as when production has taken over the hosts of a rehearsal."""
+    times = [name.time for name in snapshots if name.history == descendant]
+    last_use = max(times, default=history.start_time(descendant))
+    return any(name.history == ancestor and name.time > last_use for name in snapshots)
+
+
+def _servers_of(plan: Plan, cluster_id: str, history_id: str) -> set[str]:
+    """Return the servers in a history's record, or none if that cannot be read."""
+    directory, cluster = location(plan)
+    (file,) = names.ancestor_records(cluster, cluster_id, (history_id,))
+    try:
+        with open(f"{directory}/{file}", encoding="utf-8") as stream:
+            return names.recorded_servers(stream.read())
+    except (OSError, ValueError):
+        return set()
+
+
+def _inventory_servers(plan: Plan) -> set[str]:
+    return {url.rstrip("/") for url in plan.api()["url"]}
+
+
+def _active_servers(nodes: t.Sequence[NodeStatus]) -> set[str]:
+    """Return the API addresses of the leader and its followers."""
+    leaders = [node for node in nodes if node.get("is_leader")]
+    addresses = {node.get("leader_address") for node in leaders} - {"", None}
+    return {node["url"] for node in nodes if node in leaders or node.get("leader_address") in addresses}
 
 
 def _is_other_side(memory: members.Members, nodes: t.Sequence[NodeStatus]) -> bool:
     """Return whether the leader is none of the recorded servers, and none of them follows it."""
-    leaders = [node for node in nodes if node.get("is_leader")]
-    addresses = {node.get("leader_address") for node in leaders} - {"", None}
-    urls = {node["url"] for node in nodes if node in leaders or node.get("leader_address") in addresses}
+    urls = _active_servers(nodes)
     return bool(urls) and urls.isdisjoint(url.rstrip("/") for url in memory.servers)
 
 
@@ -149,7 +223,7 @@ def start(plan: Plan, run_module: RunModule, history_id: str, is_copy: bool = Tr
     except OSError as exc:
         failures.append(f"{plan.paths.mark}: {exc.strerror}")
     try:
-        record_ancestors(plan, cluster_id, lineage)
+        record_ancestors(plan, cluster_id, lineage, with_servers=True)
     except OSError as exc:
         failures.append(f"{plan.paths.snapshots}: {exc.strerror}")
     if failures:
@@ -164,11 +238,15 @@ def _predecessors(plan: Plan, cluster_id: str, is_copy: bool) -> set[str]:
     """Return the ancestors of a new history, for a cluster that has no record."""
     memory = members.read_if_intact(plan.paths.mark)
     remembered = memory.lineage if memory and memory.cluster_id == cluster_id else None
-    if remembered is not None and not is_copy:
-        return set(remembered)
-    directory, cluster = location(plan)
-    derived = history.newest_descendant((), history.derived_ancestors(_listed(directory), cluster, cluster_id))
-    return {*(remembered or ()), *derived}
+    if is_copy:
+        directory, cluster = location(plan)
+        derived = history.newest_descendant((), history.derived_ancestors(_listed(directory), cluster, cluster_id))
+        return {*(remembered or ()), *derived}
+    possible = _possible_histories(plan, cluster_id, _inventory_servers(plan))
+    if remembered is None:
+        return set(history.newest_descendant((), possible))
+    missed = {history_id: possible[history_id] for history_id in possible if _servers_of(plan, cluster_id, history_id)}
+    return {*remembered, *history.newest_descendant(remembered, missed)}
 
 
 def _remember(plan: Plan, memory: members.Members) -> None:
@@ -178,19 +256,26 @@ def _remember(plan: Plan, memory: members.Members) -> None:
         members.write(plan.paths.mark, memory)
 
 
-def record_ancestors(plan: Plan, cluster_id: str, lineage: Lineage) -> None:
-    """Write the missing records of a history's ancestors beside the controller's snapshots. Raises OSError."""
+def record_ancestors(plan: Plan, cluster_id: str, lineage: Lineage, with_servers: bool = False) -> None:
+    """Write the missing or outdated records of a history's ancestors beside the controller's snapshots.
+
+    Other controllers trust the servers in them, so `with_servers` is not for a guessed history. Raises OSError.
+    """
     directory, cluster = location(plan)
-    if not cluster_id or plan.check_mode or ephemeral.loss_error(directory):
+    if not cluster_id or not lineage or plan.check_mode or ephemeral.loss_error(directory):
         return
-    for file, text in names.ancestor_records(cluster, cluster_id, lineage).items():
-        if not os.path.exists(f"{directory}/{file}"):
+    servers = _inventory_servers(plan) if with_servers else set()
+    is_outdated = with_servers and servers != _servers_of(plan, cluster_id, history.id_of(lineage))
+    for file, text in names.ancestor_records(cluster, cluster_id, lineage, servers).items():
+        if is_outdated or not os.path.exists(f"{directory}/{file}"):
             durable.make_directories(directory)
             durable.write_note(f"{directory}/{file}", text)
 
 
-def stored_descendants(plan: Plan, nodes: t.Sequence[NodeStatus], job_record: record.Record | None) -> dict[str, str]:
-    """Return the histories that descend from the running cluster's, each with the place that has its files.
+def stored_descendants(
+    plan: Plan, nodes: t.Sequence[NodeStatus], job_record: record.Record | None
+) -> tuple[dict[str, str], str]:
+    """Return the histories that descend from the running cluster's, each with its files' place, and any doubt.
 
     The snapshot job reports those at its target, which the controller may be unable to read.
     """
@@ -205,7 +290,7 @@ def stored_descendants(plan: Plan, nodes: t.Sequence[NodeStatus], job_record: re
     if running.is_known:
         ancestors = history.derived_ancestors(_listed(directory), cluster, cluster_id_of(nodes))
         places.update(dict.fromkeys(history.descendants(running.lineage, ancestors), directory))
-    return places
+    return places, running.doubt
 
 
 def descendant_warnings(plan: Plan, name: names.SnapshotName) -> list[str]:
@@ -217,8 +302,8 @@ def descendant_warnings(plan: Plan, name: names.SnapshotName) -> list[str]:
         return []
     return [
         f"{directory} has the later history {descendants[-1]}, whose snapshots a rebuild would prefer to this one. If "
-        f"another controller has recovered or rebuilt these servers, copy its cluster.json to {plan.paths.mark}. If "
-        "that history is abandoned, as after a rehearsal, remove it (docs/operate/scheduled-snapshots.md)"
+        "another controller has recovered or rebuilt these servers, save a snapshot from there, or copy its "
+        f"cluster.json to {plan.paths.mark}. See Histories in docs/operate/scheduled-snapshots.md"
     ]
 
 

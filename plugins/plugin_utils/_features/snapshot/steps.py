@@ -75,7 +75,7 @@ def _new_name(plan: Plan, run_module: RunModule, asks_cluster: bool = True) -> t
     cluster_id = cluster_id_of(nodes)
     current = histories.current(plan, run_module, nodes)
     with contextlib.suppress(OSError):  # The snapshot cannot be saved there either, and that is reported.
-        histories.record_ancestors(plan, cluster_id, current.lineage)
+        histories.record_ancestors(plan, cluster_id, current.lineage, with_servers=current.is_certain)
     ending = "dump" if plan.in_database else "snap"
     history_id = history.id_of(current.lineage)
     return SnapshotName(int(time.time()), cluster, cluster_id[:ID_LENGTH], history_id, ending=ending), current.doubt

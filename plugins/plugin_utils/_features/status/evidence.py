@@ -46,6 +46,7 @@ def gather(plan: Plan, info: ClusterInfo, earlier: PlanResult, with_reports: boo
     controller = Controller(
         active_zone=plan.active_zone,
         descendants=earlier.get("descendants", {}),
+        history_doubt=earlier.get("history_doubt", ""),
         retired_leaders=retired_leaders,
         retired_states=earlier.get("retired_states", {}),
         retired={host: member.node_id for host, member in retired.items()},

@@ -44,7 +44,7 @@ def status(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResul
         entries["retired_leaders"] = [host for host in rivals if host in retired]
         entries["retired_states"] = _retired_states(plan, run_module, info, retired)
     job_record = Observation.from_dict(info["observed"]).snapshots
-    entries["descendants"] = histories.stored_descendants(plan, info["nodes"], job_record)
+    entries["descendants"], entries["history_doubt"] = histories.stored_descendants(plan, info["nodes"], job_record)
     unproven = []
     if proofs := info.get("stored_keys"):
         entries["wrong_keys"] = key_summary.wrong_keys(stored, proofs, plan.leave_sealed)
