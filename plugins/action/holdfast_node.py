@@ -52,7 +52,8 @@ class ActionModule(Action):
     def ask_cluster(self, module: str, arguments: Values) -> Values:
         action = copy.copy(self)  # This action keeps its connection to the host.
         with serving_routes(self, self._task_vars):
-            return run_module(action, use_controller(action, self._task_vars), module, optional=True, **arguments)
+            values = use_controller(action, self._task_vars)
+            return run_module(action, values, module, tolerate=True, optional=True, **arguments)
 
     def offers(self, package: str) -> bool:
         return bool(package_offered(self, package))

@@ -50,7 +50,7 @@ EXAMPLES = r"""
 RETURN = r"""
 notes:
   description: The warnings.
-  returned: success
+  returned: success, or if the version is refused
   type: list
   elements: str
   sample: []
@@ -94,7 +94,7 @@ def run(module: AnsibleModule) -> dict[str, object]:
     if obstacles and not is_overridden:
         heading = f"The change to version {module.params['version']} could lock clients out or grant them more."
         advice = f"Then run again. To accept all of this instead, set {DIFFERENCES.setting}"
-        raise RaftError("\n".join([heading, *obstacles, advice]))
+        raise RaftError("\n".join([heading, *obstacles, advice]), notes=notes)
     return {"changed": False, "notes": notes}
 
 

@@ -65,7 +65,7 @@ class Host(t.Protocol):
         """Copy a file to the host, and return its path there."""
 
     def ask_cluster(self, module: str, arguments: Values) -> Values:
-        """Run mount_info or version_check on the controller, and return its result."""
+        """Run mount_info or version_check on the controller, and return its result, even if it fails."""
 
     def list_installations(self, prefix: str) -> str:
         """Run `installations.command`, and return its output."""
@@ -253,8 +253,10 @@ class NodeTask:
             **module_options,
         }
         result = self.host.ask_cluster(module, {name: value for name, value in arguments.items() if value})
-        for note in result["notes"]:
+        for note in result.get("notes", ()):
             self.warn(note)
+        if result.get("failed"):
+            raise RaftError(str(result.get("msg") or f"the module {module} failed"))
         return result
 
     def _variable(self, name: str) -> t.Any:

@@ -238,3 +238,13 @@ def test_a_new_release_is_checked_for_differences(override, monkeypatch):
     assert requests["version_check"]["version"] == "2.0.1"
     assert ("overridden" in requests["version_check"]) == (override == "version_differences")
     assert ("mount_info" in requests) == (override != "mount_types")
+
+
+def test_a_refusal_keeps_the_warnings_of_its_check(monkeypatch):
+    monkeypatch.setattr(node_package, "Packages", lambda *arguments: mock.Mock(described=lambda: VAULT))
+    task = new_task()
+    task.host.execute.side_effect = [{"needs_mounts": True}]
+    task.host.ask_cluster.return_value = {"failed": True, "msg": "a policy is invalid", "notes": ["roles are unread"]}
+    with pytest.raises(RaftError, match="a policy is invalid"):
+        run(task, state="restarted", api_addr="https://127.0.0.1:8200")
+    task.warn.assert_called_once_with("roles are unread")
