@@ -85,6 +85,7 @@
   strategy: linear
   gather_facts: false
   any_errors_fatal: true
+  max_fail_percentage: 99
   vars_files: [../vars/plan.yml]
   tasks:
     - name: Check the differences between the versions

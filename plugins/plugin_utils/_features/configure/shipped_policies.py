@@ -13,7 +13,7 @@ from ..._plan.modules import RunModule
 from ..._plan.plan import Plan
 from ..._plan.result import ModuleResult, PlanResult
 
-MANUAL = "docs/operate/tokens-and-policies.md#do-not-combine-them-with-wider-policies"
+MANUAL = "docs/operate/tokens-and-policies.md#shipped-policies-beside-wider-ones"
 AUTOPILOT = "sys/storage/raft/autopilot/configuration"
 SNAPSHOT = "sys/storage/raft/snapshot"
 # The paths that can be written, but that a policy only reads.

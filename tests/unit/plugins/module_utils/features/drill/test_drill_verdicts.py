@@ -23,6 +23,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import 
     Refused,
     Sealed,
 )
+from ansible_collections.holdfast.raft.plugins.module_utils._base.overrides import DIFFERENCES
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup.names import CHECKSUM, SnapshotName
 from ansible_collections.holdfast.raft.plugins.module_utils._features.drill import host, inside
 from ansible_collections.holdfast.raft.plugins.module_utils._features.drill.contents import Reader
@@ -292,7 +293,7 @@ def restored(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     (tmp_path / inside.LOG).touch()
     monkeypatch.setattr(inside, "Server", lambda *_order: server)
-    monkeypatch.setattr(inside, "_install", lambda _order: "new")
+    monkeypatch.setattr(inside, "_install", lambda _order: ("new", ""))
     return server
 
 
@@ -310,6 +311,20 @@ def test_an_upgrade_that_loses_data_fails_the_drill(restored, upgraded, message)
     with pytest.raises(RaftError, match=f"the snapshot is good, but the upgrade.*{message}.*Do not upgrade"):
         inside.drill(dataclasses.replace(ORDER, package="bao.zip"), found)
     assert (found["counts"]["secrets"], "upgrade" in found) == (1, False)
+
+
+def test_an_object_that_stops_working_fails_the_drill_unless_that_is_accepted(restored, monkeypatch):
+    def examine(copy, version):
+        return [f"web differs between {copy.version} and {version}."], []
+
+    monkeypatch.setattr(inside, "_install", lambda _order: ("new", "2.7.0"))
+    monkeypatch.setattr(inside.version_changes, "examine", examine)
+    order = dataclasses.replace(ORDER, package="bao.zip")
+    with pytest.raises(RaftError, match=f"web differs between 2.6.2 and 2.7.0.*{DIFFERENCES.setting}"):
+        inside.drill(order, {})
+    findings = {}
+    inside.drill(dataclasses.replace(order, accepts_differences=True), findings)
+    assert len(findings["obstacles"]) == 1
 
 
 def test_an_upgrade_may_add_objects(restored):
