@@ -10,3 +10,6 @@ breaking_changes:
     set ``disable_standby_reads`` to ``false``. An installed value stays if you remove it from the inventory.
 minor_changes:
   - manual - the example of a load balancer sends requests only to the leader.
+known_issues:
+  - OpenBao 2.6 - with ``disable_standby_reads``, a standby forwards ``sys/generate-root`` and ``sys/rekey`` without a
+    token, although its listener disables them. They still need the unseal keys. Let clients reach only the leader.

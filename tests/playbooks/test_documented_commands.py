@@ -19,7 +19,7 @@ import typing as t
 import pytest
 import yaml
 from framework import ROOT
-from framework.products import HOLDFAST, PRODUCTS
+from framework.products import HOLDFAST, PRODUCTS, STANDBY_READS
 
 from tools import live_server
 from tools.checkout import collections_path
@@ -235,6 +235,12 @@ def test_the_keys_alone_generate_a_root_token(operator: Reader) -> None:
             check=False,
         )
 
+    if product == "OpenBao":  # Only a standby that answers reads keeps the endpoint closed.
+        assert run_script(standby).returncode == 0
+        operator.variables["holdfast_node_settings"] = STANDBY_READS
+        operator.describe(SERVERS)
+        operator.run(f"{PLAY}build")
+        standby = min(set(urls) - {operator.cluster.leader()})
     operator.run("bao token revoke -self")
     if product != "Vault 1":
         setting, instruction = re.search(rf"\| {product} \| `(.*?)` \|(.*)", section).groups()
@@ -250,6 +256,10 @@ def test_the_keys_alone_generate_a_root_token(operator: Reader) -> None:
         operator.run(f"{PLAY}build")
         for server in urls:
             assert re.search("permission denied|unsupported", run_script(server).stderr)
+    if product == "OpenBao":
+        operator.variables["holdfast_node_settings"] = {"disable_standby_reads": True}
+        operator.describe(SERVERS)
+        operator.run(f"{PLAY}build")
 
 
 @pytest.mark.parametrize(("page", "command"), cases(EMERGENCIES))
@@ -261,7 +271,7 @@ def test_the_command_for_an_emergency_succeeds(operator: Reader, page: str, comm
         token = operator.token_with(["holdfast-root-token"])
     elif "entity/id/ID" in command:
         command = command.replace("ID", operator.run("bao write -field=id identity/entity name=ann").strip())
-    if page.endswith("maintenance.md") and command == f"{PLAY}build":
+    if "maintenance" in page and command == f"{PLAY}build":
         operator.cluster.stop("vault3")
     operator.run(command, token)
     if "step-down" in command:
@@ -272,7 +282,7 @@ def test_the_command_for_an_emergency_succeeds(operator: Reader, page: str, comm
     "arguments",
     [
         "snapshot",
-        "restore -e holdfast_snapshot_file=latest -e holdfast_confirm=production",
+        "restore -e holdfast_snapshot_file=a.snap",
         "rolling_restart --limit vault3",
         "upgrade",
         "rotate_certificates -e holdfast_override=young_certificates",
@@ -285,6 +295,7 @@ def test_a_playbook_needs_only_its_policies(operator: Reader, arguments: str) ->
     token = operator.token_with(policies_for(playbook))
     if playbook == "restore":
         operator.run(f"{PLAY}snapshot")  # A restore removes newer tokens.
+        operator.prepare(arguments)
     operator.run(PLAY + arguments, token)
 
 
