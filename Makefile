@@ -124,7 +124,9 @@ ARGUMENT_NAMES := $(foreach name,$(.VARIABLES),$(if $(filter command,$(origin $(
 OTHER_SETTINGS := INVENTORY SHELL PATH HOME TMPDIR RELEASED PYTHON% ANSIBLE_% HOLDFAST_% BAO_% VAULT_% PIP_% SSL_% %_CA_BUNDLE
 NAMES_LIKE_FILE := FIL% Fil% fil% %_file FIEL FLIE F f SNAP% snap% FROM from %_from
 is_snapshot = $(filter %.snap %.dump,$(value $(1)))
-is_like_file = $(and $(filter-out $(OTHER_SETTINGS),$(1)),$(filter $(NAMES_LIKE_FILE),$(1))$(realpath $(value $(1))))
+# A calling make passes its own variables on, and they may name any file.
+is_typed_path = $(and $(filter 0,$(MAKELEVEL)),$(realpath $(value $(1))))
+is_like_file = $(and $(filter-out $(OTHER_SETTINGS),$(1)),$(filter $(NAMES_LIKE_FILE),$(1))$(call is_typed_path,$(1)))
 UNCLEAR_ARGUMENTS += $(foreach name,$(ARGUMENT_NAMES),$(if $(call is_snapshot,$(name))$(call is_like_file,$(name)),$(name)=$(value $(name))))
 else ifeq ($(strip $(value FILE)),)
 UNCLEAR_ARGUMENTS += FILE=

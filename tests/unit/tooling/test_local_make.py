@@ -26,7 +26,7 @@ HISTORY = "h000000010000"
 @pytest.fixture(autouse=True)
 def empty_checkout(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
-    for name in ("HOLDFAST_STATE_DIR", "HOLDFAST_BASE_PORT", "FILE"):
+    for name in ("HOLDFAST_STATE_DIR", "HOLDFAST_BASE_PORT", "FILE", "MAKEFLAGS", "MAKELEVEL"):
         monkeypatch.delenv(name, raising=False)
 
 
@@ -187,3 +187,9 @@ def test_stop_reports_a_killed_supervisor(tmp_path: pathlib.Path) -> None:
     (tmp_path / "run" / "n2" / "state.json").write_text('{"supervisor": 2147483647}')
     with pytest.raises(local_cluster.PlayFailed, match="No node 'n2' runs"):
         local_cluster.stop(tmp_path, "n2")
+
+
+def test_restore_accepts_the_variables_of_a_calling_make(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("MAKELEVEL", "1")
+    monkeypatch.setenv("MAKEFLAGS", "-- NOTES=Makefile")
+    assert "tools.local_make restore" in dry_run("restore").stdout

@@ -462,6 +462,7 @@ def drilled(failing: str = "", third_id: str = "a", **given: t.Any) -> ModuleRes
         {"is_leader": False, "reachable": False, "cluster_id": ""},
         {"is_leader": False, "reachable": True, "cluster_id": third_id},
     ]
+    nodes = [{**node, "url": f"https://{host}:8200"} for host, node in zip(HOSTS, nodes)]
     return dict(
         drill.plan_drill(
             plan("drill", hosts=hosts, **given), Servers(raft_info={"nodes": nodes}), {"inspecting": list(HOSTS)}
