@@ -95,8 +95,9 @@ def test_neither_side_deletes_or_counts_the_files_of_the_other(world, old, keep)
         newest_of_old = world.store(old, keep)
     assert of_recovered <= world.files
     assert world.choose() == world.choose(ID) == world.choose(ID[:8]) == recovered.record.file
-    (note,) = choice.passed_over(world.files, SnapshotName.parse(world.choose()), world.now).values()
-    assert note.startswith(newest_of_old)
+    notes = choice.passed_over(world.files, SnapshotName.parse(world.choose()), world.now)
+    assert list(notes) == [newest_of_old]
+    assert notes[newest_of_old].startswith(newest_of_old)
     assert world.choose(newest_of_old) == newest_of_old
 
     of_old = world.files - of_recovered

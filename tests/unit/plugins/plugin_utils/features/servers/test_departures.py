@@ -143,7 +143,11 @@ def test_nothing_is_sealed_through_a_load_balancer(lab, cluster, backends, lags)
     if lags:
         lab.nodes["n2"].stuck_at = cluster.index
     responders = itertools.cycle([lab.nodes[name].respond for name in backends])
-    lab.nodes["n3"].respond = lambda *request: next(responders)(*request)
+
+    def respond_in_turn(*request):
+        return next(responders)(*request)
+
+    lab.nodes["n3"].respond = respond_in_turn
     assert STOP in shrink.finish()[1]
     assert sealed(lab) == []
 
