@@ -173,7 +173,8 @@
 # A cluster that was sealed has a leader only now.
 - name: Check the new version
   hosts: >-
-    {{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='checking_after_unseal') }}
+    {{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true),
+    planned='checking_version_after_unseal') }}
   strategy: linear
   gather_facts: false
   any_errors_fatal: true
@@ -186,6 +187,7 @@
 
     - name: Check the types of the mounts and the seal
       ansible.builtin.include_tasks: tasks/check_types.yml
+      when: holdfast_plan.checking_after_unseal is defined
 
 - name: Save a snapshot for a rollback
   hosts: >-

@@ -66,13 +66,13 @@ def commands(page: str) -> list[str]:
 
 def cases(pages: list[str]) -> list[t.Any]:
     """Return each documented command with its page."""
-    found = []
+    parameters = []
     for page in pages:
         for number, line in enumerate(commands(page), 1):
             reason = next((why for option, why in LATER.items() if option in line), "")
             marks = [pytest.mark.skip(reason=reason)] if reason else []
-            found.append(pytest.param(page, line, id=f"{page}:{number}", marks=marks))
-    return found
+            parameters.append(pytest.param(page, line, id=f"{page}:{number}", marks=marks))
+    return parameters
 
 
 def policies_for(playbook: str) -> list[str]:
@@ -132,10 +132,10 @@ class Reader:
 
     def run(self, command: str, token: str = "") -> str:
         """Return the output of a command that must succeed."""
-        done = self.type(command, token)
-        assert done.returncode == 0, f"{command}\n{done.stdout}{done.stderr}"
-        assert '"errors"' not in done.stdout, command
-        return done.stdout
+        process = self.type(command, token)
+        assert process.returncode == 0, f"{command}\n{process.stdout}{process.stderr}"
+        assert '"errors"' not in process.stdout, command
+        return process.stdout
 
     def prepare(self, command: str) -> None:
         """Create the files that the command reads from the cluster's existing files."""
@@ -180,10 +180,10 @@ class Reader:
 
 def reading(tmp_path_factory: pytest.TempPathFactory, archive: str, program: str) -> t.Iterator[Reader]:
     cluster = LocalCluster(tmp_path_factory.mktemp("cluster"), archive if program == HOLDFAST else "")
-    found = Reader(tmp_path_factory.mktemp("reader"), cluster, program)
-    yield found
+    new_reader = Reader(tmp_path_factory.mktemp("reader"), cluster, program)
+    yield new_reader
     if (cluster.state / "cluster").exists():
-        found.run(f"{PLAY}clean -e holdfast_clean=production")
+        new_reader.run(f"{PLAY}clean -e holdfast_clean=production")
 
 
 @pytest.fixture(scope="module")

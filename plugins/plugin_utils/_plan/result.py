@@ -174,6 +174,7 @@ class PlanResult(t.TypedDict, total=False):
     saving_first: list[str]  # one host, if that snapshot is saved before the first change
     checking_types: list[str]  # the hosts that ask the new version for its types
     checking_after_unseal: list[str]  # the same, if the cluster must be unsealed for that
+    checking_version_after_unseal: list[str]  # those hosts, or one if only the differences are checked then
     inspecting_programs: list[str]  # the unmanaged hosts, whose program may have been replaced
     checking_programs: list[str]  # those of them that ask a replaced program for its types
     differing_version: str  # the new version, if it treats some objects differently

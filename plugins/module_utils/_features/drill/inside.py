@@ -86,9 +86,10 @@ def drill(order: Order, findings: dict[str, t.Any]) -> None:
         findings["upgrade"] = {"version": server.status["version"], "added": upgraded.missing_in(contents)}
         findings["repaired"] = sorted(contents.broken)
         if findings.get("obstacles") and not order.accepts_differences:
+            obstacles = " ".join(findings.pop("obstacles"))  # Otherwise the report repeats them as warnings.
             raise RaftError(
                 f"the snapshot is good, but the upgrade to {order.package} could lock clients out or grant them more. "
-                f"{' '.join(findings.pop('obstacles'))} Then save a new snapshot, and run again. To accept all of "
+                f"{obstacles} Then save a new snapshot, and run again. To accept all of "
                 "this instead, set holdfast_override=version_differences"
             )
 

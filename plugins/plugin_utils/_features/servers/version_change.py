@@ -77,8 +77,7 @@ def plan_safeguards(
     if not change.hosts or not preflight["initialized"]:
         return {}
     unseals_first = plan.playbook.builds and set(change.hosts) <= set(restarting)
-    checks = _plan_type_check(plan, change, preflight, unseals_first)
-    checks.update(_plan_difference_check(plan, change, preflight, "checking_after_unseal" in checks))
+    checks = _plan_checks(plan, change, preflight, unseals_first)
     if plan.playbook.upgrades:  # It has saved a snapshot already.
         return checks
     path = steps.rollback_path(plan, run_module)
@@ -98,14 +97,25 @@ def plan_safeguards(
     return {**safeguards, **checks}
 
 
-def _plan_type_check(plan: Plan, change: VersionChange, preflight: Preflight, unseals_first: bool) -> PlanResult:
+def _plan_checks(plan: Plan, change: VersionChange, preflight: Preflight, unseals_first: bool) -> PlanResult:
+    """Plan the checks of the types and the differences. On a sealed cluster, they follow the unsealing if they can."""
+    stays_sealed = plan.check_mode or plan.leave_sealed
+    after_unseal = not preflight["has_leader"] and unseals_first and not stays_sealed
+    checks = _plan_type_check(plan, change, preflight, after_unseal)
+    checks.update(_plan_difference_check(plan, change, preflight, after_unseal))
+    if checks and after_unseal:
+        checks["checking_version_after_unseal"] = checks.get("checking_after_unseal") or change.hosts[:1]
+    return checks
+
+
+def _plan_type_check(plan: Plan, change: VersionChange, preflight: Preflight, after_unseal: bool) -> PlanResult:
     """Plan where and when the new version is asked for the types of the mounts and the seal."""
     if plan.reboots or plan.use_override(overrides.MOUNT_TYPES):  # A reboot starts the old version.
         return {}
     hosts = change.hosts
     if plan.registered(hosts[0]).inspection["server"] == HOLDFAST.name and len(change.new_builds) == 1:
         hosts = hosts[:1]  # It has no plugins that could differ between hosts.
-    if not preflight["has_leader"] and unseals_first and not (plan.check_mode or plan.leave_sealed):
+    if after_unseal:
         return {"checking_after_unseal": hosts, "mounts_optional": False}
     return {"checking_types": hosts, "mounts_optional": not (preflight["has_leader"] and preflight["token"])}
 

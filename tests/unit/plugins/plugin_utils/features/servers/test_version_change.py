@@ -186,3 +186,10 @@ def test_versions_without_differences_are_not_checked(inspection):
 def test_each_check_of_a_replaced_program_has_its_own_override(override, inspecting, checking_types):
     result = version_change.plan_program_checks(plan("rolling_restart", holdfast_override=override), ALL)
     assert (result["inspecting_programs"], result["checking_programs"]) == (inspecting, checking_types)
+
+
+def test_a_sealed_cluster_is_checked_for_differences_if_only_the_types_are_overridden():
+    result = planned(preflight={"has_leader": False}, holdfast_override="mount_types")
+    assert not result["differences_optional"]
+    assert result["checking_version_after_unseal"] == ["n1"]
+    assert "checking_after_unseal" not in result
