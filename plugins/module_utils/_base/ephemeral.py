@@ -2,32 +2,61 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""Detection of paths whose files are lost when an AWX job ends.
+"""Detection of paths whose files are lost when a job of AWX or ansible-runner ends.
 
-AWX runs each job in a container, and discards the container afterwards.
+AWX runs each job in a container, and discards the container afterwards. ansible-runner and ansible-navigator can also
+run directly on a machine, where they discard only their own temporary directories.
 """
 
 from __future__ import annotations
 
 import os
 import re
+import sys
 import tempfile
 import typing as t
 
 from . import installed
 from .errors import KeyStoreError
 
-EPHEMERAL_SIGNS = ("AWX_PRIVATE_DATA_DIR", "AWX_ISOLATED_DATA_DIR")
+AWX_DIRECTORY = "AWX_PRIVATE_DATA_DIR"  # Only AWX sets this.
+ARTIFACTS = "AWX_ISOLATED_DATA_DIR"  # ansible-runner always sets this, by default to PRIVATE_DIRECTORY/artifacts/JOB.
+EPHEMERAL_SIGNS = (AWX_DIRECTORY, ARTIFACTS)
 ENTRYPOINT = "/opt/builder/bin/entrypoint"
 PERSISTENT = "HOLDFAST_PERSISTENT_PATHS"  # The action plugins set this from holdfast_persistent_paths.
 JOB = "/runner"  # AWX's private directory for one job
 # non-persistent file systems; overlay is the container's own, or a mount with option O
 IN_MEMORY = ("tmpfs", "ramfs", "overlay", "squashfs")
+MOUNT_TABLE = "/proc/self/mountinfo"
+PID_NAMESPACE = "/proc/self/ns/pid"
+MACHINE_PID_NAMESPACE = "pid:[4026531836]"  # The kernel's first namespace has a fixed number.
+CONTAINER_VARIABLES = ("container", "KUBERNETES_SERVICE_HOST")
+CONTAINER_MOUNTS = ("/etc/hosts", "/etc/hostname", "/run/.containerenv")
+ON_DISK = ("ext2", "ext3", "ext4", "xfs", "btrfs", "zfs", "f2fs", "bcachefs")
+# ansible-runner's names for a private directory that the user did not choose, and for its copy of a project
+TEMPORARY_PRIVATE_DIRECTORY = re.compile(r"(.*/(?:tmp|\.ansible-runner-)\w{8})/artifacts/[^/]+")
+PROJECT_COPY = re.compile(r"/runner_di_\w{8}(/|$)")
+
+
+class _Mount(t.NamedTuple):
+    point: str
+    source: str
+    file_system: str
+
+
+def under_runner() -> bool:
+    """Return whether ansible-runner may have started this process, with or without a container."""
+    return any(os.environ.get(sign) for sign in EPHEMERAL_SIGNS) or os.path.exists(ENTRYPOINT)
 
 
 def in_execution_environment() -> bool:
-    """Return whether this process runs in an Ansible execution environment, the temporary container of an AWX job."""
-    return any(os.environ.get(sign) for sign in EPHEMERAL_SIGNS) or os.path.exists(ENTRYPOINT)
+    """Return whether this process runs in a job's temporary container. Under ansible-runner, assume so if in doubt."""
+    if os.environ.get(AWX_DIRECTORY) or os.path.exists(ENTRYPOINT):
+        return True
+    artifacts = os.environ.get(ARTIFACTS)
+    if not artifacts:
+        return False
+    return _below(artifacts, JOB) or not _is_plain_machine()
 
 
 def is_mounted(path: str, table: str) -> bool:
@@ -38,46 +67,39 @@ def is_mounted(path: str, table: str) -> bool:
     real_path = os.path.realpath(os.path.expanduser(path))
     if _below_any(real_path, [JOB, *map(os.environ.get, EPHEMERAL_SIGNS)]):
         return False
-    if _below_any(real_path, os.environ.get(PERSISTENT, "").split(os.pathsep)):
+    if _is_declared_persistent(real_path):
         return True
     if _below_any(real_path, ["/tmp", "/var/tmp", tempfile.gettempdir()]):
         return False
 
-    mount_point = "/"
-    source = file_system = ""
-    for line in table.splitlines():
-        before, _dash, after = line.partition(" - ")
-        fields = before.split()
-        if len(fields) < 5 or not after:
-            continue
-        point = re.sub(r"\\([0-7]{3})", lambda code: chr(int(code[1], 8)), fields[4])
-        if _below(real_path, point) and len(point) >= len(mount_point):  # the later of two mounts on one path wins
-            mount_point = point
-            source = fields[3]
-            file_system = after.split()[0]
-    return mount_point != "/" and file_system not in IN_MEMORY and "kubernetes.io~empty-dir" not in source
+    mount = _mount_of(real_path, _parse_mounts(table))
+    return mount.point != "/" and mount.file_system not in IN_MEMORY and "kubernetes.io~empty-dir" not in mount.source
 
 
-def is_ephemeral(path: str) -> bool:
-    """Return whether `path` is on no persistent mount, and so would be lost with the container of an AWX job."""
-    try:
-        with open("/proc/self/mountinfo", encoding="utf-8", errors="surrogateescape") as stream:
-            return not is_mounted(path, stream.read())
-    except OSError:
-        return not is_mounted(path, "")
+def loss_reason(path: str) -> str:
+    """Return why `path` would be lost at the end of this job, or ""."""
+    if in_execution_environment():
+        place = "an execution environment"
+        is_lost = not is_mounted(path, _read_mount_table())
+    else:
+        place = "a temporary directory of ansible-runner"
+        is_lost = _is_discarded_by_runner(path)
+    return f"{path} would be written inside {place}, which is thrown away after the job" if is_lost else ""
 
 
 def loss_error(path: str, alternative: str = "") -> str:
-    """Return an error message if this runs in the container of an AWX job and `path` would be lost with it, or "".
+    """Return an error message if `path` would be lost at the end of this job, or "".
 
-    `alternative` is advice for the message: an alternative to mounting the path.
+    `alternative` is advice for the message: an alternative to choosing another path.
     """
-    if not in_execution_environment() or not is_ephemeral(path):
+    reason = loss_reason(path)
+    if not reason:
         return ""
+    safe_place = "mounted into it" if in_execution_environment() else "outside it"
     advice = f"{alternative}, or " if alternative else ""
     return (
-        f"{path} would be written inside an execution environment, which is thrown away after the job: {advice}name a "
-        "path that is mounted into it (in the playbooks: holdfast_home, or the variable for this path). If this path "
+        f"{reason}: {advice}name a path that is {safe_place} "
+        "(in the playbooks: holdfast_home, or the variable for this path). If this path "
         "is persistent anyway, set allow_ephemeral (in the playbooks: holdfast_persistent_paths, or "
         "holdfast_allow_ephemeral for a throw-away cluster)"
     )
@@ -97,6 +119,74 @@ def check(path: str, allow_ephemeral: bool, alternative: str = "") -> None:
     """Raise KeyStoreError if an irreplaceable file must not be written to `path`. See `write_error`."""
     if error := write_error(path, allow_ephemeral, alternative):
         raise KeyStoreError(error)
+
+
+def _is_plain_machine() -> bool:
+    """Return whether this process is known to run outside any container or sandbox.
+
+    Files such as /.dockerenv prove nothing: a pod has none, and a machine made from a container's image has one.
+    """
+    if any(os.environ.get(name) for name in CONTAINER_VARIABLES):
+        return False
+    if sys.platform == "darwin":  # Its containers run Linux.
+        return True
+    try:
+        if os.readlink(PID_NAMESPACE) != MACHINE_PID_NAMESPACE:
+            return False
+    except OSError:
+        return False
+
+    mounts = _parse_mounts(_read_mount_table())  # A container can share the machine's processes.
+    if any(mount.point in CONTAINER_MOUNTS for mount in mounts):
+        return False
+    return _mount_of("/", mounts).file_system in ON_DISK
+
+
+def _is_discarded_by_runner(path: str) -> bool:
+    """Return whether `path` is in a directory that ansible-runner deletes or rotates even without a container."""
+    artifacts = os.environ.get(ARTIFACTS)
+    if not artifacts:
+        return False
+    real_path = os.path.realpath(os.path.expanduser(path))
+    if _below_any(real_path, [artifacts]) or PROJECT_COPY.search(real_path):
+        return True
+    if _is_declared_persistent(real_path):
+        return False
+    private_directory = TEMPORARY_PRIVATE_DIRECTORY.fullmatch(artifacts)
+    return private_directory is not None and _below_any(real_path, [private_directory[1]])
+
+
+def _is_declared_persistent(real_path: str) -> bool:
+    return _below_any(real_path, os.environ.get(PERSISTENT, "").split(os.pathsep))
+
+
+def _read_mount_table() -> str:
+    try:
+        with open(MOUNT_TABLE, encoding="utf-8", errors="surrogateescape") as stream:
+            return stream.read()
+    except OSError:
+        return ""
+
+
+def _parse_mounts(table: str) -> list[_Mount]:
+    mounts = []
+    for line in table.splitlines():
+        before, _dash, after = line.partition(" - ")
+        fields = before.split()
+        if len(fields) < 5 or not after:
+            continue
+        point = re.sub(r"\\([0-7]{3})", lambda code: chr(int(code[1], 8)), fields[4])
+        mounts.append(_Mount(point, source=fields[3], file_system=after.split()[0]))
+    return mounts
+
+
+def _mount_of(real_path: str, mounts: list[_Mount]) -> _Mount:
+    """Return the mount that holds a path. The later of two mounts on one point wins."""
+    nearest = _Mount("/", source="", file_system="")
+    for mount in mounts:
+        if _below(real_path, mount.point) and len(mount.point) >= len(nearest.point):
+            nearest = mount
+    return nearest
 
 
 def _below_any(path: str, directories: t.Iterable[str | None]) -> bool:

@@ -22,7 +22,7 @@ import typing as t
 
 from ansible import constants
 
-from ...module_utils._base.ephemeral import in_execution_environment
+from ...module_utils._base.ephemeral import under_runner
 from ...module_utils._http.bulk.meter import FILE_VARIABLE
 
 INTERVAL_S = 10.0
@@ -47,7 +47,7 @@ def showing(read_line: t.Callable[[], str]) -> t.Iterator[None]:
     shown, because a line could end up inside an event.
     """
     output = _STANDARD_ERROR
-    if output is None or in_execution_environment():
+    if output is None or under_runner():
         yield
         return
     ended = threading.Event()

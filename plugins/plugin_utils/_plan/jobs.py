@@ -31,10 +31,10 @@ def persists(path: str) -> bool:
 def lost_key_error(*paths: str) -> str:
     """Return an error message if one of these paths for an existing cluster's keys ends with the job."""
     for path in paths:
-        if path and ephemeral.loss_error(path):
+        if path and (reason := ephemeral.loss_reason(path)):
             return (
-                f"{path} would be written inside an execution environment, which is thrown away after the job, and the "
-                "cluster needs the keys in it. Use a mounted path: set holdfast_home, or the variable for this path. "
+                f"{reason}, and the cluster needs the keys in it. "
+                "Use a mounted path: set holdfast_home, or the variable for this path. "
                 "If the path is persistent anyway, list it in holdfast_persistent_paths. holdfast_allow_ephemeral "
                 "covers only the keys of a new cluster"
             )

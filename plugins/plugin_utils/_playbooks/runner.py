@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import typing as t
 
-from ...module_utils._base.ephemeral import in_execution_environment
+from ...module_utils._base.ephemeral import in_execution_environment, under_runner
 from ...module_utils._base.errors import RaftError
 from .._features.restore import standbys
 from .._features.servers import failure, ports, restarts, rollback, seal_check, version_change
@@ -142,7 +142,7 @@ def run_step(
         result["warnings"] = [*result.get("warnings", ()), *notices]
     if name == "plan" and result.get("seal_key_due"):
         installed.check(plan, [plan.seal_key])
-    if name == "plan" and in_execution_environment():
+    if name == "plan" and under_runner():
         jobs.check_planned_keys(plan, t.cast(PlanResult, result))
         jobs.mark_new_home(plan, run_module, t.cast(PlanResult, result))
     if name == "show" and not result["key_fault"]:

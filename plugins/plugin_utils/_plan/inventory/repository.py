@@ -9,7 +9,7 @@ from __future__ import annotations
 import os
 import pathlib
 
-from ....module_utils._base.ephemeral import in_execution_environment
+from ....module_utils._base.ephemeral import under_runner
 
 ROOT_ENTRIES = ("ansible.cfg", ".git")
 ADVICE = (
@@ -40,6 +40,6 @@ def starts_at_job_inventory(path: str) -> bool:
 def _job_project(inventory_dir: pathlib.Path) -> pathlib.Path | None:
     """Return the project that AWX puts beside the directory of a job's generated inventory, or None."""
     project = inventory_dir.parent / "project"
-    if in_execution_environment() and inventory_dir.name == "inventory" and os.path.isdir(project):
+    if under_runner() and inventory_dir.name == "inventory" and os.path.isdir(project):
         return project
     return None

@@ -44,8 +44,9 @@ def test_a_host_cannot_control_the_terminal(terminal):
 
 
 @pytest.mark.parametrize("variable", ["AWX_PRIVATE_DATA_DIR", "AWX_ISOLATED_DATA_DIR"])
-def test_a_job_starts_no_thread_for_progress(monkeypatch, terminal, variable):
-    monkeypatch.setenv(variable, "/runner")
+@pytest.mark.parametrize("directory", ["/runner", "/home/me/site/artifacts/1"])
+def test_a_job_starts_no_thread_for_progress(monkeypatch, terminal, variable, directory):
+    monkeypatch.setenv(variable, directory)
     threads_before = set(threading.enumerate())
     with task_progress.showing(lambda: "working"):
         assert set(threading.enumerate()) <= threads_before

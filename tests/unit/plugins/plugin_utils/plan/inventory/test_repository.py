@@ -21,7 +21,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory impo
     ],
 )
 def test_the_root_is_found(monkeypatch, tmp_path, entries, inventory_dir, is_job, root):
-    monkeypatch.setattr(repository, "in_execution_environment", lambda: is_job)
+    monkeypatch.setattr(repository, "under_runner", lambda: is_job)
     if not entries:  # The temporary directory may be inside a repository.
         monkeypatch.setattr(repository, "ROOT_ENTRIES", ["no such entry"])
     for entry in entries:
@@ -40,6 +40,6 @@ def test_the_root_is_found(monkeypatch, tmp_path, entries, inventory_dir, is_job
     ],
 )
 def test_a_job_that_misses_a_file_below_inventory_dir_gets_advice(monkeypatch, tmp_path, file, is_job, is_advised):
-    monkeypatch.setattr(repository, "in_execution_environment", lambda: is_job)
+    monkeypatch.setattr(repository, "under_runner", lambda: is_job)
     (tmp_path / "project").mkdir()
     assert ("holdfast.raft.repository" in templates._missing_file_reason(f"{tmp_path}/{file}")) is is_advised
