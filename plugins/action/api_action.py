@@ -13,11 +13,20 @@ works while its host is unreachable.
 
 from __future__ import annotations
 
+import os
+
 from ansible.plugins.action.normal import ActionModule as NormalAction
 
 from ..module_utils._base.errors import RaftError
 from ..plugin_utils._actions import forecast
-from ..plugin_utils._actions.controller import Templated, Values, use_controller, with_api_defaults
+from ..plugin_utils._actions.controller import (
+    Templated,
+    Values,
+    ignored_api_warning,
+    use_controller,
+    with_api_defaults,
+    with_first_server,
+)
 from ..plugin_utils._actions.progress import showing_meters
 from ..plugin_utils._actions.proxy.action import routes_despite_become, uses_proxy
 from ..plugin_utils._ansible import internals
@@ -39,13 +48,8 @@ class ActionModule(NormalAction):  # type: ignore[misc]
     def run(self, tmp: str | None = None, task_vars: Values | None = None) -> Values:
         if self._task.action.endswith("api_action"):  # That module is only this plugin's documentation.
             return {"failed": True, "msg": "api_action does nothing by itself: call a module such as raft_info"}
-        values = task_vars or {}
-        api = self._templar.template(values.get("holdfast_api"))
-        if isinstance(api, dict):
-            self._task.args = with_api_defaults(self._task.action.rpartition(".")[2], self._task.args, api)
-            if moves_to_controller(bool(self._task.delegate_to), bool(self._task.async_val)):
-                values = use_controller(self, values)
-        is_local = self._connection.transport.rpartition(".")[2] == "local"
+        values = self._apply_api(task_vars or {})
+        is_local = self._is_local()
         if is_local and not can_serve_cipher(self):
             self._task.args = with_decrypted_files(self._loader, self._task.args)
         if warning := exposed_keys_warning(self._task.args, bool(internals.become_plugin(self)), is_local):
@@ -67,3 +71,22 @@ class ActionModule(NormalAction):  # type: ignore[misc]
         if "forecast" in result:
             forecast.record(result.pop("forecast"))
         return result
+
+    def _apply_api(self, values: Values) -> Values:
+        """Apply holdfast_api to the task, and return the task variables to use."""
+        api = self._templar.template(values.get("holdfast_api"))
+        if warning := ignored_api_warning(api):
+            self._display.warning(warning)
+        if not isinstance(api, dict):
+            return values
+        module = self._task.action.rpartition(".")[2]
+        self._task.args = with_api_defaults(module, self._task.args, api)
+        if moves_to_controller(bool(self._task.delegate_to), bool(self._task.async_val)):
+            values = use_controller(self, values)
+        if module == "raft_bootstrap" and self._is_local():  # Another host's environment is unknown.
+            environment = {**os.environ, **internals.task_environment(self)}
+            self._task.args = with_first_server(self._task.args, api, environment)
+        return values
+
+    def _is_local(self) -> bool:
+        return bool(self._connection.transport.rpartition(".")[2] == "local")

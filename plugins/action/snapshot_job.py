@@ -12,7 +12,14 @@ import pathlib
 import typing as t
 
 from ..modules.snapshot_job import SPEC
-from ..plugin_utils._actions.controller import Action, Values, run_module, use_controller, with_api_defaults
+from ..plugin_utils._actions.controller import (
+    Action,
+    Values,
+    ignored_api_warning,
+    run_module,
+    use_controller,
+    with_api_defaults,
+)
 from ..plugin_utils._actions.host_python import explain_old_python
 from ..plugin_utils._actions.lost_host import advises_on_lost_host
 from ..plugin_utils._actions.packages import install_package
@@ -36,11 +43,17 @@ class ActionModule(Action):
         )
         return apply_job(
             options,
-            read_api=lambda: self._templar.template(task_vars.get("holdfast_api")) or {},
+            read_api=functools.partial(self._read_api, task_vars),
             call=functools.partial(self._call, task_vars=task_vars),
             install=functools.partial(install_package, self, task_vars),
             new_token=functools.partial(self._new_token, task_vars=task_vars),
         )
+
+    def _read_api(self, task_vars: Values) -> Values:
+        api = self._templar.template(task_vars.get("holdfast_api"))
+        if warning := ignored_api_warning(api):
+            self._display.warning(warning)
+        return api if isinstance(api, dict) else {}
 
     def _call(self, options: Values, controller_inputs: Values, task_vars: Values) -> Values:
         arguments = {name: value for name, value in options.items() if value is not None}

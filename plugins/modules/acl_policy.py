@@ -50,6 +50,7 @@ EXAMPLES = r"""
       path "sys/storage/raft/snapshot" {
         capabilities = ["read"]
       }
+  run_once: true
   delegate_to: localhost
 
 - name: Write one policy for each file in a directory
@@ -61,6 +62,7 @@ EXAMPLES = r"""
       {{ dict(files | map('basename') | map('splitext') | map('first') | zip(query('ansible.builtin.file', *files))) }}
   vars:
     files: "{{ query('ansible.builtin.fileglob', 'policies/*.hcl') }}"
+  run_once: true
   delegate_to: localhost
 
 - name: Delete a policy
@@ -70,6 +72,7 @@ EXAMPLES = r"""
     token_file: ~/.holdfast/init.json
     name: snapshots
     state: absent
+  run_once: true
   delegate_to: localhost
 """
 

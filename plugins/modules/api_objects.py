@@ -112,6 +112,7 @@ EXAMPLES = r"""
         data: {token_policies: [web], token_ttl: 8h}
         write_only: {password: "{{ vaulted_password }}"}
     prune: [auth/userpass/users]
+  run_once: true
   delegate_to: localhost
 """
 

@@ -60,6 +60,7 @@ EXAMPLES = r"""
     devices:
       - type: file
         options: {file_path: /var/log/vault-audit/requests.log}
+  run_once: true
   delegate_to: localhost
 """
 

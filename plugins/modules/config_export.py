@@ -40,6 +40,7 @@ EXAMPLES = r"""
     ca_cert: /etc/pki/holdfast/ca.pem
     token_file: ~/.holdfast/init.json
     path: group_vars/holdfast/config.yml
+  run_once: true
   delegate_to: localhost
 """
 

@@ -32,7 +32,7 @@ options:
     description:
       - V(present) installs, configures and starts the node.
       - V(configured) is like V(present), but does not start a stopped node.
-      - V(planned) changes nothing. RV(planned) lists what V(present) would do.
+      - V(planned) only inspects the host and checks the settings. It changes nothing.
       - V(restarted) is like V(present), but also restarts a running node. Make sure first that the cluster keeps its
         quorum without the node.
       - V(renewed) only replaces the certificates of an installed node, and lets a running one load them.
@@ -71,8 +71,8 @@ options:
       V(absent).
     type: str
   api_addr:
-    description: The API address that clients and other servers use to reach the node. Required unless O(state) is
-      V(previous) or V(absent).
+    description: The API address that clients and other servers use to reach the node. Without a scheme, it is an
+      C(https) address. Required unless O(state) is V(previous) or V(absent).
     type: str
   cluster_addr:
     description: The cluster address that other servers use to reach the node. Defaults to the host of O(api_addr) and
@@ -94,7 +94,7 @@ options:
         server belongs to O(cluster_name). V(left) also requires that it is no longer a member, and keeps a running
         server that does not respond. V(removed) is like V(left), but removes such a server. Use it if the leader has
         confirmed the removal.
-      - Any other server is kept with its data, and RV(kept) gives the reason.
+      - Any other server is kept with its data, and a warning gives the reason.
     type: str
     choices: [any, cluster, left, removed]
     default: any
@@ -186,7 +186,8 @@ options:
     default: true
   tls_cert_src:
     description: A file on the controller with the API listener's certificate. Without a certificate, the listener does
-      not use TLS. The certificate must be currently valid and must match the key and the CA.
+      not use TLS, and an C(https) address gets a warning unless O(listener_settings) has C(tls_disable). The
+      certificate must be currently valid and must match the key and the CA.
     type: path
   tls_key_src:
     description: A file on the controller with the certificate's private key.

@@ -101,6 +101,7 @@ EXAMPLES = r"""
     servers:
       - host: vault1
         names: ["DNS:vault1.example", "IP:192.0.2.11"]
+  run_once: true
   delegate_to: localhost
 
 - name: Replace all keys and certificates, with a lifetime of one month
@@ -118,6 +119,7 @@ EXAMPLES = r"""
   holdfast.raft.holdfast_pki:
     path: ~/.holdfast/pki
     ca_rotation: begin
+  run_once: true
   delegate_to: localhost
 """
 

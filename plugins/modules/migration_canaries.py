@@ -45,6 +45,7 @@ EXAMPLES = r"""
     ca_cert: /etc/pki/holdfast/ca.pem
     token_file: ~/.holdfast/init.json
     run_id: move-1
+  run_once: true
   delegate_to: localhost
 """
 

@@ -83,6 +83,7 @@ EXAMPLES = r"""
     leave_behind: [consul/]
   register: report
   failed_when: report.refusals | length > 0
+  run_once: true
   delegate_to: localhost
 """
 

@@ -91,6 +91,7 @@ EXAMPLES = r"""
     state: recorded
     path: ~/.holdfast/inventory.json
     run_id: move-1
+  run_once: true
   delegate_to: localhost
 
 - name: Compare the new cluster with it
@@ -102,6 +103,7 @@ EXAMPLES = r"""
     path: ~/.holdfast/inventory.json
     run_id: move-1
     report: "{{ report }}"
+  run_once: true
   delegate_to: localhost
 """
 

@@ -58,6 +58,7 @@ EXAMPLES = r"""
     cleanup_dead_servers: true
     min_quorum: 3
     dead_server_last_contact_threshold: 1h
+  run_once: true
   delegate_to: localhost
 
 - name: Require new servers to be healthy for a minute before they vote
@@ -67,6 +68,7 @@ EXAMPLES = r"""
     token_file: ~/.holdfast/init.json
     server_stabilization_time: 1m
     max_trailing_logs: 500
+  run_once: true
   delegate_to: localhost
 """
 

@@ -29,6 +29,11 @@ extends_documentation_fragment:
   - holdfast.raft._connection.one
   - holdfast.raft._wait
 options:
+  url:
+    description:
+      - The API address of the server to initialise, such as C(https://10.0.0.1:8200).
+      - Default is E(BAO_ADDR) or E(VAULT_ADDR). Without them, a task on the controller takes the first C(url) of the
+        variable C(holdfast_api), and the others are the default of O(peers).
   peers:
     description:
       - API addresses of the cluster's other servers. If one of them is initialised, there is nothing to do.
@@ -121,6 +126,7 @@ EXAMPLES = r"""
     ca_cert: /etc/pki/holdfast/ca.pem
     shares_file: ~/.holdfast/init.json
     unseal: true
+  run_once: true
   delegate_to: localhost
   become: false
 
@@ -135,6 +141,7 @@ EXAMPLES = r"""
       - "{{ inventory_dir }}/keys/eve.asc"
     share_dir: ~/.holdfast/shares
     shares_file: ~/.holdfast/encrypted.json
+  run_once: true
   delegate_to: localhost
   become: false
 
@@ -144,6 +151,7 @@ EXAMPLES = r"""
     ca_cert: /etc/pki/holdfast/ca.pem
     shares_command: [/usr/local/bin/keep-shares, production]
     unseal: true
+  run_once: true
   delegate_to: localhost
   become: false
 
@@ -154,6 +162,7 @@ EXAMPLES = r"""
     recovery_shares: 5
     recovery_threshold: 3
     shares_file: ~/.holdfast/init.json
+  run_once: true
   delegate_to: localhost
   become: false
 
@@ -164,6 +173,7 @@ EXAMPLES = r"""
     ha_storage: true
     shares_file: ~/.holdfast/init.json
     unseal: true
+  run_once: true
   delegate_to: localhost
   become: false
 """

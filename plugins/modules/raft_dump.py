@@ -105,6 +105,7 @@ EXAMPLES = r"""
   holdfast.raft.raft_dump:
     connection_url: "{{ holdfast_postgresql_url }}"
     path: /var/backups/holdfast/monday.dump
+  run_once: true
   delegate_to: localhost
 
 - name: Restore them
@@ -116,6 +117,7 @@ EXAMPLES = r"""
     connection_url: "{{ holdfast_postgresql_url }}"
     path: /var/backups/holdfast/monday.dump
     state: restored
+  run_once: true
   delegate_to: localhost
 
 - name: Save a table with a custom name
@@ -123,6 +125,7 @@ EXAMPLES = r"""
     connection_url: "{{ holdfast_postgresql_url }}"
     table: vault.kv
     path: /var/backups/holdfast/vault.dump
+  run_once: true
   delegate_to: localhost
 """
 
@@ -177,6 +180,14 @@ def as_dict(dump: Dump | None) -> dict[str, object]:
     return {"entries": dump.entries, "sha256": dump.sha256} if dump else {}
 
 
+def existing_dump(database: Database, path: str, contents: SnapshotContents) -> Dump | None:
+    """Return the dump at `path`, or None if it is missing or invalid."""
+    try:
+        return database.read(path, contents) if os.path.exists(path) else None
+    except ArchiveError:
+        return None
+
+
 def saved(module: AnsibleModule, database: Database) -> dict[str, object]:
     path = module.params["path"]
     overwriting.check_target(path)
@@ -184,25 +195,24 @@ def saved(module: AnsibleModule, database: Database) -> dict[str, object]:
     ephemeral.check(path, module.params["allow_ephemeral"])
     before = SnapshotContents(path)
     after = SnapshotContents(path)
-    try:
-        old = database.read(path, before) if os.path.exists(path) else None
-    except ArchiveError:
-        old = None
     if database.tables() is None:
         raise RaftError(f"the database has no table {database.table}: there is nothing to save")
     if module.check_mode:
         check_writable(os.path.dirname(os.path.abspath(path)))
+        old = existing_dump(database, path, before)
         if old is None and not module.params["force"]:
             overwriting.predict_move(path)
         return {"changed": True, "diff": {"before": as_dict(old), "after": {"sha256": "that of the database"}}}
     with temporary_file_for(path) as partial:
         new = database.save(partial.name, after)
-        changed = old is None or old.sha256 != new.sha256
-        if changed:
-            overwriting.protect(path, before if old else None, after, module.params["force"])
-            publish(partial.name, path)
-        else:
-            keep(path)
+        with overwriting.locking_directory_of(path):
+            old = existing_dump(database, path, before)  # Another task may have saved it meanwhile.
+            changed = old is None or old.sha256 != new.sha256
+            if changed:
+                overwriting.protect(path, before if old else None, after, module.params["force"])
+                publish(partial.name, path)
+            else:
+                keep(path)
     return {"changed": changed, "diff": {"before": as_dict(old), "after": as_dict(new)}, **as_dict(new)}
 
 

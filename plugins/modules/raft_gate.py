@@ -86,6 +86,7 @@ EXAMPLES = r"""
     node_id: n2
     state: dispensable
     token_file: ~/.holdfast/init.json
+  run_once: true
   delegate_to: localhost
 
 - name: Wait until it is back, at its new cluster address
@@ -98,6 +99,7 @@ EXAMPLES = r"""
     cluster_addr: https://10.0.0.2:8201
     state: serving
     token_file: ~/.holdfast/init.json
+  run_once: true
   delegate_to: localhost
 """
 

@@ -102,6 +102,7 @@ EXAMPLES = r"""
     ca_cert: /etc/pki/holdfast/ca.pem
     token_file: ~/.holdfast/init.json
   register: cluster
+  run_once: true
   delegate_to: localhost
 
 - name: Stop when one more failure would cost the quorum

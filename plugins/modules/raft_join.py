@@ -35,7 +35,7 @@ attributes:
 options:
   url:
     description:
-      - The API address of the server that joins.
+      - The API address of the server that joins. The variable C(holdfast_api) does not supply it.
   node_id:
     description: The node ID in the joining server's configuration.
     type: str
@@ -154,6 +154,7 @@ EXAMPLES = r"""
     auto_join_port: 8200
     retry: true
     wait: false
+  run_once: true
   delegate_to: localhost
   become: false
   register: joining
@@ -167,6 +168,7 @@ EXAMPLES = r"""
     ca_cert: /etc/pki/holdfast/ca.pem
     shares_file: ~/.holdfast/init.json
     token_file: ~/.holdfast/init.json
+  run_once: true
   delegate_to: localhost
   become: false
 
@@ -180,6 +182,7 @@ EXAMPLES = r"""
     non_voter: true
     shares_file: ~/.holdfast/init.json
     token_file: ~/.holdfast/init.json
+  run_once: true
   delegate_to: localhost
   become: false
 
@@ -196,6 +199,7 @@ EXAMPLES = r"""
     cluster_url: [https://10.0.0.1:8200]
     shares_file: ~/.holdfast/init.json
     token_file: ~/.holdfast/init.json
+  run_once: true
   delegate_to: localhost
   become: false
 
@@ -210,6 +214,7 @@ EXAMPLES = r"""
     wait_for: member
     shares_file: ~/.holdfast/init.json
     token_file: ~/.holdfast/init.json
+  run_once: true
   delegate_to: localhost
   become: false
 """

@@ -44,6 +44,7 @@ EXAMPLES = r"""
     ca_cert: /etc/pki/holdfast/ca.pem
     token_file: ~/.holdfast/init.json
     shares_file: /media/safe/init.json
+  run_once: true
   delegate_to: localhost
   register: result
   failed_when: result.shares.status != "proven"

@@ -89,6 +89,7 @@ EXAMPLES = r"""
     token_file: ~/.holdfast/init.json
     node_ids: [n4, n5]
     state: absent
+  run_once: true
   delegate_to: localhost
   become: false
 
@@ -98,6 +99,7 @@ EXAMPLES = r"""
     ca_cert: /etc/pki/holdfast/ca.pem
     token_file: ~/.holdfast/init.json
     node_ids: [n1, n2, n3]
+  run_once: true
   delegate_to: localhost
   become: false
 
@@ -108,6 +110,7 @@ EXAMPLES = r"""
     token_file: ~/.holdfast/init.json
     node_ids: [n5]
     role: non_voter
+  run_once: true
   delegate_to: localhost
   become: false
 
@@ -119,6 +122,7 @@ EXAMPLES = r"""
     node_ids: [n4]
     state: absent
     force: true
+  run_once: true
   delegate_to: localhost
   become: false
 """

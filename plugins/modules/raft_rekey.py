@@ -87,6 +87,7 @@ EXAMPLES = r"""
     token_file: ~/.holdfast/init.json
     shares_file: ~/.holdfast/init.json
     backup_dir: ~/.holdfast/old-keys
+  run_once: true
   delegate_to: localhost
 """
 

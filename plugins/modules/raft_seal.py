@@ -38,6 +38,7 @@ EXAMPLES = r"""
     url: [https://10.0.0.1:8200, https://10.0.0.2:8200, https://10.0.0.3:8200]
     ca_cert: /etc/pki/holdfast/ca.pem
     token_file: ~/.holdfast/init.json
+  run_once: true
   delegate_to: localhost
 """
 

@@ -26,8 +26,8 @@ description:
   - Restoring a snapshot from before a rekey needs O(force) and the old keys. No server is sealed, but the old keys
     become the valid ones again.
   - The current state is saved before a restore; see O(backup).
-  - A restore also replaces the tokens. If this task's token would become invalid, O(force) is required, because that
-    token could not undo the restore.
+  - A restore also replaces the tokens. If this task's token would become invalid, O(allow_newer_token) is required,
+    because that token could not undo the restore. After restoring another cluster's snapshot, use that cluster's token.
   - Saving renews a periodic token once half of its period has passed, so a nightly job can use the same token
     indefinitely.
   - Each product reads its own snapshots, and OpenBao also reads Vault's. Any other snapshot needs O(convert). Without
@@ -72,7 +72,8 @@ options:
     description:
       - V(saved) writes the file, and V(restored) restores it.
       - V(checked) verifies the whole file and tests the unseal keys on it, without contacting a server. In check mode
-        the file may be missing, and only the keys must be readable.
+        the file may be missing, and only the keys must be readable. If the task names no keys, it tests those of
+        O(cluster_shares_file) or of the variable C(holdfast_api).
     type: str
     choices: [saved, restored, checked]
     default: saved
@@ -180,6 +181,11 @@ options:
       - The default is C(shares_file) of the variable C(holdfast_api).
     type: path
     version_added: 0.4.0
+  cluster_shares_command:
+    description: Private. C(shares_command) of the variable C(holdfast_api), for O(state=checked).
+    type: list
+    elements: str
+    version_added: 0.7.0
   reseal_standbys:
     description:
       - After a restore on OpenBao, whether to seal and unseal each standby that answers requests itself.
@@ -225,6 +231,7 @@ EXAMPLES = r"""
     ca_cert: /etc/pki/holdfast/ca.pem
     token_file: ~/.holdfast/init.json
     path: /var/backups/holdfast/monday.snap
+  run_once: true
   delegate_to: localhost
   become: false
 
@@ -238,6 +245,19 @@ EXAMPLES = r"""
     force: true
     take_over: true  # Only if the other cluster is gone, because this one will revoke its leases.
     shares_file: ~/.holdfast/old/init.json
+  run_once: true
+  delegate_to: localhost
+  become: false
+
+- name: Store that cluster's keys and root token, which are now the only valid ones
+  ansible.builtin.copy:
+    src: ~/.holdfast/old/init.json
+    dest: ~/.holdfast/init.json
+    mode: "0600"
+    decrypt: false
+    backup: true  # The backup from before the restore needs the replaced keys.
+  diff: false
+  run_once: true
   delegate_to: localhost
   become: false
 
@@ -246,6 +266,7 @@ EXAMPLES = r"""
     path: /var/backups/holdfast/monday.snap
     state: checked
     shares_file: ~/.holdfast/init.json
+  run_once: true
   delegate_to: localhost
   become: false
 
@@ -259,6 +280,7 @@ EXAMPLES = r"""
     backup_dir: /var/backups/holdfast
     shares_file: ~/.holdfast/init.json
     wait_timeout: 600
+  run_once: true
   delegate_to: localhost
   become: false
 """
@@ -460,7 +482,7 @@ def check(module: AnsibleModule, path: str) -> dict[str, object]:
         _file, archive, contents = read_snapshot(path, file)
 
     if contents.seal_type == "shamir":
-        contents.prove(module_base.shares_of(module))
+        contents.prove(module_base.shares_of(module) or _cluster_shares(module))
     key_file = module.params["seal_key_file"]
     if contents.seal_type == "static" and key_file and not contents.opens_with_seal_key(seal_key_from_file(key_file)):
         raise Refused(
@@ -474,6 +496,16 @@ def check(module: AnsibleModule, path: str) -> dict[str, object]:
         "secret_shares": contents.shares,
         "secret_threshold": contents.threshold,
     }
+
+
+def _cluster_shares(module: AnsibleModule) -> list[str]:
+    """Return the cluster's current unseal keys, or [] if no option names them."""
+    file = module.params["cluster_shares_file"]
+    command = None if file else module.params["cluster_shares_command"]
+    sources = {"shares": None, "shares_file": file, "shares_command": command}
+    shares = module_base.read_shares(sources, module.warn)
+    module_base.mask(module, shares)
+    return shares
 
 
 def restore(module: AnsibleModule, path: str) -> dict[str, object]:
@@ -734,6 +766,7 @@ def main() -> None:
         **conversion.SPEC,
         "audit_devices": {"type": "json", "no_log": True},
         "cluster_shares_file": {"type": "path"},
+        "cluster_shares_command": {"type": "list", "elements": "str"},
         "reseal_standbys": {"type": "bool", "default": True},
         "key_dirs": {"type": "list", "elements": "path", "default": [], "no_log": False},
         "allow_ephemeral": {"type": "bool", "default": False},

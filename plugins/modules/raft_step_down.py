@@ -39,6 +39,7 @@ EXAMPLES = r"""
     ca_cert: /etc/pki/holdfast/ca.pem
     node_ids: [n1]
     token_file: ~/.holdfast/init.json
+  run_once: true
   delegate_to: localhost
 """
 

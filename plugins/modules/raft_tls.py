@@ -41,6 +41,7 @@ EXAMPLES = r"""
     ca_cert: /etc/pki/holdfast/ca.pem
     token_file: ~/.holdfast/init.json
     older_than: 30
+  run_once: true
   delegate_to: localhost
 """
 

@@ -63,6 +63,7 @@ EXAMPLES = r"""
       - https://10.0.0.3:8200
     ca_cert: /etc/pki/holdfast/ca.pem
     shares_file: ~/.holdfast/init.json
+  run_once: true
   delegate_to: localhost
 
 - name: Submit one key holder's unseal key to every reachable server
@@ -72,6 +73,7 @@ EXAMPLES = r"""
     shares: ["{{ my_share }}"]
     partial: true
     ignore: [unreachable, uninitialized]
+  run_once: true
   delegate_to: localhost
 """
 

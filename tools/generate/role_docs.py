@@ -149,6 +149,12 @@ MORE = {
         "subject_alt_names": ("list", "Further names of a host, as C(DNS:host) and C(IP:address)."),
     },
 }
+# Both roles' descriptions end with this.
+TLS_WIRING = (
+    "The role C(holdfast_node) does not find the certificates of the role C(holdfast_pki) by itself. Set "
+    "C(holdfast_node_tls_cert_src), C(holdfast_node_tls_key_src) and C(holdfast_node_tls_ca_src) to the files "
+    "C(HOST.pem), C(HOST.key) and C(ca.pem) in C(holdfast_pki_dir), where C(HOST) is the host's name in the inventory."
+)
 NAMES = {"holdfast_node": {"node_id": "id"}, "holdfast_pki": {"path": "dir", "clients": "client_names"}}
 # Module options that the role sets itself.
 LEFT_OUT = {
@@ -171,19 +177,24 @@ def documentation(module: str) -> dict[str, t.Any]:
     return t.cast("dict[str, t.Any]", yaml.safe_load(found[1]))
 
 
+def _with_variables(role: str, text: str) -> str:
+    """Replace the module's options in a description with the role's variables."""
+
+    def variable(found: re.Match[str]) -> str:
+        name, equals, value = found[1].partition("=")
+        return f"O({role}_{NAMES[role].get(name, name)}{equals}{value})"
+
+    return re.sub(r"O\(([a-z_=]+)\)", variable, text)
+
+
 def options(role: str) -> dict[str, dict[str, t.Any]]:
     """Return the module's options under the role's variable names, with the role's defaults."""
     names = NAMES[role]
 
-    def variable(found: re.Match[str]) -> str:
-        name, equals, value = found[1].partition("=")
-        return f"O({role}_{names.get(name, name)}{equals}{value})"
-
     def described(texts: str | list[str]) -> str:
         text = " ".join([texts] if isinstance(texts, str) else texts)
         text = re.sub(r"O\(state=([a-z]+)\)", r"V(\1)", text)
-        text = re.sub(r"RV\(([a-z]+)\)", r"C(\1) of the result", text)
-        return re.sub(r"O\(([a-z_=]+)\)", variable, text)
+        return _with_variables(role, text)
 
     defaults = yaml.safe_load((ROOT / "roles" / role / "defaults" / "main.yml").read_text())
     result = {}
@@ -211,11 +222,10 @@ def options(role: str) -> dict[str, dict[str, t.Any]]:
 
 def specification(role: str) -> str:
     about = documentation(role)
+    paragraphs = [_with_variables(role, text) for text in about["description"] if "P(" not in text]
     main = {
         "short_description": about["short_description"],
-        "description": [
-            re.sub(r"\b[OM]\(([^)]*)\)", r"C(\1)", text) for text in about["description"] if "P(" not in text
-        ],
+        "description": [re.sub(r"\b[OM]\(([^)]*)\)", r"C(\1)", text) for text in (*paragraphs, TLS_WIRING)],
         "author": ["The holdfast developers"],
         "version_added": "0.1.0",
         "options": {name: _without_template_default(entry) for name, entry in options(role).items()},
@@ -237,6 +247,8 @@ def table(role: str) -> str:
     for name, entry in options(role).items():
         text = re.sub(r"\b[VCO]\(([^)]*)\)", r"`\1`", entry["description"])
         text = re.sub(r"\bM\(([^)]*)\)", r"`\1`", text)
+        if name == "holdfast_node_state":
+            text = "What the role does; see [States](#states)."
         if "choices" in entry:
             text += f" One of {', '.join(f'`{choice}`' for choice in entry['choices'])}."
         default = entry.get("default", "")
@@ -245,6 +257,16 @@ def table(role: str) -> str:
         # A Jinja filter would end the cell.
         rows.append("| " + " | ".join(cell.replace("|", r"\|") for cell in cells) + " |")
     return "\n".join(rows) + "\n"
+
+
+def with_states(readme: str, role: str) -> str:
+    """Fill in the section States of a role's README, if it has one."""
+
+    def section(heading: re.Match[str]) -> str:
+        items = "".join(f"- {text}\n" for text in documentation(role)["options"]["state"]["description"])
+        return heading[1] + re.sub(r"\bV\((\w+)\)", r"`\1`", items)
+
+    return re.sub(r"(## States\n\n)(?:- .*\n)*", section, readme)
 
 
 def variables() -> str:
@@ -310,7 +332,7 @@ def main() -> int:
             page.write_text(variables())
     for role in MORE:
         place = ROOT / "roles" / role
-        readme = (place / "README.md").read_text()
+        readme = with_states((place / "README.md").read_text(), role)
         wanted = {
             place / "meta" / "argument_specs.yml": specification(role),
             place / "README.md": re.sub(

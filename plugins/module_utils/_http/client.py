@@ -481,6 +481,8 @@ def _transport_errors(url: str, has_ca: bool = True) -> t.Iterator[None]:
         reason = _reason(exc)
         if not has_ca and "certificate verify failed" in reason:
             reason += "; name the file of the server's CA with ca_cert (in the playbooks: holdfast_ca_cert)"
+        if "WRONG_VERSION_NUMBER" in str(exc) or "RECORD_LAYER_FAILURE" in str(exc):
+            reason += "; the server seems to listen without TLS: set holdfast_node_tls_cert_src, or use an http address"
         error_class = Untrusted if _is_certificate_error(reason) else Unreachable
         raise error_class(f"no TLS connection to {url}: {reason}", url=url) from exc
     except requests.exceptions.ConnectTimeout:

@@ -8,10 +8,12 @@ from __future__ import annotations
 
 import abc
 import os
+import re
 import sys
 import typing as t
 
 from ansible.errors import AnsibleUndefinedVariable
+from ansible.module_utils.parsing.convert_bool import boolean
 from ansible.plugins.action import ActionBase
 
 from ...module_utils._base.errors import RaftError
@@ -25,7 +27,9 @@ Values = t.Dict[str, t.Any]
 SHARES = ("shares_file", "shares_command")
 TOKEN = ("token", "token_file", "token_command")
 CONNECTION_OPTIONS = ("url", "ca_cert", *TOKEN)
-# The options that each module takes from holdfast_api. The task itself names single servers and files.
+ROUTE_OPTIONS = ("proxy", "tls_server_name")
+API_KEYS = (*CONNECTION_OPTIONS, *SHARES, *ROUTE_OPTIONS)
+# The options that each module takes from holdfast_api. doc_fragments/_connection.py names the exceptions.
 API_OPTIONS = {
     "raft_bootstrap": ("ca_cert", *SHARES),
     "raft_dump": ("ca_cert", *TOKEN),
@@ -83,16 +87,46 @@ def with_api_defaults(module: str, arguments: t.Mapping[str, t.Any], api: t.Mapp
     An empty token is left out, so that the environment applies.
     """
     wanted = set(API_OPTIONS.get(module, CONNECTION_OPTIONS))
-    wanted.update(name for name in ("proxy", "tls_server_name") if api.get(name))  # Otherwise their defaults apply.
+    wanted.update(name for name in ROUTE_OPTIONS if api.get(name))  # Otherwise their defaults apply.
     for sources in (TOKEN, (*SHARES, "shares")):
         if set(sources) & set(arguments):
             wanted -= set(sources)
+    if boolean(arguments.get("return_shares", False), strict=False):
+        wanted -= set(SHARES)
     if not api.get("token"):
         wanted.discard("token")
     defaults = {name: value for name, value in api.items() if name in wanted}
-    if module == "raft_snapshot" and api.get("shares_file"):  # Its own shares_file belongs to the snapshot.
-        defaults["cluster_shares_file"] = api["shares_file"]
+    if module == "raft_snapshot":  # Its own options for keys belong to the snapshot.
+        defaults.update({f"cluster_{name}": api[name] for name in SHARES if api.get(name)})
     return {**defaults, **arguments}
+
+
+def with_first_server(arguments: Values, api: t.Mapping[str, t.Any], environment: t.Mapping[str, t.Any]) -> Values:
+    """Return raft_bootstrap's arguments, with the first address in `api` as `url` and the others as `peers`.
+
+    An address in the module's `environment` wins, because released plays choose their server with it.
+    """
+    urls = api.get("url")
+    if not urls or "url" in arguments or environment.get("BAO_ADDR") or environment.get("VAULT_ADDR"):
+        return arguments
+    first_url, *peers = urls if isinstance(urls, (list, tuple)) else str(urls).split(",")
+    return {"url": first_url, "peers": peers, **arguments}
+
+
+def ignored_api_warning(api: object) -> str:
+    """Return a warning if holdfast_api or one of its keys has no effect, or an empty string. It quotes no value."""
+    if not api:
+        return ""
+    if not isinstance(api, dict):
+        return "holdfast_api is ignored, because it is not a dictionary. Write it like {url: ADDRESS, token_file: PATH}"
+    # A missing space after a colon makes the value a part of the key.
+    unknown_keys = sorted(re.sub(r"(?s)([^\w-]).+", r"\1...", str(key)) for key in api if key not in API_KEYS)
+    if not unknown_keys:
+        return ""
+    return (
+        f"holdfast_api has unknown keys, which are ignored: {', '.join(unknown_keys)}. Its keys are "
+        f"{', '.join(API_KEYS)}. Set other options in the task, or in module_defaults for group/holdfast.raft.raft"
+    )
 
 
 def use_controller(action: ActionBase, values: Values) -> Values:

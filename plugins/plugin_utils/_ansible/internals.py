@@ -52,6 +52,13 @@ def environment_prefix(action: ActionBase) -> str:
     return str(action._compute_environment_string())
 
 
+def task_environment(action: ActionBase) -> dict[str, t.Any]:
+    """Return the variables of the task's `environment`."""
+    environment: dict[str, t.Any] = {}
+    action._compute_environment_string(environment)
+    return environment
+
+
 def temporary_directory(action: ActionBase) -> str:
     """Return the task's temporary directory on its host. Create it if necessary."""
     return str(action._connection._shell.tmpdir or action._make_tmp_path())

@@ -6,19 +6,24 @@ argument_specs:
     short_description: Install, configure and run a node of holdfast, OpenBao or Vault
     description:
       - Brings one node on a host to the state that the options describe, in a single task.
-      - A running node keeps its old configuration and version until it is restarted (C(restart),
-        C(state=restarted)). The new version validates the configuration first. If the node
-        then fails to start, it is rolled back to the old files.
+      - A running node keeps its old configuration and version until it is restarted (C(holdfast_node_restart),
+        C(holdfast_node_state=restarted)). The new version validates the configuration first.
+        If the node then fails to start, it is rolled back to the old files.
       - A certificate that lacks a name of the installed one also waits for a pending restart,
         and is rolled back with it.
-      - The contents of C(archive) determine the product. A new installation names its unit,
-        account and directories after the product, such as C(openbao.service) and C(/etc/openbao).
+      - The contents of C(holdfast_node_archive) determine the product. A new installation names
+        its unit, account and directories after the product, such as C(openbao.service) and
+        C(/etc/openbao).
       - Other software on the host is left alone. The task fails before it changes anything
         if another process holds a port that the node needs, or if its systemd unit or one of
         its directories belongs to another program.
       - Under systemd, the server cannot see C(/home), C(/root), C(/run/user), C(/tmp) or C(/var/tmp),
         and can write only to its data directory. An interpreter, directory or file that it
         could not use is rejected, unless you have added a drop-in to the unit.
+      - The role C(holdfast_node) does not find the certificates of the role C(holdfast_pki)
+        by itself. Set C(holdfast_node_tls_cert_src), C(holdfast_node_tls_key_src) and C(holdfast_node_tls_ca_src)
+        to the files C(HOST.pem), C(HOST.key) and C(ca.pem) in C(holdfast_pki_dir), where C(HOST)
+        is the host's name in the inventory.
     author:
       - The holdfast developers
     version_added: 0.1.0
@@ -26,9 +31,9 @@ argument_specs:
       holdfast_node_state:
         type: str
         description: V(present) installs, configures and starts the node. V(configured) is like
-          V(present), but does not start a stopped node. V(planned) changes nothing. C(planned)
-          of the result lists what V(present) would do. V(restarted) is like V(present), but
-          also restarts a running node. Make sure first that the cluster keeps its quorum without
+          V(present), but does not start a stopped node. V(planned) only inspects the host and
+          checks the settings. It changes nothing. V(restarted) is like V(present), but also
+          restarts a running node. Make sure first that the cluster keeps its quorum without
           the node. V(renewed) only replaces the certificates of an installed node, and lets
           a running one load them. V(previous) rolls back to the previous configuration and
           version. V(absent) stops the node and removes its configuration, data and logs. Removing
@@ -63,8 +68,9 @@ argument_specs:
         default: '{{ inventory_hostname }}'
       holdfast_node_api_addr:
         type: str
-        description: The API address that clients and other servers use to reach the node. Required
-          unless O(holdfast_node_state) is V(previous) or V(absent).
+        description: The API address that clients and other servers use to reach the node. Without
+          a scheme, it is an C(https) address. Required unless O(holdfast_node_state) is V(previous)
+          or V(absent).
         default: '{{ ansible_host | default(inventory_hostname) }}'
       holdfast_node_cluster_addr:
         type: str
@@ -87,8 +93,8 @@ argument_specs:
           V(cluster) requires that the server belongs to O(holdfast_node_cluster_name). V(left)
           also requires that it is no longer a member, and keeps a running server that does
           not respond. V(removed) is like V(left), but removes such a server. Use it if the
-          leader has confirmed the removal. Any other server is kept with its data, and C(kept)
-          of the result gives the reason.
+          leader has confirmed the removal. Any other server is kept with its data, and a warning
+          gives the reason.
         choices:
           - any
           - cluster
@@ -180,8 +186,9 @@ argument_specs:
       holdfast_node_tls_cert_src:
         type: path
         description: A file on the controller with the API listener's certificate. Without a
-          certificate, the listener does not use TLS. The certificate must be currently valid
-          and must match the key and the CA.
+          certificate, the listener does not use TLS, and an C(https) address gets a warning
+          unless O(holdfast_node_listener_settings) has C(tls_disable). The certificate must
+          be currently valid and must match the key and the CA.
       holdfast_node_tls_key_src:
         type: path
         description: A file on the controller with the certificate's private key.

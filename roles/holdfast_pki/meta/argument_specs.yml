@@ -8,6 +8,10 @@ argument_specs:
       - Creates and renews a CA, a certificate for each server, and client certificates.
       - Intended to run on the controller. The cluster port has a separate CA, which the servers
         manage themselves.
+      - The role C(holdfast_node) does not find the certificates of the role C(holdfast_pki)
+        by itself. Set C(holdfast_node_tls_cert_src), C(holdfast_node_tls_key_src) and C(holdfast_node_tls_ca_src)
+        to the files C(HOST.pem), C(HOST.key) and C(ca.pem) in C(holdfast_pki_dir), where C(HOST)
+        is the host's name in the inventory.
     author:
       - The holdfast developers
     version_added: 0.1.0

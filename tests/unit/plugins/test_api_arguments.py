@@ -13,7 +13,12 @@ import pytest
 import yaml
 from framework import ROOT
 
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.controller import API_OPTIONS, with_api_defaults
+from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.controller import (
+    API_OPTIONS,
+    ignored_api_warning,
+    with_api_defaults,
+    with_first_server,
+)
 from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.api import exposed_keys_warning
 
 API = {
@@ -40,6 +45,8 @@ SHARES = {"shares_file": "/init.json", "shares_command": []}
         ("raft_unseal", {"shares": ["x"]}, {"url": ["https://a"], "ca_cert": "/ca.pem", "shares": ["x"]}),
         ("raft_join", {"url": "https://b"}, {"url": "https://b", "ca_cert": "/ca.pem", **TOKEN, **SHARES}),
         ("raft_bootstrap", {"ca_cert": ""}, {"ca_cert": "", **SHARES}),
+        ("raft_bootstrap", {"return_shares": "yes"}, {"ca_cert": "/ca.pem", "return_shares": "yes"}),
+        ("raft_bootstrap", {"return_shares": "no"}, {"ca_cert": "/ca.pem", "return_shares": "no", **SHARES}),
     ],
 )
 def test_omitted_options_come_from_holdfast_api(module: str, given: dict[str, t.Any], found: dict[str, t.Any]) -> None:
@@ -66,6 +73,51 @@ def test_keys_in_arguments_that_may_be_recorded_get_a_warning(
 def test_every_module_gets_the_tls_server_name(module: str) -> None:
     assert with_api_defaults(module, {}, {**API, "tls_server_name": "a.test"})["tls_server_name"] == "a.test"
     assert "tls_server_name" not in with_api_defaults(module, {}, {**API, "tls_server_name": ""})
+
+
+@pytest.mark.parametrize(
+    ("urls", "arguments", "environment", "expected"),
+    [
+        (["a", "b", "c"], {}, {}, {"url": "a", "peers": ["b", "c"]}),
+        ("a,b", {}, {}, {"url": "a", "peers": ["b"]}),
+        ("a", {"peers": ["c"]}, {}, {"url": "a", "peers": ["c"]}),
+        (["a", "b"], {"url": "c"}, {}, {"url": "c"}),
+        (["a", "b"], {}, {"VAULT_ADDR": "c"}, {}),
+        (["a", "b"], {}, {"BAO_ADDR": "c"}, {}),
+        ([], {}, {}, {}),
+    ],
+)
+def test_bootstrap_takes_the_first_address_unless_it_has_one(
+    urls: object, arguments: dict[str, t.Any], environment: dict[str, str], expected: dict[str, t.Any]
+) -> None:
+    assert with_first_server(arguments, {"url": urls}, environment) == expected
+
+
+@pytest.mark.parametrize(
+    ("api", "expected"),
+    [
+        (None, ""),
+        (False, ""),
+        ({**API, "proxy": "", "tls_server_name": ""}, ""),
+        ({**API, "tokn": "SECRET", "validate_certs": False}, "ignored: tokn, validate_certs."),
+        ({"token:SECRET": None}, "ignored: token:..."),
+        ("token=SECRET", "not a dictionary"),
+    ],
+)
+def test_what_holdfast_api_ignores_gets_a_warning(api: object, expected: str) -> None:
+    warning = ignored_api_warning(api)
+    assert bool(warning) == bool(expected)
+    assert expected in warning
+    assert "SECRET" not in warning
+
+
+def test_public_examples_on_the_controller_run_once() -> None:
+    for module in (ROOT / "plugins" / "modules").glob("*.py"):
+        documentation, _start, rest = module.read_text().partition('EXAMPLES = r"""')
+        if "short_description: Internal." in documentation:
+            continue
+        for task in rest.partition('"""')[0].split("\n- name"):
+            assert "run_once: true" in task or "delegate_to: localhost" not in task, module.name
 
 
 def test_every_module_in_the_group_uses_the_action_plugin() -> None:

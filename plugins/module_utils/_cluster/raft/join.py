@@ -133,7 +133,8 @@ class Join:
             self._refuse_both()
         if self.background:
             status = self.status()
-            return self._state(joining=bool(status and status.pending))
+            # A server that has found its cluster no longer retries, although its join is pending until it is unsealed.
+            return self._state(joining=bool(status and status.pending) and not self.node.initialized)
         return self._state()
 
     def assume(self, node: Node) -> dict[str, t.Any]:

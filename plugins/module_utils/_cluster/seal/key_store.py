@@ -31,6 +31,7 @@ RESERVED_BYTES = 1 << 16  # bytes to reserve, far more than any response needs; 
 STORE_PAUSES = (1, 2, 4, 8)  # seconds between attempts to store a response that has no other copy yet
 COMMAND_LOCK_TIMEOUT_S = 60.0
 BUSY = "another run is initialising this cluster"
+RUN_ONCE = "If a play of your own runs this task for several hosts, set run_once on it"
 
 
 class FileKeyStore:
@@ -69,7 +70,7 @@ class FileKeyStore:
             self._exclusive = change
         except BlockingIOError:
             self.release()
-            raise KeyStoreError(f"{BUSY}: it holds {self.path}.lock; run again when it has ended") from None
+            raise KeyStoreError(f"{BUSY}: it holds {self.path}.lock; run again when it has ended. {RUN_ONCE}") from None
         except OSError:
             self.release()
 
@@ -301,7 +302,8 @@ class CommandKeyStore:
         self._lock_program()
         if shares_in(self.read()):
             raise KeyStoreError(
-                f"{BUSY}: {self._argv[0]} holds unseal keys that were stored since this run started; run again"
+                f"{BUSY}: {self._argv[0]} holds unseal keys that were stored since this run started; run again. "
+                f"{RUN_ONCE}"
             )
         probe = json.dumps({"holdfast_probe": secrets.token_hex(8)}).encode()
         call(self._argv, "store", probe)

@@ -6,6 +6,8 @@
 
 from __future__ import annotations
 
+import contextlib
+import fcntl
 import glob
 import os
 import time
@@ -15,6 +17,7 @@ from ansible.module_utils.common.warnings import warn
 
 from ..._base import durable, overrides, progress
 from ..._base.errors import ArchiveError, Refused
+from ..._base.waiter import Waiter
 from .metadata import SnapshotContents
 
 CREDENTIAL_FILES = (
@@ -26,7 +29,8 @@ CREDENTIAL_FILES = (
     "client_cert",
     "client_key",
 )
-CREDENTIAL_COMMANDS = ("token_command", "shares_command")
+CREDENTIAL_COMMANDS = ("token_command", "shares_command", "cluster_shares_command")
+LOCK_TIMEOUT_S = 10.0
 
 
 def check_target(path: str) -> None:
@@ -66,6 +70,23 @@ def check_credentials(path: str, options: t.Mapping[str, t.Any]) -> None:
 def is_among(path: str, files: t.Iterable[str]) -> bool:
     """Return whether `path` exists and is one of `files`, under any of its names."""
     return os.path.exists(path) and any(os.path.exists(file) and os.path.samefile(path, file) for file in files)
+
+
+@contextlib.contextmanager
+def locking_directory_of(path: str) -> t.Iterator[None]:
+    """Keep other saves from changing `path` between its inspection and its replacement.
+
+    A backup matters more than this lock, so go on if the file system has no locks or another program holds this one.
+    """
+    with contextlib.ExitStack() as stack:
+        with contextlib.suppress(OSError):
+            descriptor = os.open(os.path.dirname(os.path.abspath(path)), os.O_RDONLY)
+            stack.callback(os.close, descriptor)
+            for _round in Waiter(LOCK_TIMEOUT_S).rounds(0.05):
+                with contextlib.suppress(BlockingIOError):
+                    fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
+                    break
+        yield
 
 
 def protect(path: str, old: SnapshotContents | None, new: SnapshotContents, force: bool = False) -> None:

@@ -22,7 +22,7 @@ from ..workers import for_each, within
 from .losses import KeyRecords, Losses, compare
 from .metadata import SnapshotContents
 from .postgres import Database, Dump
-from .saving import backup_path, publish, temporary_file_for
+from .saving import backup_path, publish_backup, temporary_file_for
 
 DATA_VISIBLE_TIMEOUT_S = 5.0  # seconds
 
@@ -125,8 +125,7 @@ class Restore:
                     state.unlock([self.shares], [])
                 self.losses = compare(contents, self.restored)
             if keep and dump.entries:
-                publish(partial.name, path)
-                self.backup_file = path
+                self.backup_file = publish_backup(partial.name, path, "dump")
 
     def _check_same_cluster(self, present: SnapshotContents) -> None:
         """Raise Refused if the database holds the data of another cluster than the dump's."""

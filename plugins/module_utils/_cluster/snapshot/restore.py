@@ -16,6 +16,7 @@ from ..._base import overrides, progress
 from ..._base.errors import (
     ApiError,
     ArchiveError,
+    Forbidden,
     OutcomeUnknown,
     RaftError,
     Refused,
@@ -32,7 +33,7 @@ from . import archive, audit, compatibility, leader_lock, losses, stalls
 from .keys import StoredKeys
 from .metadata import KEYS_ADVICE, SnapshotContents
 from .present import present_state, read_whole
-from .saving import backup_path, describe_backups, save
+from .saving import describe_backups, save_backup
 
 # Vault's and OpenBao's error for a snapshot whose sealed checksums this cluster cannot decrypt.
 OTHER_CLUSTER = "could not verify hash file"
@@ -204,18 +205,23 @@ class Restore:
         )
 
     def keep_present(self, leader: Client, directory: str, name: str = "") -> None:
-        """Back up the current state to a new file in `directory`. Raises Refused if that fails."""
-        path = backup_path(directory, "snap", name)
+        """Back up the current state to a new file in `directory`. Raises Forbidden or Refused if that fails."""
+        failure = f"the present state of {leader.url} could not be saved before the restore"
         try:
-            save(self.cluster, path)
+            self.backup_file = save_backup(self.cluster, directory, name)
+        except Forbidden as exc:
+            message = (
+                f"{failure} ({exc}); nothing was restored. Use another token, which is valid and may read "
+                f"{RAFT}/snapshot. After an earlier restore, only the tokens in its snapshot are valid, such as the "
+                "root token that was stored with that snapshot's keys"
+            )
+            raise Forbidden(message, exc.status, exc.url, exc.errors) from exc
         except RaftError as exc:
             raise Refused(
-                f"the present state of {leader.url} could not be saved before the restore ({exc}); nothing was "
-                "restored. Remove the cause, or give up the present state with backup=false (in the playbook restore: "
-                "holdfast_backup=false)",
+                f"{failure} ({exc}); nothing was restored. Remove the cause, or give up the present state with "
+                "backup=false (in the playbook restore: holdfast_backup=false)",
                 **exc.details,
             ) from exc
-        self.backup_file = path
 
     def send(self, leader: Client) -> None:
         """Upload the snapshot to the leader, which verifies it before it changes anything.

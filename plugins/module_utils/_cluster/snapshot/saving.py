@@ -53,20 +53,43 @@ def save(cluster: Cluster, path: str, force: bool = False) -> tuple[bool, archiv
     """
     old_contents = SnapshotContents(path)
     new_contents = SnapshotContents(path)
-    old = described(path, old_contents)
     with temporary_file_for(path) as partial:
-        with os_error_as(ArchiveError, f"{path} could not be written"):
-            leader = cluster.leader()
-            with _naming_a_failing_seal(leader):
-                with partial:
-                    leader.download(f"{RAFT}/snapshot", partial.write)
-                new = archive.check(partial.name, new_contents.glance)
-        if old is not None and old.state_sha256 == new.state_sha256:
-            keep(path)
-            return False, old
-        overwriting.protect(path, old_contents if old else None, new_contents, force)
-        publish(partial.name, path)
+        new = _download(cluster, path, partial, new_contents)
+        with overwriting.locking_directory_of(path):
+            old = described(path, old_contents)  # Another task may have saved it during the download.
+            if old is not None and old.state_sha256 == new.state_sha256:
+                keep(path)
+                return False, old
+            overwriting.protect(path, old_contents if old else None, new_contents, force)
+            publish(partial.name, path)
     return True, new
+
+
+def save_backup(cluster: Cluster, directory: str, name: str = "") -> str:
+    """Save the state before a restore in a new file, and return its path."""
+    path = backup_path(directory, "snap", name)
+    with temporary_file_for(path) as partial:
+        _download(cluster, path, partial, SnapshotContents(path))
+        return publish_backup(partial.name, path, "snap")
+
+
+def publish_backup(partial: str, path: str, ending: str) -> str:
+    """Rename a complete backup to `path`, or to an unused name if another task has taken that. Return its path."""
+    directory, name = os.path.split(path)
+    with overwriting.locking_directory_of(path):
+        path = backup_path(directory, ending, name)
+        publish(partial, path)
+    return path
+
+
+def _download(cluster: Cluster, path: str, partial: t.IO[bytes], contents: SnapshotContents) -> archive.Archive:
+    """Write the leader's snapshot to the temporary file for `path`, verify it, and return its metadata."""
+    with os_error_as(ArchiveError, f"{path} could not be written"):
+        leader = cluster.leader()
+        with _naming_a_failing_seal(leader):
+            with partial:
+                leader.download(f"{RAFT}/snapshot", partial.write)
+            return archive.check(partial.name, contents.glance)
 
 
 @contextlib.contextmanager

@@ -3,6 +3,7 @@ from __future__ import annotations
 
 import base64
 import dataclasses
+import fcntl
 import gzip
 import os
 import pathlib
@@ -20,7 +21,9 @@ from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot im
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot import completion, overwriting
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot.completion import Completion
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot.restore import Restore
+from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client
 from ansible_collections.holdfast.raft.plugins.modules import raft_snapshot
+from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.controller import with_api_defaults
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import FakeCluster, Lab
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_state import NAMES, Seal, archive, record
@@ -778,3 +781,63 @@ def test_shares_are_tried_without_a_server(lab: Lab, cluster: FakeCluster, path:
     run({**wish, "shares": cluster.shares}, check=True)
     with pytest.raises(ModuleFailed, match="there are no unseal keys"):
         run({**wish, "shares_file": str(path)}, check=True)
+
+
+@pytest.mark.parametrize("source", ["shares_file", "shares_command"])
+def test_a_check_falls_back_to_the_keys_of_holdfast_api(
+    cluster: FakeCluster, foreign: FakeCluster, path: pathlib.Path, source: str
+) -> None:
+    keys = path.with_name("keys")
+    api = {source: str(keys) if source == "shares_file" else ["sh", "-c", f"cat '{keys}'"]}
+    options = with_api_defaults("raft_snapshot", {"path": str(path), "state": "checked"}, api)
+    assert not run({**options, "path": f"{path}.missing"}, check=True)["changed"]
+    keys.write_text("\n".join(foreign.shares))
+    assert run(options)["seal_type"] == "shamir"
+    keys.write_text("\n".join(cluster.shares))
+    with pytest.raises(ModuleFailed, match="keys"):
+        run(options)
+    assert run({**options, "shares": foreign.shares})["seal_type"] == "shamir"
+
+
+def test_a_repeated_restore_advises_another_token(
+    lab: Lab, cluster: FakeCluster, foreign: FakeCluster, path: pathlib.Path
+) -> None:
+    options = lab.params(cluster, path=str(path), state="restored", force=True, shares=foreign.shares)
+    run(options)
+    with pytest.raises(ModuleFailed, match=r"403.*Use another token.*the request used the token") as caught:
+        run(options)
+    assert "backup=false" not in str(caught.value)
+
+
+@pytest.mark.parametrize(("state", "file_count"), [("saved", 1), ("restored", 2)])
+def test_a_snapshot_that_another_task_saves_meanwhile_stays(
+    lab: Lab, cluster: FakeCluster, path: pathlib.Path, monkeypatch: pytest.MonkeyPatch, state: str, file_count: int
+) -> None:
+    run(lab.params(cluster, path=str(path)))
+    target = path.parent / "backups" / "b.snap"
+    target.parent.mkdir()
+    download = Client.download
+
+    def download_slowly(*arguments: t.Any, **options: t.Any) -> t.Any:
+        if os.listdir(target.parent):  # The temporary file shows that this download is saved.
+            os.link(path, target)
+        return download(*arguments, **options)
+
+    monkeypatch.setattr(Client, "download", download_slowly)
+    options = lab.params(cluster, state=state, backup_dir=str(target.parent), backup_name=target.name)
+    run({**options, "path": str(target if state == "saved" else path)})
+    assert target.samefile(path)
+    assert len(os.listdir(target.parent)) == file_count
+
+
+def test_a_directory_that_stays_locked_does_not_prevent_a_save(
+    lab: Lab, cluster: FakeCluster, path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(overwriting, "LOCK_TIMEOUT_S", 0)
+    descriptor = os.open(path.parent, os.O_RDONLY)
+    with overwriting.locking_directory_of(str(path)):
+        with pytest.raises(BlockingIOError):
+            fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        assert run(lab.params(cluster, path=str(path)))["changed"]
+    fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
+    os.close(descriptor)

@@ -36,6 +36,7 @@ from ..playbooks import BUILD
 from .node_options import validate
 from .node_package import HostPackage
 from .node_secrets import check_certificate, read_pem, seal_with_keys
+from .validation import scheme_warning
 
 TLS = ("tls_ca", "tls_cert", "tls_key")
 # Options that are used on the controller and not passed to the module.
@@ -171,6 +172,7 @@ class NodeTask:
         controller_inputs["port_variable"] = port_variable(self.task_vars)
         controller_inputs["ca"] = bool(options["tls_ca_src"] or contents["tls_ca"])
         controller_inputs["tls"] = bool(options["tls_cert_src"] or contents["tls_cert"])
+        self._warn_of_scheme(options, controller_inputs["tls"])
         arguments.update(
             service_environment=options["service_environment"],
             seal=seal_with_keys(self.loader, options, dry_run),
@@ -215,6 +217,13 @@ class NodeTask:
             self.host.check_offered("rclone")
         self._announce(options, result)
         return {**result, "digest": digest}
+
+    def _warn_of_scheme(self, options: Values, has_certificate: bool) -> None:
+        """Warn in a user's play if the address and the certificate disagree. The playbooks supply both."""
+        if options["state"] == "renewed" or not forecast.is_users_play(self.task_vars):
+            return
+        if warning := scheme_warning(options["api_addr"], has_certificate, options["listener_settings"] or {}):
+            self.warn(warning)
 
     def _type_check(self, options: Values) -> Values:
         """Return the inputs with which the module checks a new version's types. The playbooks have a task for that."""

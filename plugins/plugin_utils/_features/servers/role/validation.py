@@ -10,6 +10,7 @@ import re
 import typing as t
 
 from .....module_utils._base import hcl
+from .....module_utils._base.address import url as canonical_url
 from .....module_utils._base.errors import RaftError
 from .....module_utils._base.products import HOLDFAST, KINDS, OPENBAO, VAULT, version_numbers
 from .....module_utils._cluster.audit import Device, devices_in
@@ -89,6 +90,27 @@ def hcl_errors(text: str | None, settings: t.Collection[str]) -> list[str]:
         if name in settings and name not in LABELS:
             errors.append(f"{name} is also in holdfast_node_settings; remove one")
     return errors
+
+
+def scheme_warning(api_addr: str | None, has_certificate: bool, listener: t.Mapping[str, t.Any]) -> str:
+    """Return a warning if the listener would not speak the protocol of the API address, or an empty string."""
+    if not api_addr or hcl.means_true(listener.get("tls_disable")):
+        return ""
+    address = canonical_url(api_addr)
+    has_tls = has_certificate or bool(listener.get("tls_cert_file"))
+    if address.lower().startswith("https:") and not has_tls:
+        return (
+            f"the server at {address} has no certificate, so it listens without TLS, and https requests to it fail. "
+            "Set holdfast_node_tls_cert_src, holdfast_node_tls_key_src and holdfast_node_tls_ca_src, for example to "
+            "HOST.pem, HOST.key and ca.pem in holdfast_pki_dir. To go without TLS, use an http address, or set "
+            "tls_disable in holdfast_node_listener_settings"
+        )
+    if address.lower().startswith("http:") and has_tls:
+        return (
+            f"the server at {address} has a certificate, so it listens with TLS, and http requests to it fail. Use "
+            "https in holdfast_node_api_addr"
+        )
+    return ""
 
 
 def release_error(release: Release, storage: str, non_voter: bool) -> str:

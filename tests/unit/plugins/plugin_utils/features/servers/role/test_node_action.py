@@ -246,5 +246,27 @@ def test_a_refusal_keeps_the_warnings_of_its_check(monkeypatch):
     task.host.execute.side_effect = [{"needs_mounts": True}]
     task.host.ask_cluster.return_value = {"failed": True, "msg": "a policy is invalid", "notes": ["roles are unread"]}
     with pytest.raises(RaftError, match="a policy is invalid"):
-        run(task, state="restarted", api_addr="https://127.0.0.1:8200")
+        run(task, state="restarted", api_addr="http://127.0.0.1:8200")
     task.warn.assert_called_once_with("roles are unread")
+
+
+@pytest.mark.parametrize(
+    ("address", "arguments", "expected"),
+    [
+        ("https://n1:8200", {}, "has no certificate"),
+        ("n1", {}, "has no certificate"),
+        ("n1", {"listener_settings": {"tls_disable": "false"}}, "has no certificate"),
+        ("n1", {"listener_settings": {"tls_disable": True}}, ""),
+        ("n1", {"listener_settings": {"tls_cert_file": "/own.pem"}}, ""),
+        ("n1", {"tls_cert_src": "/not/issued/yet.pem"}, ""),
+        ("n1", {"state": "absent"}, ""),
+        ("n1", {"state": "renewed"}, ""),
+        ("http://n1:8200", {}, ""),
+        ("http://n1:8200", {"tls_cert_src": "/not/issued/yet.pem"}, "has a certificate"),
+    ],
+)
+def test_an_address_with_another_protocol_than_the_listener_gets_a_warning(address, arguments, expected):
+    task = new_task(check_mode=True)
+    run(task, api_addr=address, **arguments)
+    assert task.warn.called == bool(expected)
+    assert expected in str(task.warn.call_args)
