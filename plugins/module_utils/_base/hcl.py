@@ -12,26 +12,16 @@ from __future__ import annotations
 import contextlib
 import json
 import re
-import textwrap
 import typing as t
 
 from .errors import RaftError
+from .hcl_scanner import Scanner, Token
 
 MIN_SECRET_LENGTH = 4  # Masking shorter values would make messages unreadable.
 MAX_DEPTH = 50
+MAX_LENGTH = 8_000_000  # In characters. By default, Raft storage takes no policy above 1 MiB.
+MAX_ERRORS = 10_000  # `salvage` gives up after this many errors and skipped tokens.
 TRUE = ("true", "t", "1")
-_GRAMMAR = r"""(?P<blank>[\s\ufeff]+)
-    |(?P<comment>(?:\#|//)[^\n]*|/\*.*?\*/)
-    |<<-?(?P<anchor>\w+)\r?\n(?P<heredoc>.*?)^[ \t]*(?P=anchor)(?=\r?\n|\s*\Z)
-    |"(?P<string>(?:%s[^"\\\n]|\\[^\n])*)"
-    |(?P<number>-?\.?\d[\w.+-]*)
-    |(?P<word>\w[\w.-]*)
-    |(?P<sign>[][{}=:,])
-    |(?P<other>.)"""
-_FLAGS = re.VERBOSE | re.DOTALL | re.MULTILINE
-_JSON_TOKEN = re.compile(_GRAMMAR % "", _FLAGS)
-# In HCL, the servers leave the text between `${` and `}` as it is.
-_HCL_TOKEN = re.compile(_GRAMMAR % r"\$\{[^{}]*\}|", _FLAGS)
 _ESCAPE = re.compile(r"""\$\{[^{}]*\}|\\(?:[abfnrtv"\\]|[0-7]{3}|x\w{2}|u\w{4}|U\w{8})""")
 
 Body = t.Tuple["Item", ...]
@@ -75,20 +65,12 @@ class Block(t.NamedTuple):
     @property
     def values(self) -> dict[str, str]:
         """Return the settings that are not blocks."""
-        return {item.name: value_of(self.body, item.name) for item in self.body if not item.body}
+        last_values = {item.name: item.values[0] for item in self.body if item.values}
+        return {item.name: last_values.get(item.name, "") for item in self.body if not item.body}
 
     def is_true(self, name: str) -> bool:
         """Return whether the setting `name` is true."""
         return is_true(self.body, name)
-
-
-class Token(t.NamedTuple):
-    """One word, value, comment or sign. The `kind` of a sign is the sign itself."""
-
-    kind: str
-    text: str
-    start: int
-    end: int
 
 
 def is_json(text: str) -> bool:
@@ -102,27 +84,24 @@ def line_of(text: str, offset: int) -> int:
 
 
 def tokens(text: str) -> t.Iterator[Token]:
-    """Yield the tokens of HCL or JSON. An invalid character has the kind `other`."""
-    grammar = _JSON_TOKEN if is_json(text) else _HCL_TOKEN
-    for match in grammar.finditer(text):
-        kind = str(match.lastgroup)
-        content = match[kind].replace("\r\n", "\n")
-        if match[0].startswith("<<-"):
-            content = textwrap.dedent(content)
-        if kind != "blank":
-            yield Token(content if kind == "sign" else kind, content, *match.span())
+    """Yield the tokens of HCL or JSON of any length. Invalid characters have the kind `other`."""
+    return Scanner(text, is_json(text)).tokens()
 
 
 class _Parser:
     """A parser for one text in HCL 1 or JSON. If it is `tolerant`, it skips invalid lines."""
 
     def __init__(self, text: str, as_json: bool, tolerant: bool = False) -> None:
+        if len(text) > MAX_LENGTH:
+            raise RaftError(f"the text has {len(text):,} characters, and must be shortened to {MAX_LENGTH:,}")
         self._text = text
         self._as_json = as_json
         self._tolerant = tolerant
         self._position = 0
-        significant = [token for token in tokens(text) if token.kind != "comment"]
-        self._left = [Token("end", "", len(text.rstrip()), len(text)), *reversed(significant)]
+        self._error_count = 0
+        self._tokens = (token for token in tokens(text) if token.kind != "comment")
+        self._end = Token("end", "", len(text.rstrip()), len(text))
+        self._next = next(self._tokens, self._end)
 
     def document(self) -> Body:
         """Read the whole text."""
@@ -132,26 +111,19 @@ class _Parser:
         items = self._items("}", 0)
         if not self._take("end") and not self._tolerant:
             raise self._error("the end")
-        joined: dict[str, Item] = {}
-        for item in items:  # A repeated key is treated as in `_merged`.
-            earlier = joined.get(item.key)
-            joined[item.key] = item
-            if earlier and earlier.bodies and item.bodies:
-                data = as_blocks(earlier.data) + as_blocks(item.data)
-                joined[item.key] = item._replace(bodies=earlier.bodies + item.bodies, data=data)
-        return tuple(joined.values())
-
-    @property
-    def _next(self) -> Token:
-        return self._left[-1]
+        return _joined(items)
 
     def _take(self, *kinds: str) -> Token | None:
         if self._next.kind not in kinds:
             return None
-        self._position = self._next.end
-        return self._left.pop()
+        token = self._next
+        self._position = token.end
+        self._next = next(self._tokens, self._end)
+        return token
 
     def _error(self, expected: str) -> RaftError:
+        if self._tolerant:  # Nobody sees this error, and finding its line would scan the text again.
+            return RaftError(expected)
         language = "JSON" if self._as_json else f"HCL: expected {expected}"
         return RaftError(f"line {line_of(self._text, self._next.start)} is not valid {language}")
 
@@ -168,9 +140,19 @@ class _Parser:
             except RaftError:
                 if not self._tolerant:
                     raise
-                while self._next.kind != "end" and self._is_in_line_of(start):
-                    self._left.pop()
+                self._skip_line(start)
         return tuple(items)
+
+    def _skip_line(self, offset: int) -> None:
+        """Skip the rest of the line that contains a position. After too many errors, skip the rest of the text."""
+        line_end = self._text.find("\n", offset)
+        self._error_count += 1
+        while self._next.start < line_end and self._next.kind != "end" and self._error_count < MAX_ERRORS:
+            self._next = next(self._tokens, self._end)
+            self._error_count += 1
+        if line_end < 0 or self._error_count >= MAX_ERRORS:
+            self._tokens.close()
+            self._next = self._end
 
     def _is_in_line_of(self, offset: int) -> bool:
         return self._text.find("\n", offset, self._next.start) < 0
@@ -179,6 +161,8 @@ class _Parser:
         keys = []
         while token := self._take("word", "string"):
             keys.append(self._decoded(token))
+            if len(keys) > MAX_DEPTH:
+                raise self._error(f"= or {{ after at most {MAX_DEPTH} words")
             if self._tolerant and not self._is_in_line_of(token.start):
                 break  # A stray word must not turn the next setting into its label.
         if not keys:
@@ -249,13 +233,32 @@ def _typed(kind: str, text: str) -> t.Any:
 def _merged(pairs: t.Iterable[tuple[str, t.Any]]) -> dict[str, t.Any]:
     """Return the settings of a block. Repeated blocks become a list, and of other values the last one counts."""
     settings: dict[str, t.Any] = {}
+    blocks_by_key: dict[str, list[dict[str, t.Any]]] = {}
     for key, value in pairs:
-        earlier_blocks = as_blocks(settings.get(key))
-        if earlier_blocks and as_blocks(value):
-            settings[key] = earlier_blocks + as_blocks(value)
+        new_blocks = as_blocks(value)
+        if new_blocks and blocks_by_key.get(key):
+            blocks_by_key[key] += new_blocks
+            settings[key] = blocks_by_key[key]
         else:
+            blocks_by_key[key] = list(new_blocks)
             settings[key] = value
     return settings
+
+
+def _joined(items: Body) -> Body:
+    """Return one item for each key. A repeated key is treated as in `_merged`."""
+    groups: dict[str, list[Item]] = {}
+    for item in items:
+        if item.bodies and item.key in groups and groups[item.key][-1].bodies:
+            groups[item.key].append(item)
+        else:
+            groups[item.key] = [item]
+    joined = []
+    for group in groups.values():
+        bodies = tuple(body for item in group for body in item.bodies)
+        data = [block for item in group for block in as_blocks(item.data)]
+        joined.append(group[0] if len(group) == 1 else group[-1]._replace(bodies=bodies, data=data))
+    return tuple(joined)
 
 
 def as_blocks(data: t.Any) -> list[dict[str, t.Any]]:
@@ -304,6 +307,8 @@ def salvage(text: str) -> tuple[Body, str]:
     try:
         return read(text), ""
     except RaftError as exc:
+        if len(text) > MAX_LENGTH:
+            return (), str(exc)
         return _Parser(text, is_json(text), tolerant=True).document(), str(exc)
 
 

@@ -36,6 +36,9 @@ LIST_LIMITS = ("pagination_limit", "list_scan_response_keys_filter_path")
 
 def unknown_to_openbao(policy: str) -> list[tuple[int, str]]:
     """Return the line and the word of everything in a policy that OpenBao cannot parse."""
+    if len(policy) > hcl.MAX_LENGTH:  # It cannot be parsed, so the words count wherever they are.
+        words = {*tables.OPENBAO_UNKNOWN_KEYS, *tables.OPENBAO_UNKNOWN_CAPABILITIES}
+        return [(hcl.line_of(policy, token.start), token.text) for token in hcl.tokens(policy) if token.text in words]
     items, _error = hcl.salvage(policy)
     occurrences = []
     for item in hcl.walk(items):
