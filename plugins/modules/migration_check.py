@@ -155,6 +155,11 @@ refusals:
   type: list
   elements: str
   sample: [The old cluster is in the middle of a seal migration. Finish that first.]
+admits_tls12:
+  description: Private. Whether each HTTPS address admits TLS 1.2, or null if the handshake does not show that.
+  returned: success
+  type: dict
+  sample: {"https://10.0.0.1:8200": true}
 audit_devices:
   description: The audit devices by path. The value of an option that may be a secret is replaced by its hash.
   returned: success
@@ -180,6 +185,7 @@ from ansible.module_utils.basic import AnsibleModule
 
 from ..module_utils._cluster import module_base
 from ..module_utils._cluster.contents.reader import Reader
+from ..module_utils._features.migrate import tls12
 from ..module_utils._features.migrate.check import Check
 from ..module_utils._features.migrate.tables import PRODUCTS
 
@@ -195,7 +201,8 @@ def run(module: AnsibleModule) -> dict[str, t.Any]:
             params["types"],
             params["to_version"] or "",
         )
-        return {"changed": False, **check.report(params["known_secrets"])}
+        report = check.report(params["known_secrets"])
+        return {"changed": False, **report, "admits_tls12": tls12.probe(reader.leader.settings)}
 
 
 def main() -> None:

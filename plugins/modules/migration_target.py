@@ -48,6 +48,10 @@ options:
     elements: str
     default: []
     version_added: 0.4.0
+  probe_tls:
+    description: Private. Whether to fill RV(admits_tls12). A server logs the handshake if it refuses it.
+    type: bool
+    default: false
 seealso:
   - module: holdfast.raft.migration_proof
   - module: holdfast.raft.raft_snapshot
@@ -81,6 +85,11 @@ types:
   type: dict
   sample: {auth: [approle], secret: [pki], database: [mysql-database-plugin]}
   version_added: 0.5.0
+admits_tls12:
+  description: Private. Whether each HTTPS address admits TLS 1.2, or null if the handshake does not show that.
+  returned: success
+  type: dict
+  sample: {"https://10.0.0.1:8200": true}
 rotations:
   description: The time at which the password of each static role was last changed.
   returned: success
@@ -95,7 +104,7 @@ from ..module_utils._base import kv, progress
 from ..module_utils._cluster import module_base
 from ..module_utils._cluster.contents.reader import Reader
 from ..module_utils._cluster.contents.source import mounts_of
-from ..module_utils._features.migrate import target
+from ..module_utils._features.migrate import target, tls12
 
 
 def run(module: AnsibleModule) -> dict[str, object]:
@@ -120,6 +129,7 @@ def run(module: AnsibleModule) -> dict[str, object]:
             "declared": target.declared(reader, params["declare"]),
             "types": target.plugin_types(reader),
             "rotations": target.rotations(reader),
+            "admits_tls12": tls12.probe(reader.leader.settings) if params["probe_tls"] else {},
         }
 
 
@@ -129,6 +139,7 @@ def main() -> None:
         "settings": {"type": "list", "elements": "dict", "default": []},
         "revoke_jobs_of": {"type": "list", "elements": "str", "default": []},
         "declare": {"type": "list", "elements": "str", "default": []},
+        "probe_tls": {"type": "bool", "default": False},
     }
     module = module_base.api_module(options)
     module_base.run(module, run)

@@ -65,6 +65,7 @@ class Settings:
     client_cert: str | None = None
     client_key: str | None = None
     tls_server_name: str | None = None
+    tls_max_version: ssl.TLSVersion | None = None
     validate_certs: bool = True
     namespace: str | None = None
     timeout: float = 30.0
@@ -84,7 +85,7 @@ class Settings:
         Settings share one only if they verify and identify in the same way.
         """
         files = (self.ca_cert, self.ca_path, self.client_cert, self.client_key)
-        key = (url, *files, self.tls_server_name, self.validate_certs, self.use_proxy, self.proxy)
+        key = (url, *files, self.tls_server_name, self.tls_max_version, self.validate_certs, self.use_proxy, self.proxy)
         return self.sessions.get(key) or self.sessions.setdefault(key, _session(self))
 
     def refuses(self, url: str) -> bool:
@@ -368,6 +369,8 @@ def _context(settings: Settings) -> ssl.SSLContext:
     )
     verify_mode = ssl.CERT_REQUIRED if settings.validate_certs else ssl.CERT_NONE
     context: ssl.SSLContext = create_urllib3_context(cert_reqs=verify_mode)
+    if settings.tls_max_version:
+        context.maximum_version = settings.tls_max_version
     if settings.validate_certs:
         context.verify_flags |= _tls.PARTIAL_CHAIN
         # From Python 3.13 on, urllib3 would refuse certificates that Go accepts, such as those of a CA without a key

@@ -14,7 +14,7 @@ import tempfile
 from ....module_utils._base.errors import RaftError
 from ....module_utils._base.products import KINDS
 from ....module_utils._cluster.snapshot import compatibility, conversion
-from ....module_utils._features.migrate import findings
+from ....module_utils._features.migrate import findings, tls12
 from ..._plan.modules import raft_info
 from ..._plan.result import Options, PlanResult
 from ..restore import steps
@@ -56,7 +56,7 @@ class Examination:
         clusters = self._clusters
         old = self._clusters.old
         new = self._clusters.new
-        target = clusters.on_new("migration_target", **self._token)
+        target = clusters.on_new("migration_target", probe_tls=True, **self._token)
         types = target.get("types", {})
         facts = self._facts(target["contents"])
         key_errors = rules.key_errors(old, new, facts)
@@ -84,6 +84,7 @@ class Examination:
                 *conversion.describe(report),
                 *self._notes,
                 *audit.notes(),
+                *tls12.warnings(report.get("admits_tls12", {}), target.get("admits_tls12", {})),
                 "stop all writers first: a write between the last snapshot and the stop of the old cluster does not "
                 "move",
             ],
