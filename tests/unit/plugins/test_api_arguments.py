@@ -111,6 +111,11 @@ def test_what_holdfast_api_ignores_gets_a_warning(api: object, expected: str) ->
     assert "SECRET" not in warning
 
 
+@pytest.mark.parametrize("source", SHARES)
+def test_a_snapshot_gets_the_keys_only_as_those_of_the_cluster(source: str) -> None:
+    assert with_api_defaults("raft_snapshot", {}, {source: "keys"}) == {f"cluster_{source}": "keys"}
+
+
 def test_public_examples_on_the_controller_run_once() -> None:
     for module in (ROOT / "plugins" / "modules").glob("*.py"):
         documentation, _start, rest = module.read_text().partition('EXAMPLES = r"""')

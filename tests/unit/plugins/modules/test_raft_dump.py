@@ -359,3 +359,16 @@ def test_a_restore_is_refused_when_the_leader_is_unreachable(place: Place) -> No
     with pytest.raises(ModuleFailed, match=f"the leader {leader.url} does not respond .* nothing was changed"):
         place.run("restored", url=["https://127.0.0.1:1", other.url])
     assert (leader.seals, other.seals) == (0, 0)
+
+
+def test_a_dump_that_another_task_saves_meanwhile_stays(place: Place, monkeypatch: pytest.MonkeyPatch) -> None:
+    place.run("saved", "other.dump")
+    save = Database.save
+
+    def save_slowly(*arguments: t.Any) -> t.Any:
+        (place.folder / "other.dump").rename(place.folder / "a.dump")
+        return save(*arguments)
+
+    monkeypatch.setattr(Database, "save", save_slowly)
+    assert not place.run("saved")["changed"]
+    assert os.listdir(place.folder) == ["a.dump"]

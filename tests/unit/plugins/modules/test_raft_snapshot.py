@@ -23,7 +23,6 @@ from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot.co
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot.restore import Restore
 from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client
 from ansible_collections.holdfast.raft.plugins.modules import raft_snapshot
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.controller import with_api_defaults
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import FakeCluster, Lab
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_state import NAMES, Seal, archive, record
@@ -784,12 +783,12 @@ def test_shares_are_tried_without_a_server(lab: Lab, cluster: FakeCluster, path:
 
 
 @pytest.mark.parametrize("source", ["shares_file", "shares_command"])
-def test_a_check_falls_back_to_the_keys_of_holdfast_api(
+def test_a_check_falls_back_to_the_keys_of_the_cluster(
     cluster: FakeCluster, foreign: FakeCluster, path: pathlib.Path, source: str
 ) -> None:
     keys = path.with_name("keys")
-    api = {source: str(keys) if source == "shares_file" else ["sh", "-c", f"cat '{keys}'"]}
-    options = with_api_defaults("raft_snapshot", {"path": str(path), "state": "checked"}, api)
+    value = str(keys) if source == "shares_file" else ["sh", "-c", f"cat '{keys}'"]
+    options = {"path": str(path), "state": "checked", f"cluster_{source}": value}
     assert not run({**options, "path": f"{path}.missing"}, check=True)["changed"]
     keys.write_text("\n".join(foreign.shares))
     assert run(options)["seal_type"] == "shamir"

@@ -25,6 +25,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import 
 from ansible_collections.holdfast.raft.plugins.module_utils._http import client as api_client
 from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client, Settings, _decode
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import Lab
+from ansible_collections.holdfast.raft.tests.unit.plugins.http_stub import HttpStub, Request
 
 
 def settings(lab: Lab, **extra: object) -> Settings:
@@ -213,3 +214,13 @@ def test_clients_share_a_connection_only_if_they_verify_alike(lab: Lab) -> None:
     for stricter in ({"ca_cert": None}, {"tls_server_name": "other.example"}):
         with pytest.raises(Untrusted):
             Client(url, dataclasses.replace(trusting, **stricter)).get("sys/seal-status")
+
+
+def test_a_server_without_tls_gets_a_remedy(monkeypatch: pytest.MonkeyPatch) -> None:
+    def reject(request: Request) -> None:
+        request.connection.recv(65536)
+        request.wfile.write(b"HTTP/1.1 400 Bad Request\r\n\r\n")
+
+    monkeypatch.setattr(Request, "handle", reject)
+    with HttpStub(None) as server, pytest.raises(Unreachable, match="without TLS: set holdfast_node_tls_cert_src"):
+        Client(server.url.replace("http:", "https:"), Settings(timeout=5)).get("sys/seal-status")
