@@ -310,11 +310,11 @@ test-plays: venv ## Run the playbook tests on local servers: the cluster lifecyc
 
 .PHONY: test-molecule
 test-molecule: venv ## Run the Molecule scenarios for a cluster and for each role
-	$(BIN)/python -m tools.ci.run_molecule test
+	$(BIN)/molecule test --all
 
 .PHONY: test-roles
 test-roles: venv
-	$(BIN)/python -m tools.ci.run_molecule test -s holdfast_node -s holdfast_pki
+	$(BIN)/molecule test -s holdfast_node -s holdfast_pki
 
 .PHONY: test-sanity
 test-sanity: venv

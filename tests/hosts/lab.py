@@ -306,6 +306,7 @@ class Lab:
         """Run one of the checkout's Molecule scenarios with the roles of the installed collection."""
         own = {
             "PATH": f"{PROGRAMS}{os.pathsep}{os.environ['PATH']}",
+            "HOLDFAST_MOLECULE_COLLECTIONS": str(self.packages.collections_of(self.release)),
             "HOLDFAST_MOLECULE_HOSTS": self._inventory(),
             "MOLECULE_EPHEMERAL_DIRECTORY": str(self.home / "molecule" / scenario),
         }

@@ -335,6 +335,11 @@ def documents() -> bool:
     return run(programs / "python", "-m", "tools.generate.site_pages", ROOT / "build" / "site") and linted
 
 
+def molecule() -> bool:
+    programs = pathlib.Path(sys.executable).parent
+    return run(programs / "molecule", "test", "--all", PATH=f"{programs}{os.pathsep}{os.environ['PATH']}")
+
+
 def licences() -> bool:
     return run(venv("reuse", "reuse==6.2.0") / "reuse", "lint", "--lines")
 
@@ -342,7 +347,7 @@ def licences() -> bool:
 CHECKS: dict[str, t.Callable[..., bool]] = {
     "sanity-artefact": sanity_of_artefact,
     "sanity-checkout": sanity_of_checkout,
-    "molecule": lambda: run(sys.executable, "-m", "tools.ci.run_molecule", "test"),
+    "molecule": molecule,
     "importer": importer,
     "site": documents,
     "licences": licences,

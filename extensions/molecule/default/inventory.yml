@@ -5,13 +5,15 @@ all:
   vars:
     ansible_connection: local
     ansible_python_interpreter: "{{ ansible_playbook_python }}"
+    ansible_remote_tmp: "{{ checkout_state_dir }}/molecule/tmp" # The account may have no home directory.
     holdfast_cluster_name: local
     holdfast_clean: local
+    checkout_state_dir: "{{ lookup('ansible.builtin.env', 'MOLECULE_PROJECT_DIRECTORY') | realpath }}/.state"
+    # Each scenario has its own directory, so that `destroy` cannot remove another cluster.
     holdfast_local_dir: >-
-      {{ lookup('ansible.builtin.env', 'HOLDFAST_STATE_DIR') | default(inventory_dir ~ '/../.state/local', true)
-      | realpath }}
+      {{ checkout_state_dir }}/molecule/{{ lookup('ansible.builtin.env', 'MOLECULE_SCENARIO_NAME') }}/cluster
     holdfast_node_archive: "{{ lookup('ansible.builtin.env', 'HOLDFAST_NODE_ARCHIVE') | default('auto', true) }}"
-    holdfast_node_archive_cache: "{{ inventory_dir }}/../.state/cache"
+    holdfast_node_archive_cache: "{{ checkout_state_dir }}/cache"
   children:
     holdfast:
       hosts:

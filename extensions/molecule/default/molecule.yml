@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-# Three to five nodes on this machine, as supervised processes. HOLDFAST_STATE_DIR says where,
-# HOLDFAST_NODE_ARCHIVE may name a ready archive. `make test-molecule` sets them.
+# Three to five nodes on this machine, as supervised processes. HOLDFAST_NODE_ARCHIVE may name a ready archive.
 driver:
   name: default
   options:
@@ -14,10 +13,6 @@ platforms:
   - name: n5
 provisioner:
   name: ansible
-  env:
-    ANSIBLE_COLLECTIONS_PATH: ${ANSIBLE_COLLECTIONS_PATH}
-    HOLDFAST_STATE_DIR: ${HOLDFAST_STATE_DIR}
-    HOLDFAST_NODE_ARCHIVE: ${HOLDFAST_NODE_ARCHIVE}
   config_options:
     defaults:
       callback_result_format: yaml
@@ -34,6 +29,7 @@ verifier:
 scenario:
   name: default
   test_sequence:
+    - dependency
     - destroy
     - syntax
     - converge

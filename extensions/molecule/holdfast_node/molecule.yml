@@ -9,8 +9,6 @@ platforms:
   - name: n1
 provisioner:
   name: ansible
-  env:
-    ANSIBLE_COLLECTIONS_PATH: ${ANSIBLE_COLLECTIONS_PATH}
   inventory:
     links:
       hosts: ${HOLDFAST_MOLECULE_HOSTS:-../default/inventory.yml}
@@ -25,6 +23,7 @@ verifier:
   name: ansible
 scenario:
   test_sequence:
+    - dependency
     - destroy
     - syntax
     - create
