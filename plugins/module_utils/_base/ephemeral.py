@@ -33,9 +33,8 @@ MACHINE_PID_NAMESPACE = "pid:[4026531836]"  # The kernel's first namespace has a
 CONTAINER_VARIABLES = ("container", "KUBERNETES_SERVICE_HOST")
 CONTAINER_MOUNTS = ("/etc/hosts", "/etc/hostname", "/run/.containerenv")
 ON_DISK = ("ext2", "ext3", "ext4", "xfs", "btrfs", "zfs", "f2fs", "bcachefs")
-# ansible-runner's names for a private directory that the user did not choose, and for its copy of a project
+# ansible-runner's names for a private directory that the user did not choose
 TEMPORARY_PRIVATE_DIRECTORY = re.compile(r"(.*/(?:tmp|\.ansible-runner-)\w{8})/artifacts/[^/]+")
-PROJECT_COPY = re.compile(r"/runner_di_\w{8}(/|$)")
 
 
 class _Mount(t.NamedTuple):
@@ -148,7 +147,7 @@ def _is_discarded_by_runner(path: str) -> bool:
     if not artifacts:
         return False
     real_path = os.path.realpath(os.path.expanduser(path))
-    if _below_any(real_path, [artifacts]) or PROJECT_COPY.search(real_path):
+    if _below_any(real_path, [artifacts]):
         return True
     if _is_declared_persistent(real_path):
         return False

@@ -83,7 +83,6 @@ def runner_on_a_machine(monkeypatch: pytest.MonkeyPatch, tmp_path: pathlib.Path)
         ("/home/me/site", "/tmp/a.snap", False),
         ("/home/me/site", "/home/me/site/project/keys", False),
         ("/home/me/site", "/home/me/site/artifacts/1/keys", True),
-        ("/home/me/site", "/srv/copies/runner_di_a1b2c3_4/keys", True),
         ("/tmp/tmpa1b2c3_4", "/tmp/tmpa1b2c3_4/project/keys", True),
         ("/tmp/.ansible-runner-a1b2c3_4", "/tmp/.ansible-runner-a1b2c3_4/keys", True),
         ("/tmp/tmpa1b2c3_4", KEYS, False),
