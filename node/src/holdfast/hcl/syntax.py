@@ -16,7 +16,7 @@ MAX_DEPTH = 100
 _SPACE = re.compile(r"(?:[ \t\r\n]+|#[^\n]*|//[^\n]*|/\*.*?\*/)+", re.DOTALL)
 _TOKEN = re.compile(
     r"""(?P<mark>[{}\[\],=])
-    |(?P<string>"(?:[^"\\\n$]|\\[^\n]|\$(?!\{))*")
+    |(?P<string>"[^"\\\n$]*")
     |(?P<word>[^\W\d][\w.-]*)
     |(?P<number>-?(?:0[xX][0-9a-fA-F]+|(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][+-]?\d+)?))
     |(?P<heredoc><<-?(?P<end>\w+)\n)""",
@@ -182,7 +182,7 @@ class _Parser:
         return self.kind
 
     def _long_string(self) -> int:
-        """Return the end offset of a string with ${…}, inside which quotes and line breaks are allowed."""
+        """Return the end offset of a string with escapes or "$". Inside ${…}, quotes and line breaks are allowed."""
         braces = 0
         for match in _BRACES.finditer(self.text, self.start + 1):
             mark = match[0]

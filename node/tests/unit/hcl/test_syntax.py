@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import string
+import tracemalloc
 from typing import Any
 
 import pytest
@@ -148,3 +149,15 @@ def test_any_text_is_read_or_refused(text: str) -> None:
     except HclError as error:
         line = error.line
     assert 1 <= line <= text.count("\n") + 1
+
+
+@pytest.mark.parametrize("piece", ["xxxx", "${x}", "xxx$"])
+def test_a_long_unclosed_string_takes_little_memory(piece: str) -> None:
+    text = 'a = "' + piece * 10_000
+    tracemalloc.start()
+    try:
+        with pytest.raises(HclError, match="a string does not end"):
+            parse(text)
+        assert tracemalloc.get_traced_memory()[1] < 10 * len(text)
+    finally:
+        tracemalloc.stop()
