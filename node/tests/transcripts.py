@@ -17,6 +17,23 @@ TRANSCRIPTS: list[dict[str, Any]] = json.loads(
 WRONG_SHARE = "11" * 33
 # Keys that our responses have in addition to OpenBao's.
 OURS = {"build_date", "removed_from_cluster", "sealed"}
+# Fields that OpenBao omits and Vault always sends, with their values when they are empty.
+EMPTY_LEADER = {
+    "is_self": False,
+    "active_time": "0001-01-01T00:00:00Z",
+    "leader_address": "",
+    "leader_cluster_address": "",
+    "performance_standby": False,
+    "performance_standby_last_remote_wal": 0,
+}
+_EMPTY_IN_VAULT = {
+    **EMPTY_LEADER,
+    "enterprise": False,
+    "echo_duration_ms": 0,
+    "clock_skew_ms": 0,
+    "replication_primary_canary_age_ms": 0,
+    "disable_upgrade_migration": False,
+}
 # Server-specific values, of which only the type is compared.
 FREE = frozenset((
     "accessor", "uuid", "nonce", "version", "commit_date", "storage_type", "server_time_utc", "cluster_name",
@@ -32,6 +49,7 @@ def differences(ours: Any, theirs: Any, path: str = "", free: frozenset[str] = F
     if isinstance(theirs, dict):
         if not isinstance(ours, dict):
             return [f"{path}: {ours!r} is no object"]
+        theirs = {key: value for key, value in _EMPTY_IN_VAULT.items() if key in ours} | theirs
         found = [f"{path}.{key}: missing" for key in theirs if key not in ours]
         found += [f"{path}.{key}: is not in OpenBao's answer" for key in ours if key not in theirs and key not in OURS]
         for key in theirs:

@@ -15,10 +15,8 @@ from typing import Any
 
 from tests.compatibility import identities, page
 from tests.compatibility.answers import ask
+from tests.compatibility.shapes import LAUNCHER
 from tests.integration.harness import Server, ServerGroup
-
-# OpenBao does not create its data directory, so create it next to the configuration.
-_OPENBAO = 'config="${2#-config=}"; mkdir -p "${config%config.json}data"; exec "$0" "$@"'
 
 
 def record_identities(folder: Path) -> None:
@@ -45,7 +43,7 @@ def main() -> None:
     own = Server.program
     with tempfile.TemporaryDirectory() as folder:
         if os.environ.get("BAO_BIN"):
-            Server.program = ["sh", "-c", _OPENBAO, os.environ["BAO_BIN"]]
+            Server.program = ["sh", "-c", LAUNCHER, os.environ["BAO_BIN"]]
             found = ask(Path(folder) / "openbao", pause=8)  # a restore goes on for seconds after its answer
             page.OPENBAO.write_text(json.dumps(found, indent=1) + "\n", encoding="utf-8")
             record_identities(Path(folder) / "identities")

@@ -15,6 +15,7 @@ import pytest
 from tests.integration.harness import Server
 from tests.polling import wait_for
 from tests.postgres import PASSWORD, Postgres
+from tests.transcripts import EMPTY_LEADER
 
 pytestmark = pytest.mark.slow
 
@@ -67,7 +68,7 @@ def test_end_to_end(start: Start) -> None:
     keys = ready(server)
     health = server.get("sys/health")
     assert (health.status, health.json["standby"]) == (200, False)
-    assert server.get("sys/leader").json == {"ha_enabled": False}
+    assert server.get("sys/leader").json == {**EMPTY_LEADER, "ha_enabled": False}
     assert server.post("sys/mounts/secret", {"type": "kv", "options": {"version": "2"}}).status == 204
     assert server.post("sys/mounts/one", {"type": "kv"}).status == 204
     for number in range(30):

@@ -20,6 +20,7 @@ from tests.integration.sharing import Group, judge_pauses
 from tests.integration.test_keys import rekey
 from tests.polling import wait_for
 from tests.postgres import PASSWORD, Postgres
+from tests.transcripts import EMPTY_LEADER
 
 pytestmark = pytest.mark.slow
 
@@ -59,9 +60,10 @@ def standby_of(group: Group) -> Server:
 def test_end_to_end(three: Group) -> None:
     leader, standby = three.leader(), standby_of(three)
     about = leader.get("sys/leader").json
-    assert about.pop("active_time")
-    assert about == {"ha_enabled": True, "is_self": True, "leader_address": leader.address}
-    assert standby.get("sys/leader").json == {"ha_enabled": True, "leader_address": leader.address}
+    assert about["active_time"] != EMPTY_LEADER["active_time"]
+    of_standby = {**EMPTY_LEADER, "ha_enabled": True, "leader_address": leader.address}
+    assert about == {**of_standby, "is_self": True, "active_time": about["active_time"]}
+    assert standby.get("sys/leader").json == of_standby
     assert [server.get("sys/health").status for server in (leader, standby)] == [200, 429]
     assert leader.post("secret/data/a", {"data": {"v": 1}}).data["version"] == 1
     sent = standby.get("secret/data/a?version=1")

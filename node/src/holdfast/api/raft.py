@@ -152,7 +152,8 @@ async def _state(core: HoldfastCore, _: Request) -> Response | None:
 
 
 async def _read_autopilot(core: HoldfastCore, _: Request) -> Response:
-    return Response(autopilot_dict(autopilot_config(await core.unsealed().barrier.get(AUTOPILOT_KEY))))
+    config = autopilot_config(await core.unsealed().barrier.get(AUTOPILOT_KEY))
+    return Response({**autopilot_dict(config), "disable_upgrade_migration": False})  # Vault always sends this field.
 
 
 async def _write_autopilot(core: HoldfastCore, request: Request) -> None:

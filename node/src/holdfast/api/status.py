@@ -13,6 +13,10 @@ from holdfast.core.core import HoldfastCore
 from holdfast.core.errors import sealed
 from holdfast.seals.registry import SHAMIR
 
+_NEVER = "0001-01-01T00:00:00Z"  # Go's zero time.
+# Vault always sends these, with 0 where it has no measurement.
+_UNMEASURED = {"echo_duration_ms": 0, "clock_skew_ms": 0, "replication_primary_canary_age_ms": 0}
+
 
 def rfc3339(seconds: float) -> str:
     """Format a Unix time as an RFC 3339 string in UTC, ending in "Z"."""
@@ -71,10 +75,14 @@ def health_status(core: HoldfastCore) -> dict[str, Any]:
         "initialized": core.initialized(),
         "sealed": not unsealed,
         "standby": not core.is_active(),
+        "performance_standby": False,
         "replication_performance_mode": "primary" if unsealed else "unknown",
         "replication_dr_mode": "disabled" if unsealed else "unknown",
         "server_time_utc": int(time.time()),
         "version": core.version,
+        "enterprise": False,
+        "removed_from_cluster": core.removed(),
+        **_UNMEASURED,
         **_warnings(core),
         **_names(core),
     }
@@ -85,9 +93,18 @@ def leader_status(core: HoldfastCore) -> dict[str, Any]:
     if core.sealed():
         raise sealed()
     ha, raft = core.storage.high_availability, core.storage.membership
+    # OpenBao omits empty fields, but the typed clients of Vault require them.
+    body: dict[str, Any] = {
+        "ha_enabled": ha is not None,
+        "is_self": False,
+        "active_time": _NEVER,
+        "leader_address": "",
+        "leader_cluster_address": "",
+        "performance_standby": False,
+        "performance_standby_last_remote_wal": 0,
+    }
     if ha is None:
-        return {"ha_enabled": False}
-    body: dict[str, Any] = {"ha_enabled": True}
+        return body
     if core.is_active():
         body |= {"is_self": True, "active_time": rfc3339(core.active_since() or time.time())}
     known = None if core.removed() else ha.leader()
@@ -115,6 +132,7 @@ def ha_status(core: HoldfastCore) -> dict[str, Any]:
         "last_echo": None,
         "version": version,
         "upgrade_version": version,
+        **_UNMEASURED,
     }
     if cluster is None:
         return {"nodes": [own]}
@@ -135,6 +153,7 @@ def ha_status(core: HoldfastCore) -> dict[str, Any]:
                 "last_echo": None if contact is None else rfc3339(time.time() - contact),
                 "version": health.version if health else "",
                 "upgrade_version": health.version if health else "",
+                **_UNMEASURED,
             }
         )
     return {"nodes": nodes}

@@ -115,7 +115,10 @@ def client_chain(session: ssl.SSLObject) -> list[bytes]:
 
 
 _HINTS = {
-    "UNSUPPORTED_PROTOCOL": 'it does not speak TLS 1.3; tls_min_version = "tls12" lets it in',
+    "UNSUPPORTED_PROTOCOL": (
+        'it does not speak TLS 1.3; tls_min_version = "tls12" lets it in '
+        "(in the inventory: holdfast_node_tls_min_version: tls12)"
+    ),
     "PEER_DID_NOT_RETURN_A_CERTIFICATE": (
         "it has sent no client certificate, which tls_require_and_verify_client_cert asks for"
     ),

@@ -116,9 +116,10 @@ async def as_json(scrape: Scrape, rest: Rest) -> bytes:
         name = scrape.name(family)
         for labels, value in family.series:
             if not isinstance(value, Tally):
-                fields: dict[str, Any] = {"Value": value + 0}  # Adding 0 turns a boolean into a number.
+                fields: dict[str, Any] = {"Value": round(value)}  # Telegraf decodes gauges as integers.
             elif (interval := value.of(number)) is not None:
-                fields = _counted(interval.count) if family.kind is Kind.COUNTER else _summed(interval)
+                statistics = _counted(interval.count) if family.kind is Kind.COUNTER else _summed(interval)
+                fields = {key: _as_in_go(statistic) for key, statistic in statistics.items()}
             else:
                 continue
             found[family.kind].append((name, _json({"Name": name, **fields, "Labels": {**labels, **scrape.labels}})))
@@ -133,6 +134,11 @@ async def as_json(scrape: Scrape, rest: Rest) -> bytes:
 
 
 _json = json.JSONEncoder(separators=(",", ":")).encode
+
+
+def _as_in_go(number: float) -> float:
+    """Return a whole number as an integer, so that it is written as 1 and not as 1.0."""
+    return int(number) if number % 1 == 0 else number
 
 
 def _counted(count: int) -> dict[str, float]:

@@ -83,6 +83,7 @@ async def test_autopilot_configuration(leader: Any) -> None:
     defaults = {
         "cleanup_dead_servers": False,
         "dead_server_last_contact_threshold": "24h0m0s",
+        "disable_upgrade_migration": False,
         "last_contact_threshold": "10s",
         "max_trailing_logs": 1000,
         "min_quorum": 0,

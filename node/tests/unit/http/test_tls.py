@@ -127,7 +127,10 @@ def test_a_client_learns_why_its_handshake_fails(tmp_path: Path, loop_factory: A
         runner.run(check())
     lines = [record.getMessage() for record in caplog.records if "no TLS connection" in record.getMessage()]
     assert [line.partition("127.0.0.1: ")[2] for line in lines] == [
-        'it does not speak TLS 1.3; tls_min_version = "tls12" lets it in',
+        (
+            'it does not speak TLS 1.3; tls_min_version = "tls12" lets it in '
+            "(in the inventory: holdfast_node_tls_min_version: tls12)"
+        ),
         "it has sent no client certificate, which tls_require_and_verify_client_cert asks for",
         "tlsv1 alert unknown ca",
         "it speaks plain HTTP; its address must begin with https://",

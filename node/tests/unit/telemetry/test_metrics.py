@@ -88,6 +88,13 @@ async def test_json_has_the_last_whole_interval_or_the_first(monkeypatch: pytest
         "Samples": [{"Name": "bao.route.read.a-b-", **summed, **labels}],
     }
     assert b"true" not in text
+    assert b".0," not in text
+
+
+@pytest.mark.parametrize(("value", "written"), [(2114232926.0, b"2114232926"), (12.7, b"13")])
+async def test_json_has_gauges_as_integers(value: float, written: bytes) -> None:
+    text = await as_json(Scrape([gauge("vault.age", "An age.", value)], "vault", {}, process=False), _no_rest)
+    assert b'"Value":' + written + b"," in text
 
 
 @pytest.mark.slow
