@@ -15,9 +15,11 @@ import re
 import shlex
 import typing as t
 
+from ...module_utils._base import durable
 from ...module_utils._base.errors import RaftError
 from ...module_utils._host.facts import text_of
 
+COMMAND_LINK = ".command/holdfast"  # below the cluster's home
 HOME = '"$_holdfast_home"'
 FALLBACK_HOME = re.compile(r"^_holdfast_home=.*$", re.MULTILINE)
 ADDRESS = re.compile(r"""^(?:export )?(?:BAO|VAULT)_ADDR=['"]?(https?://[^\s'"]+)""", re.MULTILINE)
@@ -66,11 +68,23 @@ def render(home: str, api: t.Mapping[str, t.Any], program: str) -> str:
         text += _export("CACERT", _word(home, api["ca_cert"]))
     if api.get("tls_server_name"):
         text += _export("TLS_SERVER_NAME", shlex.quote(api["tls_server_name"]))
-    if command := _token_command(home, api):
-        text += f"if _holdfast_token=$({command}); then\n{_export('TOKEN', '$_holdfast_token')}fi\n"
+    if token_command := _token_command(home, api):
+        text += f"if _holdfast_token=$({token_command}); then\n{_export('TOKEN', '$_holdfast_token')}fi\n"
     if program:
-        text += f"[ ! -f {_word(home, program)} ] || PATH={_word(home, os.path.dirname(program))}:$PATH\n"
+        command = _command_path(home, program)
+        text += f"[ ! -f {_word(home, command)} ] || PATH={_word(home, os.path.dirname(command))}:$PATH\n"
     return text + "unset _holdfast_home _holdfast_pid _holdfast_fd _holdfast_file _holdfast_token\n"
+
+
+def link_command(home: str, program: str) -> None:
+    """Create the link that the file puts on the shell's path, if this machine has the program. Raises OSError."""
+    link = _command_path(home, program)
+    if not os.path.isfile(program) or os.path.realpath(link) == os.path.realpath(program):
+        return
+    durable.make_directories(home)
+    durable.make_public_directories(os.path.dirname(link))
+    relative = _relative(home, program)
+    durable.link(f"../{relative}" if relative else program, link)
 
 
 def is_current(path: str, text: str) -> bool:
@@ -87,6 +101,13 @@ def addresses(path: str) -> list[str]:
         return []
     except OSError as exc:
         raise RaftError(f"{path} cannot be read: {exc.strerror}. Nothing was changed. Repair or delete it") from None
+
+
+def _command_path(home: str, program: str) -> str:
+    """Return a path of the program in a directory without other programs. holdfast's own also has its Python."""
+    if os.path.basename(program) == os.path.basename(COMMAND_LINK):
+        return f"{home}/{COMMAND_LINK}"
+    return program
 
 
 def _export(name: str, value: str) -> str:

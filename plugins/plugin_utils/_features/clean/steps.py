@@ -17,7 +17,7 @@ import typing as t
 from ....module_utils._base.errors import RaftError
 from ....module_utils._base.results import NodeStatus
 from ....module_utils._cluster.models import is_port_closed
-from ..._plan import changes
+from ..._plan import changes, shell_file
 from ..._plan.inventory.cache import JOB_CACHE
 from ..._plan.lock import LOCK_FILE
 from ..._plan.modules import RunModule, raft_info
@@ -91,6 +91,7 @@ def list_controller_files(plan: Plan, run_module: RunModule, earlier: PlanResult
             )
         }
     shares = paths.keys.shares_file
+    command_link = f"{paths.home}/{shell_file.COMMAND_LINK}"
     files = []
     if shares and not _is_from_before_adoption(plan, shares):
         files = [shares, f"{shares}.pending", f"{shares}.lock"]
@@ -99,6 +100,7 @@ def list_controller_files(plan: Plan, run_module: RunModule, earlier: PlanResult
         paths.seal_key,
         paths.previous_seal_key,
         paths.environment,
+        command_link,
         paths.migration,
         paths.out_of_service,
     ]
@@ -120,7 +122,7 @@ def list_controller_files(plan: Plan, run_module: RunModule, earlier: PlanResult
         "saved": saved,
         "saved_note": _describe_saved(plan, backups, unknown_urls),
         "files": [path for path in files if os.path.lexists(path)],
-        "directories": [paths.secrets, paths.home],
+        "directories": [paths.secrets, os.path.dirname(command_link), paths.home],
         "certified": certified,
     }
 

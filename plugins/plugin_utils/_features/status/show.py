@@ -53,7 +53,10 @@ def show(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult
     evidence = gather(plan, info, earlier, with_reports=flag(plan.result.get("has_logs"), False))
     commands = _commands(plan, earlier)
     product = KINDS.get(evidence.product, HOLDFAST)
-    shell = _shell(plan, earlier, product) if writes_shell and not plan.check_mode else ""
+    shell = ""
+    if writes_shell and not plan.check_mode:
+        shell_file.link_command(plan.paths.home, _program(plan, product))
+        shell = _shell(plan, earlier, product)
     keys, key_error = report_keys(plan, run_module, info)
     due = reminders.Reminders([], []) if plan.playbook.diagnoses else due_reminders(plan, info)
     keys += due.lines

@@ -178,6 +178,25 @@ def test_the_shell_environment_file_works_and_has_no_secret(tmp_path: pathlib.Pa
         assert done.stdout.split("|")[:6] == [URLS[0], URLS[0], "/the ca.pem", "s.the token", "s.the token", "/bin"]
 
 
+@pytest.mark.parametrize("prefix", ["home/opt", "elsewhere"])
+def test_the_shell_environment_file_adds_no_command_but_holdfast(tmp_path: pathlib.Path, prefix: str) -> None:
+    home = tmp_path / "home"
+    programs = tmp_path / prefix / "bin"
+    shell_file.link_command(str(home), f"{programs}/holdfast")
+    assert not home.exists()
+
+    programs.mkdir(parents=True)
+    for name in ("holdfast", "python3"):
+        (programs / name).write_text(f"#!/bin/sh\necho {name}")
+        (programs / name).chmod(0o755)
+    shell_file.link_command(str(home), f"{programs}/holdfast")
+    api = {"url": URLS, "ca_cert": "", "token_command": [], "token_file": ""}
+    (home / "env").write_text(shell_file.render(str(home), api, f"{programs}/holdfast"))
+    script = '. home/env; holdfast; ls "${PATH%%:*}"; echo "${PATH#*:}"'
+    output = subprocess.check_output(["sh", "-euc", script], cwd=tmp_path, env={"PATH": "/usr/bin:/bin"}, text=True)
+    assert output.split() == ["holdfast", "holdfast", "/usr/bin:/bin"]
+
+
 @pytest.mark.parametrize("shell", ["sh", "bash"])
 def test_the_shell_environment_file_serves_another_clone(tmp_path: pathlib.Path, shell: str) -> None:
     def render(clone: pathlib.Path) -> str:
