@@ -180,7 +180,8 @@ class Lab:
     def url(self, name: str) -> str:
         address = self._address(name)
         host = f"[{address}]" if ":" in address else address
-        return f"{self._scheme}://{host}:8200"
+        port = self.variables.get("holdfast_node_api_addr", "8200").rpartition(":")[2]
+        return f"{self._scheme}://{host}:{port}"
 
     def request(self, method: str, name: str, path: str, body: t.Any = None) -> requests.Response:
         """Send a request to a server's API, with the root token if there is one yet."""

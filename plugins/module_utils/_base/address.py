@@ -64,6 +64,12 @@ def is_ip(text: str) -> bool:
     return True
 
 
+def port_of(address: str) -> int:
+    """Return the port of `HOST:PORT`, or 0. The host may be a template that only the server can resolve."""
+    port = address.rpartition(":")[2]
+    return int(port) if port.isdecimal() else 0
+
+
 def endpoint(address: str, port: int = DEFAULT_PORT) -> Endpoint:
     """Return the host and port of a URL or `HOST:PORT`.
 

@@ -1,11 +1,12 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-about: the life of a cluster of Vault (or OpenBao), which grows, gets a new version and new certificates, is restored
-  and removed; then the way back
+about: the life of a cluster of Vault (or OpenBao) on port 443, which grows, gets a new version and new certificates,
+  is restored and removed; then the way back
 outage: 20
 steps:
   - release: older
   - hosts: {vault1: bookworm, vault2: trixie, vault3: bookworm}
+  - variables: {holdfast_node_api_addr: "https://{{ ansible_host }}:443"}
   - variables: {holdfast_node_settings: {disable_standby_reads: false}}  # OpenBao's standbys then need a reload.
   - play: build
   - hosts: {vault4: trixie, vault5: bookworm}

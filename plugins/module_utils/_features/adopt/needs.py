@@ -7,16 +7,14 @@
 from __future__ import annotations
 
 import os
-import typing as t
 
 from ..._base.hcl import means_true
 from ..._host.checks import access
 from ..._host.configuration import unit_file
 from . import hardening, unit
 from .comparison import effective
-from .setup import Setup, address_of, cluster_address_of, port_of
+from .setup import Setup, address_of
 
-FIRST_UNPRIVILEGED_PORT = 1024
 # Root's files may belong to another account. The server sets the mode of an audit log, and the owner of a socket.
 ROOT_CAPABILITIES = ("CAP_CHOWN", "CAP_DAC_OVERRIDE", "CAP_FOWNER")
 VISIBLE_DEVICES = ("/dev/log", "/dev/null", "/dev/random", "/dev/shm", "/dev/stderr", "/dev/stdout", "/dev/urandom")
@@ -36,8 +34,6 @@ def unit_settings(setup: Setup, directives: unit.Directives) -> dict[str, str]:
         settings.setdefault("LimitMEMLOCK", "infinity")
     else:
         settings.pop("LimitMEMLOCK", None)
-    if any(0 < port < FIRST_UNPRIVILEGED_PORT for port in _ports(setup)):
-        capabilities.append("CAP_NET_BIND_SERVICE")
     bounds = directives.get("CapabilityBoundingSet", ())
     if unit.last(directives, "User") in ("", "0", "root"):
         capabilities += [name for name in ROOT_CAPABILITIES if hardening.allows(bounds, name)]
@@ -53,13 +49,6 @@ def unit_settings(setup: Setup, directives: unit.Directives) -> dict[str, str]:
     if outputs and "UMask" not in directives:  # Other accounts may read these files.
         settings["UMask"] = "0022"
     return settings
-
-
-def _ports(setup: Setup) -> t.Iterator[int]:
-    for listener in setup.named("listener"):
-        if listener.labels == ("tcp",):
-            yield port_of(address_of(listener))
-            yield port_of(cluster_address_of(listener))
 
 
 def _output_directories(setup: Setup) -> list[str]:

@@ -10,7 +10,7 @@ import dataclasses
 import typing as t
 
 from ..._base import hcl
-from ..._base.address import DEFAULT_ADDRESS
+from ..._base.address import DEFAULT_ADDRESS, port_of
 from ..._base.errors import RaftError
 from ..._base.hcl import means_true
 from ..._base.products import VAULT, Product
@@ -137,12 +137,6 @@ def address_of(listener: Block) -> str:
 def cluster_address_of(listener: Block) -> str:
     """Return the address on which a TCP listener accepts the other servers."""
     return str(listener.body.get("cluster_address") or next_port(address_of(listener)))
-
-
-def port_of(address: str) -> int:
-    """Return the port of `HOST:PORT`, or 0. The host may be a template that only the server can resolve."""
-    port = address.rpartition(":")[2]
-    return int(port) if port.isdecimal() else 0
 
 
 def next_port(address: str) -> str:

@@ -10,11 +10,12 @@ import typing as t
 
 from ..._base import address as server_address
 from ..._base import hcl
+from ..._base.address import port_of
 from ..._base.errors import RaftError
 from ..._base.hcl import means_true
 from ..._host.configuration import known_settings, rendering
 from ..._host.configuration.diff import has_secret
-from .setup import Block, Data, Setup, address_of, cluster_address_of, port_of
+from .setup import Block, Data, Setup, address_of, cluster_address_of
 
 # These have a variable of their own, or our configuration cannot have them. The comparison names the latter.
 NOT_SETTINGS = ("log_format", "log_level", "entropy", "hsm", "kms", "kms_library")

@@ -11,12 +11,20 @@ import json
 import re
 import typing as t
 
+from ..._base import hcl
+from ..._base.address import port_of
 from ..._base.products import HOLDFAST, TELEMETRY
-from .config import MANAGED, InstancePaths, Options
+from .config import MANAGED, Addresses, InstancePaths, Options
 from .rendering import Plugins, audit_directories, plain_hcl
 
 PBKDF2_ITERATIONS = 200_000
 NO_SWAP = "MemorySwapMax=0\n"
+FIRST_UNPRIVILEGED_PORT = 1024
+LOW_PORT_CAPABILITY = """\
+# For a port below 1024
+CapabilityBoundingSet=CAP_NET_BIND_SERVICE
+AmbientCapabilities=CAP_NET_BIND_SERVICE
+"""
 UNIT_NAME = re.compile(r"\w[\w.-]*(?<!\.service)", re.ASCII)
 DEPENDENCIES = ("After", "Before", "Requires", "RequiresMountsFor", "Wants")
 # The directives of the option unit_settings that belong into the section [Unit].
@@ -105,6 +113,20 @@ def writable_directories(options: Options) -> list[str]:
     return directories
 
 
+def _lacks_low_port_capability(options: Options) -> bool:
+    """Return whether a listener has a privileged port, and the option unit_settings does not permit that already."""
+    directives = unit_settings(options)
+    capability_sets = [" ".join(directives.get(name, ())) for name in ("AmbientCapabilities", "CapabilityBoundingSet")]
+    if all("CAP_NET_BIND_SERVICE" in capabilities for capabilities in capability_sets):
+        return False
+    main = Addresses.of(options)
+    added_listeners = plain_hcl({"listener": options["settings"].get("listener")})
+    items = [*hcl.parse(added_listeners), *hcl.parse(options["hcl"])]
+    listeners = [item for item in items if item.name == "listener"]
+    addresses = [main.listen, main.cluster_listen, *hcl.all_values(listeners, "address", "cluster_address")]
+    return any(0 < port_of(address) < FIRST_UNPRIVILEGED_PORT for address in addresses)
+
+
 def unit(
     options: Options,
     paths: InstancePaths,
@@ -150,6 +172,7 @@ def unit(
         what=paths.kind.name,
         swap=swap,
         netlink=netlink,
+        capabilities=LOW_PORT_CAPABILITY if _lacks_low_port_capability(options) else "",
     )
 
 
@@ -219,7 +242,7 @@ RemoveIPC=yes
 SystemCallArchitectures=native
 SystemCallFilter=@system-service
 SystemCallErrorNumber=EPERM
-{directives}
+{capabilities}{directives}
 [Install]
 WantedBy=multi-user.target
 """

@@ -70,7 +70,9 @@ class Wanted(t.NamedTuple):
         if protected:
             secrets[""] = protected
         secrets_digest = unit_file.environment_digest(secrets, options["node_id"])
-        started_with = "\0".join((startup_settings, home, unit(""), secrets_digest))
+        # A server that listens on its ports already needs no restart for that capability.
+        unit_text = unit("").replace(unit_file.LOW_PORT_CAPABILITY, "")
+        started_with = "\0".join((startup_settings, home, unit_text, secrets_digest))
         joins_digest = sha256(json.dumps(stanzas, sort_keys=True))[:8]
         digest = f"{sha256(started_with)}-{joins_digest}"
         listen = config.Addresses.of(options).listen

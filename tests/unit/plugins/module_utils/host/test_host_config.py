@@ -303,3 +303,33 @@ def test_the_unit_disables_swap_and_keeps_names_on_one_line(kind: Product) -> No
     lines = unit_file.unit(wish, files.InstancePaths.of(wish, kind), "bao", "/opt", False, [], "digest").splitlines()
     assert "MemorySwapMax=0" in lines
     assert f"Description={kind.name} node n1 of a?User=root?" in lines
+
+
+BIND = "CAP_NET_BIND_SERVICE"
+CAPABILITY_SETS = ("AmbientCapabilities", "CapabilityBoundingSet")
+
+
+@pytest.mark.parametrize(
+    ("settings", "count"),
+    [
+        ({}, 0),
+        ({"api_addr": "https://vault1:1024"}, 0),
+        ({"api_addr": "https://vault1:443"}, 1),
+        ({"api_addr": "https://vault1:443", "listen_address": ":8200", "cluster_addr": "https://vault1:8201"}, 0),
+        ({"settings": {"api_addr": "https://balancer:443"}}, 0),
+        ({"listen_address": "[::]:1023"}, 1),
+        ({"cluster_listen_address": "0.0.0.0:444"}, 1),
+        ({"settings": {"listener": {"tcp": {"address": "127.0.0.1:80"}}}}, 1),
+        ({"settings": {"listener": {"type": "tcp", "address": "127.0.0.1:80"}}}, 1),
+        ({"hcl": 'listener "tcp" { address = "{{ GetPrivateIP }}:443" }'}, 1),
+        ({"hcl": 'listener "unix" { address = "/run/vault/api" }'}, 0),
+        ({"hcl": 'seal "transit" { address = "https://other:443" }'}, 0),
+        ({"listen_address": ":443", "unit_settings": dict.fromkeys(CAPABILITY_SETS, BIND)}, 1),
+        ({"listen_address": ":443", "unit_settings": dict.fromkeys(CAPABILITY_SETS, "CAP_IPC_LOCK")}, 1),
+    ],
+)
+def test_only_a_listener_on_a_privileged_port_gets_the_capability(settings, count):
+    lines = unit(**settings).splitlines()
+    for name in CAPABILITY_SETS:
+        effective_lines = lines[lines.index(f"{name}=") :]
+        assert effective_lines.count(f"{name}={BIND}") == count

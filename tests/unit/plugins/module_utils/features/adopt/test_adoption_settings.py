@@ -82,11 +82,6 @@ def test_the_defaults_of_the_collection_would_be_differences(host):
             {"ReadWritePaths": "/proc/server", "UMask": "0022"},
         ),
         (
-            {"configuration": 'listener "tcp" {\n address = "127.0.0.1:80"\n tls_disable = 1\n}'},
-            "node_unit_settings",
-            {"AmbientCapabilities": "CAP_NET_BIND_SERVICE"},
-        ),
-        (
             {"environment": "A=a,\\\nb\\ c \n# B='\nexport C=d\nE=\nF=\"g\" 'h'\nI=it's"},
             "environment",
             {"A": "a,b c", "B": None, "C": None, "E": "", "F": "gh", "I": "it's"},
