@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import base64
 import io
+import re
 import shlex
 import shutil
 import typing as t
@@ -26,6 +27,7 @@ OFFER = (
     "import base64, sys; source = base64.b64decode(sys.argv[1]).decode(); exec(source); "
     "offer(source, sys.argv[2], int(sys.argv[3]), 'sudo' in sys.argv[4])"
 )
+LEADING_SUDO = re.compile(r"^\s*(\S*/)?sudo ")
 RECEIVE = "import sys; exec(sys.stdin.read())"
 
 
@@ -45,7 +47,12 @@ def run_python(
 
     receiver = internals.become_command(action, f"exec {shlex.join([*python, '-c', RECEIVE, *command])}")
     source = base64.b64encode((SOURCES / "_host" / "sandbox" / "handover.py").read_bytes()).decode()
-    offer = shlex.join(["-I", "-S", "-c", OFFER, source, receiver, str(uid), become.name])
+    program = become.name
+    if "sudo" not in program and LEADING_SUDO.match(receiver):
+        # The plugin su runs `sudo su -`. Without -S, sudo would ask for its password on a terminal that nobody reads.
+        program = "sudo"
+        receiver = LEADING_SUDO.sub(r"\g<0>-S ", receiver)
+    offer = shlex.join(["-I", "-S", "-c", OFFER, source, receiver, str(uid), program])
     # The interpreter may be in a directory that is closed to the login user.
     script = f'python={shlex.quote(interpreter)}; [ -x "$python" ] || python=python3; exec "$python" {offer}'
     try:

@@ -83,6 +83,23 @@ def test_a_password_reaches_the_become_program_and_the_data_does_not(tmp_path):
     assert SECRET not in (tmp_path / "sudo.log").read_text()
 
 
+def test_sudo_before_su_gets_a_terminal_and_reads_its_password_from_the_input(tmp_path):
+    program = """#!/bin/bash
+    : < /dev/tty && [ "$1" = -S ] || exit 1
+    printf 'Password:' >&2
+    read -r password
+    [ "$password" = "the password" ] && exec sh -c "${@: -1}"
+    """
+    action = action_with(tmp_path, program)
+    become = become_loader.get("su")
+    become.set_options(
+        direct={"become_exe": f"{tmp_path}/sudo su -", "become_user": "u", "become_pass": "the password"}
+    )
+    action._connection.set_become_plugin(become)
+    process = run_python(action, sys.executable, os.geteuid(), ECHO, SECRET.encode(), [])
+    assert process["stdout"].splitlines()[-1] == SECRET
+
+
 @pytest.mark.parametrize(
     ("options", "uid", "reason"),
     [
