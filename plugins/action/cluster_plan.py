@@ -17,6 +17,7 @@ from ..plugin_utils._actions.controller import Action, Templated, Values, run_mo
 from ..plugin_utils._actions.proxy.action import uses_proxy
 from ..plugin_utils._ansible import as_written
 from ..plugin_utils._ansible.forked import preload
+from ..plugin_utils._ansible.versions import warn_unwrapped
 from ..plugin_utils._plan import command_line, installed
 from ..plugin_utils._plan.inventory.generated import GeneratedFiles
 from ..plugin_utils._plan.inventory.local import HostsWithLocalDefaults, WithLocalDefaults, without_role_defaults
@@ -72,7 +73,7 @@ class ActionModule(Action):
                 with self._generated.paused():
                     take_lock(plan)
                 if warning := installed.warning(plan, self._generated.paths()):
-                    self._display.warning(warning, formatted=True)  # Older versions would wrap the command in it.
+                    warn_unwrapped(warning)
             controller_values = use_controller(self, task_vars)
             step_result = self._run_step(plan, options["step"], earlier, controller_values)
             return {"changed": False, **with_released_keys(step_result)}

@@ -47,6 +47,21 @@ SKIPPING_S = 2.0  # A task that takes longer is not being skipped.
 PROBLEM = "problem: "  # begins a line of the summary, whose text the final error of `status` repeats
 
 
+class Result(t.NamedTuple):
+    """A task's result on the host with this name."""
+
+    host: str
+    task: t.Any
+    values: t.MutableMapping[str, t.Any]
+
+    @classmethod
+    def of(cls, result: t.Any) -> Result:
+        """Read Ansible's result, whose attributes are public since ansible-core 2.19."""
+        if hasattr(result, "result"):
+            return cls(result.host.get_name(), result.task, result.result)
+        return cls(result._host.get_name(), result._task, result._result)
+
+
 class CallbackModule(CallbackBase):
     """A callback that writes brief output to the terminal in Ansible's colours."""
 
@@ -103,32 +118,37 @@ class CallbackModule(CallbackBase):
             self._running = (name, time.monotonic())
 
     def v2_runner_on_ok(self, result: t.Any) -> None:
-        if not _is_closing_check(result._task):  # The summary stays at the end of a successful run.
+        result = Result.of(result)
+        if not _is_closing_check(result.task):  # The summary stays at the end of a successful run.
             self._announce()
-        self._handle_warnings(result._result)
-        if _is_action(result._task, "debug"):
+        self._handle_warnings(result.values)
+        if _is_action(result.task, "debug"):
             for item in _items(result):
-                self._print_message(item, result._task.args.get("var"))
-        elif result._task.check_mode and result._result.get("changed") and self._predicted_task != result._task._uuid:
-            self._predicted_task = result._task._uuid
-            self._print(f"  would change: {_name(result._task)}", "yellow")
+                self._print_message(item, result.task.args.get("var"))
+        elif result.task.check_mode and result.values.get("changed") and self._predicted_task != result.task._uuid:
+            self._predicted_task = result.task._uuid
+            self._print(f"  would change: {_name(result.task)}", "yellow")
 
     def v2_on_file_diff(self, result: t.Any) -> None:
+        result = Result.of(result)
         for item in _items(result):
             if item.get("changed") and item.get("diff") and (text := self._get_diff(item["diff"])):
-                self._print(f"{result._host.get_name()}: {_name(result._task)}:\n{text}")
+                self._print(f"{result.host}: {_name(result.task)}:\n{text}")
 
     def v2_runner_item_on_failed(self, result: t.Any) -> None:
         """Remember a failed item. Newer versions of ansible-core do not mark it in the result of the whole loop."""
-        self._failed_items.setdefault(result._host.get_name(), []).append(result._result)
+        result = Result.of(result)
+        self._failed_items.setdefault(result.host, []).append(result.values)
 
     def v2_runner_on_failed(self, result: t.Any, ignore_errors: bool = False) -> None:
-        self._handle_warnings(result._result)
+        result = Result.of(result)
+        self._handle_warnings(result.values)
         if not ignore_errors:
             self._print_failure("failed", result)
 
     def v2_runner_on_unreachable(self, result: t.Any) -> None:
-        if not result._task.ignore_unreachable:
+        result = Result.of(result)
+        if not result.task.ignore_unreachable:
             self._print_failure("cannot be reached", result)
 
     def _print_message(self, item: t.Mapping[str, t.Any], variable: t.Any) -> None:
@@ -142,19 +162,19 @@ class CallbackModule(CallbackBase):
         elif isinstance(variable, str) and variable in item:
             self._print(f"{variable}: {item[variable]}")
 
-    def _print_failure(self, outcome: str, result: t.Any) -> None:
+    def _print_failure(self, outcome: str, result: Result) -> None:
         """Print the host and the task, and each error that has not been printed yet."""
-        failed = self._failed_items.pop(result._host.get_name(), [result._result])
+        failed = self._failed_items.pop(result.host, [result.values])
         errors = [text for text in dict.fromkeys(map(_error, failed)) if text not in self._errors]
         # A later task may add the errors in the servers' logs.
         printed_prefixes = [known.rstrip(".") + ". " for known in self._errors]
         self._errors.update(errors)
         errors = [_without_prefix(text, printed_prefixes) for text in errors]
-        heading = f"{result._host.get_name()}: {_name(result._task)}: {outcome}"
+        heading = f"{result.host}: {_name(result.task)}: {outcome}"
         repeats_problems = self._problems and all(problem in text for problem in self._problems for text in errors)
         if not errors:
             self._print(f"{heading}, with the same error", "red")
-        elif repeats_problems and not _is_closing_check(result._task):  # That error also lists the changes.
+        elif repeats_problems and not _is_closing_check(result.task):  # That error also lists the changes.
             self._print(f"{heading}, because of the problems above", "red")
         else:
             self._print("\n".join([heading, *errors]), "red")
@@ -205,12 +225,12 @@ def _is_closing_check(task: t.Any) -> bool:
     return bool(task.action == "holdfast.raft.cluster_plan" and task.args.get("step") == "check_result")
 
 
-def _items(result: t.Any) -> list[t.Mapping[str, t.Any]]:
+def _items(result: Result) -> list[t.Mapping[str, t.Any]]:
     """Return the result of each item of a loop, or the only result of a task without one."""
-    is_loop = result._task.loop or result._task.loop_with
-    if not is_loop or not result._result.get("results"):
-        return [result._result]
-    return [item for item in result._result["results"] if not item.get("skipped")]
+    is_loop = result.task.loop or result.task.loop_with
+    if not is_loop or not result.values.get("results"):
+        return [result.values]
+    return [item for item in result.values["results"] if not item.get("skipped")]
 
 
 def _error(result: t.Mapping[str, t.Any]) -> str:

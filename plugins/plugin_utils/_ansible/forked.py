@@ -25,11 +25,12 @@ from ansible import constants
 from ansible.module_utils import basic
 from ansible.module_utils.parsing.convert_bool import boolean
 from ansible.plugins.action import ActionBase
-from ansible.release import __version__
+
+from .versions import CORE
 
 Values = t.Dict[str, t.Any]
 
-CORE = tuple(int(number) for number in __version__.split(".")[:2])
+
 # This file uses private parts of ansible-core. With a version that has not been tested, modules run in the usual way.
 NEWEST_TESTED_CORE = (2, 22)
 TYPED_RESULTS = CORE >= (2, 19)

@@ -7,6 +7,7 @@ import os
 import pathlib
 import subprocess
 import sys
+import types
 from unittest import mock
 
 import pytest
@@ -134,13 +135,17 @@ def test_a_later_error_shows_only_what_it_adds(output: str) -> None:
     assert "Explain: failed\nThe log says why\n" in output
 
 
-def test_the_closing_check_is_silent_unless_it_fails_and_then_lists_the_changes() -> None:
+@pytest.mark.parametrize("prefix", ["", "_"], ids=["public names", "before ansible-core 2.19"])
+def test_the_closing_check_is_silent_unless_it_fails_and_then_lists_the_changes(prefix: str) -> None:
+    def result(values: dict[str, str]) -> types.SimpleNamespace:
+        return types.SimpleNamespace(**{f"{prefix}host": mock.Mock(), f"{prefix}task": task, f"{prefix}result": values})
+
     callback = CallbackModule()
     display = callback._display = mock.Mock()
     task = mock.Mock(action="holdfast.raft.cluster_plan", args={"step": "check_result"})
     callback._problems = ["no leader"]
     callback._heading = "- Check the result"
-    callback.v2_runner_on_ok(mock.Mock(_task=task, _result={}))
+    callback.v2_runner_on_ok(result({}))
     display.display.assert_not_called()
-    callback.v2_runner_on_failed(mock.Mock(_task=task, _result={"msg": "no leader. This run removed n3"}))
+    callback.v2_runner_on_failed(result({"msg": "no leader. This run removed n3"}))
     assert "This run removed n3" in display.display.call_args.args[0]

@@ -17,6 +17,7 @@ from ....module_utils._cluster.backup.schedule import Schedule
 from ....module_utils._cluster.snapshot.archive import as_saved
 from ....module_utils._features.drill.report import FAILED, REFUSED, Report
 from ..._actions.controller import Values
+from ..._ansible.versions import skipped_result
 from ..._plan.inventory.overrides import overridden_checks
 from ..._plan.inventory.values import RunVariables
 from . import inputs
@@ -41,7 +42,7 @@ def run_drill(
             packages += host.lacks("rclone")
         result["changed"] = bool(packages)
         if check_mode:
-            return {**result, "skipped": True, "msg": "no snapshot is restored in check mode"}
+            return {**result, **skipped_result("no snapshot is restored in check mode")}
         for package in packages:
             host.install(package)
         _drill(options, host, report, variables, loader)

@@ -1,0 +1,27 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Operations that differ between the versions of ansible-core."""
+
+from __future__ import annotations
+
+from ansible.release import __version__
+from ansible.utils.display import Display
+
+CORE = tuple(int(number) for number in __version__.split(".")[:2])
+
+
+def warn_unwrapped(text: str) -> None:
+    """Show a warning without adding line breaks, so that a command in it can be copied."""
+    if CORE < (2, 19):
+        Display().warning(text, formatted=True)
+    else:
+        Display().warning(text)
+
+
+def skipped_result(reason: str) -> dict[str, object]:
+    """Return the result of an action that has done nothing. From 2.23 on, only Ansible may mark a task as skipped."""
+    if CORE < (2, 23):
+        return {"skipped": True, "msg": reason}
+    return {"msg": reason}
