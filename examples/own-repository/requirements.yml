@@ -4,3 +4,5 @@
 collections:
   - name: git+URL
     type: git
+  # Its lookups need the Python package hvac on the controller.
+  - name: community.hashi_vault

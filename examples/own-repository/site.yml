@@ -37,3 +37,20 @@
           VAULT_CACERT=/etc/ssl/vault-ca.pem
         dest: /etc/default/web
         mode: "0644"
+
+    - name: Write the database's password
+      ansible.builtin.copy:
+        content: "{{ database.secret.password }}\n"
+        dest: /etc/default/web-password
+        mode: "0600"
+      vars:
+        keys_file: "{{ hostvars[server].holdfast_home }}/secrets/init.json"
+        # Set VAULT_TOKEN once you have revoked the root token.
+        token: >-
+          {{ lookup('ansible.builtin.env', 'VAULT_TOKEN')
+             or (lookup('ansible.builtin.file', keys_file) | from_json).root_token }}
+        database: >-
+          {{ lookup('community.hashi_vault.vault_kv2_get', 'web/database',
+                    url=hostvars[server].holdfast_node_api_addr, ca_cert=ca_file, token=token) }}
+      no_log: true
+      when: ca_file is file or not ansible_check_mode

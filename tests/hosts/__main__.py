@@ -22,7 +22,7 @@ from . import bucket, cgroups, jobs
 from .images import Failed, NoImages, image
 from .inside import NO_MACHINES
 from .lab import OURS
-from .packages import OLDER, OLDER_VAULT, OPENBAO, ROOT, prepare
+from .packages import OLDER, OLDER_VAULT, OPENBAO, ROOT, add_hashi_vault, prepare
 from .scenario import load, names
 
 CI = "--ci"
@@ -132,7 +132,10 @@ def main(words: list[str]) -> int:
         suites, releases = (
             set().union(*wished) for wished in zip(*((s.suites, s.releases) for s in scenarios), strict=True)
         )
-        (packages / "packages.json").write_text(prepare(packages, suites, releases, programs, services).dump())
+        prepared = prepare(packages, suites, releases, programs, services)
+        if any(step.action == "example" for scenario in scenarios for step in scenario.steps):
+            add_hashi_vault(prepared)
+        (packages / "packages.json").write_text(prepared.dump())
         for scenario in scenarios:
             print(f"{scenario.name}: {scenario.about}", flush=True)
             began = time.monotonic()

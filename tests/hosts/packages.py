@@ -22,6 +22,7 @@ from framework.release_mirror import Signer
 from released.versions import COMMITS
 
 from tools.live_server import release as release_file
+from tools.release import checks
 
 from .images import Failed, image
 
@@ -111,6 +112,12 @@ def install(checkout: pathlib.Path, work: pathlib.Path) -> None:
     done([galaxy, "collection", "build", "--output-path", str(work), str(checkout)])
     (artefact,) = work.glob("holdfast-raft-*.tar.gz")
     done([galaxy, "collection", "install", "--offline", "--force", "-p", str(work / "collections"), str(artefact)])
+
+
+def add_hashi_vault(packages: Packages) -> None:
+    """Install community.hashi_vault beside the collection, as the example own-repository requires."""
+    path = "ansible_collections/community/hashi_vault"
+    shutil.copytree(pathlib.Path(checks.collections(), path), packages.collections / path)
 
 
 def publish(file: pathlib.Path, place: pathlib.Path, url: str) -> dict[str, str]:

@@ -16,6 +16,7 @@ import yaml
 from framework import ROOT
 
 from tools.local_cluster import LocalCluster
+from tools.release import checks
 
 pytestmark = pytest.mark.gate
 
@@ -41,6 +42,7 @@ def test_one_build_lets_the_application_read_its_secret(
     cluster: LocalCluster, tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The page's configuration is applied to local servers, with loopback as the application's network."""
+    collections = shlex.quote(checks.collections())
     monkeypatch.setenv("HOME", str(tmp_path))
     page = yaml.safe_load(blocks("yaml")[0])["holdfast"]["vars"]
     config = page["holdfast_config"]
@@ -65,3 +67,8 @@ def test_one_build_lets_the_application_read_its_secret(
     assert cluster.play("build").changed == 0
     typed(cluster, tmp_path, 'holdfast token revoke "$BAO_TOKEN"')
     assert typed(cluster, tmp_path, application) == "two\n", "it needs no root token"
+
+    (tmp_path / "app.yml").write_text(blocks("yaml")[1])
+    playbook = f"{shlex.quote(sys.executable)} -m ansible playbook app.yml </dev/null"
+    typed(cluster, tmp_path, f"ANSIBLE_COLLECTIONS_PATH={collections} {playbook}")
+    assert (tmp_path / "app.password").read_text() == "two"

@@ -55,4 +55,7 @@ steps:
       openssl s_client -brief -verify_return_error -CAfile "$VAULT_CACERT" "${VAULT_ADDR#https://}" </dev/null 2>&1
     host: web1
     prints: "Verification: OK"
+  - shell: cat /etc/default/web-password
+    host: web1
+    prints: ^change-me$
   - shell: git init --quiet && git check-ignore private/secrets/init.json && git check-ignore private/pki/ca.key

@@ -25,3 +25,7 @@ holdfast_config:
     data:
       token_policies: [web]
       token_ttl: 1h
+  - path: secret/data/web/database
+    write_only:
+      data:
+        password: change-me
