@@ -1,13 +1,19 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The examples of the four main modules, run against real servers with TLS. Only addresses and paths are replaced."""
+"""The examples of the four main modules, run twice in a play with three hosts, against real servers with TLS.
+
+Only addresses and paths are replaced.
+"""
 
 from __future__ import annotations
 
+import base64
 import importlib
 import json
 import os
 import pathlib
 import re
+import subprocess
+import sys
 import tempfile
 import typing as t
 
@@ -21,13 +27,11 @@ from framework.waiting import until
 from ansible_collections.holdfast.raft.tests.live.conftest import Bao
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import CONNECTION, run_module
 
-pytestmark = pytest.mark.gate
-
 MODULES = {
     name: importlib.import_module(f"ansible_collections.holdfast.raft.plugins.modules.raft_{name}")
     for name in ("bootstrap", "join", "peer", "snapshot")
 }
-EXAMPLES = [(name, task) for name, module in MODULES.items() for task in yaml.safe_load(module.EXAMPLES)]
+EXAMPLES = [task for module in MODULES.values() for task in yaml.safe_load(module.EXAMPLES)]
 HOSTS = {"10.0.0.1": "n1", "10.0.0.2": "n2", "10.0.0.3": "n3", "10.1.0.1": "far1", "balancer.example": "n1"}
 KEY_COMMAND = '#!/bin/sh\nif [ "$2" = store ]; then cat > "$0.$1"; elif [ -f "$0.$1" ]; then cat "$0.$1"; fi\n'
 
@@ -35,15 +39,43 @@ KEY_COMMAND = '#!/bin/sh\nif [ "$2" = store ]; then cat > "$0.$1"; elif [ -f "$0
 class Site(Bao):
     """The servers and files that stand in for those of the examples."""
 
-    def example(self, title: str) -> dict[str, t.Any]:
-        """Run the example whose name starts with `title`, and return its result."""
-        ((module, task),) = [entry for entry in EXAMPLES if entry[1]["name"].startswith(title)]
-        text = json.dumps(task[f"holdfast.raft.raft_{module}"])
+    output = ""  # of the last play
+
+    def example(self, title: str, task_count: int = 1) -> dict[str, t.Any]:
+        """Run the example whose name starts with `title` twice, and return the first result of its first task."""
+        (start,) = [index for index, task in enumerate(EXAMPLES) if task["name"].startswith(title)]
+        tasks = [self._localised(task) for task in EXAMPLES[start : start + task_count]]
+        results = self.play(tasks * 2)
+        if "holdfast.raft.raft_snapshot" not in tasks[0]:  # A restore always runs, and a live state can change.
+            assert not results[task_count]["changed"], results[task_count]
+        return results[0]
+
+    def play(self, tasks: list[dict[str, t.Any]], **variables: object) -> list[dict[str, t.Any]]:
+        """Run tasks in a play with three hosts, and return their results. Each must run once, and succeed."""
+        registered = {f"result_{index}": task for index, task in enumerate(tasks)}
+        steps = [{**task, "register": name} for name, task in registered.items()]
+        report = "RESULTS {{ [" + ", ".join(registered) + "] | to_json | b64encode }}"
+        steps.append({"ansible.builtin.debug": {"msg": report}, "run_once": True})
+        playbook = self.place / "play.yml"
+        playbook.write_text(json.dumps([{"hosts": "all", "gather_facts": False, "vars": variables, "tasks": steps}]))
+        program = pathlib.Path(sys.executable).with_name("ansible-playbook")
+        command = [str(program), "--inventory", "h1,h2,h3", "--connection", "local", str(playbook)]
+        environment = {**os.environ, "ANSIBLE_STDOUT_CALLBACK": "default", "ANSIBLE_PIPELINING": "true"}
+        process = subprocess.run(command, env=environment, input="", capture_output=True, text=True, check=False)
+        self.output = process.stdout + process.stderr
+        assert process.returncode == 0, self.output
+        assert "[h2" not in process.stdout
+        (encoded,) = re.findall(r"RESULTS\s+([\w+/=]+)", process.stdout)
+        return list(json.loads(base64.b64decode(encoded)))
+
+    def _localised(self, task: dict[str, t.Any]) -> dict[str, t.Any]:
+        """Return a task with this site's addresses and paths."""
+        text = json.dumps(task)
         text = text.replace('port": 8200', f'port": {self["n1"].port}').replace("vault.example", "localhost")
         text = re.sub(r"https://([\w.]+):8200", lambda match: self[HOSTS[match[1]]].url, text)
         text = text.replace("holdfast/n2.", "holdfast/server.")
         directories = r"~/\.holdfast|/etc/pki/holdfast|/var/backups/holdfast|/usr/local/bin|{{ inventory_dir }}/keys"
-        return run_module(MODULES[module].main, json.loads(re.sub(directories, str(self.place), text)))
+        return dict(json.loads(re.sub(directories, str(self.place), text)))
 
     def api(self, method: str, path: str, body: object = None) -> requests.Response:
         """Send a request to n1 with the root token."""
@@ -52,7 +84,7 @@ class Site(Bao):
 
     def initialise(self) -> None:
         """Start a cluster on n1 that promotes new members quickly."""
-        assert self.example("Initialise a new cluster")["changed"]
+        run_module(MODULES["bootstrap"].main, {"url": self["n1"].url, "ca_cert": self.ca, "unseal": True, **self.keys})
         settings = {"server_stabilization_time": "1s"}
         self.api("PUT", "sys/storage/raft/autopilot/configuration", settings).raise_for_status()
 
@@ -83,7 +115,28 @@ def site(request: pytest.FixtureRequest, tmp_path: pathlib.Path, monkeypatch: py
 
 def test_every_example_has_a_test() -> None:
     titles = tuple(re.findall(r'\.example\("([^"]+)"', pathlib.Path(__file__).read_text()))
-    assert [task["name"] for _module, task in EXAMPLES if not task["name"].startswith(titles)] == []
+    names = [task["name"] for task in EXAMPLES if "ansible.builtin.copy" not in task]
+    assert [name for name in names if not name.startswith(titles)] == []
+
+
+def test_holdfast_api_supplies_the_options(site: Site) -> None:
+    path = str(site.place / "a.snap")
+    bootstrap = {"holdfast.raft.raft_bootstrap": {"unseal": True}}
+    other_cluster = {"holdfast.raft.raft_bootstrap": {"shares_file": str(site.place / "other.json")}}
+    tasks: list[dict[str, t.Any]] = [
+        bootstrap,
+        {"holdfast.raft.raft_snapshot": {"path": path}},
+        {"holdfast.raft.raft_snapshot": {"path": path, "state": "checked"}},
+        {**other_cluster, "environment": {"VAULT_ADDR": site["n2"].url}},
+    ]
+    api = site.options("n1", "n2", ca_cert=site.ca, **site.keys)
+    results = site.play([{**task, "run_once": True} for task in tasks], holdfast_api=api)
+    assert [results[0]["initialized_url"], results[3]["initialized_url"]] == site.urls("n1", "n2")
+    assert "which are ignored: timeout" in " ".join(site.output.split())
+
+
+def test_new_cluster(site: Site) -> None:
+    assert site.example("Initialise a new cluster")["changed"]
 
 
 def test_membership(site: Site) -> None:
@@ -132,11 +185,10 @@ def test_snapshots(site: Site) -> None:
         server.wipe()
         server.start()
     (site.place / "old").mkdir()
-    old_keys = (site.place / "init.json").rename(site.place / "old" / "init.json")
+    (site.place / "init.json").rename(site.place / "old" / "init.json")
     site.initialise()
     site.grow("n2", "n3")
-    assert site.example("Restore the data of another")["foreign"]
-    old_keys.replace(site.place / "init.json")
+    assert site.example("Restore the data of another", task_count=2)["foreign"]
     assert site.api("GET", policy).ok
 
 
@@ -165,6 +217,7 @@ def test_auto_unseal(site: Site) -> None:
     assert len(json.loads((site.place / "init.json").read_text())["recovery_keys"]) == 5
 
 
+@pytest.mark.gate
 @pytest.mark.parametrize("site", ["BAO_BIN"], indirect=True)  # holdfast would need PostgreSQL.
 def test_ha_storage(site: Site) -> None:
     raft = {"path": str(site.place / "n1" / "data"), "node_id": "n1", "performance_multiplier": "1"}
