@@ -22,9 +22,9 @@ from ..plugin_utils._plan import command_line, installed
 from ..plugin_utils._plan.inventory.generated import GeneratedFiles
 from ..plugin_utils._plan.inventory.local import HostsWithLocalDefaults, WithLocalDefaults, without_role_defaults
 from ..plugin_utils._plan.inventory.values import RunVariables
-from ..plugin_utils._plan.plan import Plan
 from ..plugin_utils._plan.policies import with_needed_policies
 from ..plugin_utils._plan.result import PlanResult, with_released_keys
+from ..plugin_utils._plan.run_inputs import RunInputs
 from ..plugin_utils._plan.task_variables import TaskVariables
 from ..plugin_utils._playbooks.declarations import find_playbook, variables_of_run
 from ..plugin_utils._playbooks.runner import is_first_step, returns_plan, run_step, take_lock
@@ -52,7 +52,7 @@ class ActionModule(Action):
         # A rebuild replaces some variables, even those of the command line.
         replaced = variables["_hf_replaced"] if "_hf_replaced" in task_vars else {}
         import_variables = self._task.get_play().get_vars()
-        plan = Plan(
+        inputs = RunInputs(
             playbook=playbook,
             variables=RunVariables(variables).overridden(**replaced),
             groups=task_vars["groups"],
@@ -68,33 +68,33 @@ class ActionModule(Action):
         self._variables = TaskVariables(task_vars, import_variables, self._loader, self._templar, self._display.warning)
         self._generated = GeneratedFiles()
         try:
-            if is_first_step(plan.playbook, options["step"], earlier):
-                self._variables.check(plan, variables_of_run(plan))
+            if is_first_step(inputs.playbook, options["step"], earlier):
+                self._variables.check(inputs, variables_of_run(inputs))
                 with self._generated.paused():
-                    take_lock(plan)
-                if warning := installed.warning(plan, self._generated.paths()):
+                    take_lock(inputs)
+                if warning := installed.warning(inputs, self._generated.paths()):
                     warn_unwrapped(warning)
             controller_values = use_controller(self, task_vars)
-            step_result = self._run_step(plan, options["step"], earlier, controller_values)
+            step_result = self._run_step(inputs, options["step"], earlier, controller_values)
             return {"changed": False, **with_released_keys(step_result)}
         except (AnsibleError, RaftError) as exc:
-            error = command_line.with_this_inventory(str(exc), plan.variables)
-            error = command_line.with_override_launch(error, plan.playbook.overrides, plan.variables)
-            raise RaftError(with_needed_policies(error, plan.playbook)) from None
+            error = command_line.with_this_inventory(str(exc), inputs.variables)
+            error = command_line.with_override_launch(error, inputs.playbook.overrides, inputs.variables)
+            raise RaftError(with_needed_policies(error, inputs.playbook)) from None
         except OSError as exc:
             raise RaftError(f"{describe_os_error(exc)}. Remove the cause, and run again") from None
         finally:
             installed.discard_generated(self._generated.by_password_lookup())
             self._generated.sync()
 
-    def _run_step(self, plan: Plan, name: str, earlier: PlanResult, values: Values) -> Values:
+    def _run_step(self, inputs: RunInputs, name: str, earlier: PlanResult, values: Values) -> Values:
         def run(module: str, tolerate: bool = False, **options: t.Any) -> Values:
-            api = plan.api() if returns_plan(name) else earlier["api"]
-            token = plan.variables.text("holdfast_token")
+            api = inputs.api() if returns_plan(name) else earlier["api"]
+            token = inputs.variables.text("holdfast_token")
             arguments = with_api_defaults(module, options, {**api, "token": token})
             return run_module(self, values, module, tolerate, **arguments)
 
         unseen_settings = ""
-        if name == "plan" and plan.playbook.creates_cluster:
-            unseen_settings = self._variables.unseen_settings(plan)
-        return run_step(plan, name, earlier, run, self._generated.paths(), unseen_settings, self._display.warning)
+        if name == "plan" and inputs.playbook.creates_cluster:
+            unseen_settings = self._variables.unseen_settings(inputs)
+        return run_step(inputs, name, earlier, run, self._generated.paths(), unseen_settings, self._display.warning)

@@ -14,22 +14,24 @@ from ...module_utils._host.network.routes import is_loopback
 from ...module_utils._host.pki.x509 import describe_certificate
 from .inventory.hosts import are_on_several_machines
 from .inventory.values import absolute
-from .plan import Plan
+from .run_inputs import RunInputs
 
 
-def issues_certificate(plan: Plan, host: str) -> bool:
+def issues_certificate(inputs: RunInputs, host: str) -> bool:
     """Return whether the playbooks issue a host's certificate."""
-    return plan.paths.certificates.issued_by_us and not plan.hostvars[host].get("holdfast_tls_cert")
+    return inputs.paths.certificates.issued_by_us and not inputs.hostvars[host].get("holdfast_tls_cert")
 
 
-def certificate_file(plan: Plan, host: str) -> str:
+def certificate_file(inputs: RunInputs, host: str) -> str:
     """Return the path of a host's certificate on the controller."""
-    return absolute(plan.hostvars[host].get("holdfast_tls_cert")) or f"{plan.paths.certificates.directory}/{host}.pem"
+    return (
+        absolute(inputs.hostvars[host].get("holdfast_tls_cert")) or f"{inputs.paths.certificates.directory}/{host}.pem"
+    )
 
 
-def stored_names(plan: Plan, host: str) -> list[str] | None:
+def stored_names(inputs: RunInputs, host: str) -> list[str] | None:
     """Return the names in a host's certificate on the controller, or None if it cannot be read."""
-    return names_in(certificates(certificate_file(plan, host)))
+    return names_in(certificates(certificate_file(inputs, host)))
 
 
 def names_in(pem: str) -> list[str] | None:
@@ -38,33 +40,33 @@ def names_in(pem: str) -> list[str] | None:
     return None if expiry is None else names
 
 
-def built_names(plan: Plan, host: str) -> list[str] | None:
+def built_names(inputs: RunInputs, host: str) -> list[str] | None:
     """Return the names in the certificate that the playbook build would install, or None if they are unknown."""
-    if issues_certificate(plan, host) and host in plan.members:
-        return [name.partition(":")[2] for name in plan.members[host].names]
-    return stored_names(plan, host)
+    if issues_certificate(inputs, host) and host in inputs.members:
+        return [name.partition(":")[2] for name in inputs.members[host].names]
+    return stored_names(inputs, host)
 
 
-def server_name(plan: Plan) -> str:
+def server_name(inputs: RunInputs) -> str:
     """Return the name that the controller expects in every certificate, or "" if it expects each server's address."""
-    from_environment = plan.environment.get("BAO_TLS_SERVER_NAME") or plan.environment.get("VAULT_TLS_SERVER_NAME")
-    return plan.variables.text("holdfast_tls_server_name") or from_environment or ""
+    from_environment = inputs.environment.get("BAO_TLS_SERVER_NAME") or inputs.environment.get("VAULT_TLS_SERVER_NAME")
+    return inputs.variables.text("holdfast_tls_server_name") or from_environment or ""
 
 
-def check_loopback(plan: Plan) -> str:
+def check_loopback(inputs: RunInputs) -> str:
     """Refuse to give loopback addresses to servers on several machines. The hosts' inspection makes this more exact."""
-    only_reboots = "holdfast_reboot" in plan.playbook.variables and plan.reboots
-    if plan.service or only_reboots:  # No configuration is written.
+    only_reboots = "holdfast_reboot" in inputs.playbook.variables and inputs.reboots
+    if inputs.service or only_reboots:  # No configuration is written.
         return ""
     settings = []
-    for host, member in plan.members.items():
-        if host not in plan.play_hosts:
+    for host, member in inputs.members.items():
+        if host not in inputs.play_hosts:
             continue
-        if is_loopback(host_of(member.url)) and not _advertises_other_address(plan, host):
+        if is_loopback(host_of(member.url)) and not _advertises_other_address(inputs, host):
             settings.append(f"{host} (holdfast_node_api_addr {member.url})")
         elif is_loopback(host_of(member.cluster_addr)):
             settings.append(f"{host} (holdfast_node_cluster_addr {member.cluster_addr})")
-    servers = [(member, plan.hostvars[host]) for host, member in plan.members.items()]
+    servers = [(member, inputs.hostvars[host]) for host, member in inputs.members.items()]
     if not settings or not are_on_several_machines(servers):
         return ""
     return (
@@ -74,28 +76,28 @@ def check_loopback(plan: Plan) -> str:
     )
 
 
-def _advertises_other_address(plan: Plan, host: str) -> bool:
+def _advertises_other_address(inputs: RunInputs, host: str) -> bool:
     """Return whether a server's own settings name an API address that other machines can use."""
-    settings = plan.hostvars[host].get("holdfast_node_settings")
+    settings = inputs.hostvars[host].get("holdfast_node_settings")
     if not isinstance(settings, t.Mapping) or not settings.get("api_addr"):
         return False
     return not is_loopback(host_of(settings["api_addr"]))
 
 
-def check_certificates(plan: Plan, issues: bool) -> str:
+def check_certificates(inputs: RunInputs, issues: bool) -> str:
     """Refuse to replace a certificate that has a server's address by one that lacks it.
 
     `issues` is true if the run first brings the certificates on the controller up to date.
     """
-    for host, member in plan.members.items():
-        name = server_name(plan) or host_of(member.url)
-        installed = names_in(plan.registered(host).inspection.get("certificate") or "")
-        if host not in plan.play_hosts or not covers(installed or (), name):
+    for host, member in inputs.members.items():
+        name = server_name(inputs) or host_of(member.url)
+        installed = names_in(inputs.registered(host).inspection.get("certificate") or "")
+        if host not in inputs.play_hosts or not covers(installed or (), name):
             continue
-        new_names = built_names(plan, host) if issues else stored_names(plan, host)
+        new_names = built_names(inputs, host) if issues else stored_names(inputs, host)
         if new_names is None or covers(new_names, name):
             continue
-        if not issues_certificate(plan, host):
+        if not issues_certificate(inputs, host):
             remedy = "Provide one with that name (holdfast_tls_cert), or set holdfast_tls_server_name"
         elif issues:
             remedy = "Add that name to holdfast_pki_subject_alt_names"
@@ -103,6 +105,6 @@ def check_certificates(plan: Plan, issues: bool) -> str:
             remedy = "Run the playbook build first, which issues one for the inventory's address"
         return (
             f"{host} would get a certificate that lacks {name}, and its clients would reject it "
-            f"({certificate_file(plan, host)}). Nothing was changed. {remedy}"
+            f"({certificate_file(inputs, host)}). Nothing was changed. {remedy}"
         )
     return ""

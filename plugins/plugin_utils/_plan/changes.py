@@ -11,22 +11,22 @@ import typing as t
 
 from ...module_utils._base.errors import RaftError
 from .inventory.values import Variables
-from .plan import Plan
 from .playbook import Change
 from .result import PlanResult
+from .run_inputs import RunInputs
 
 
-def of_run(plan: Plan, planned: PlanResult) -> list[Change]:
+def of_run(inputs: RunInputs, planned: PlanResult) -> list[Change]:
     """Return the changes of the running playbook."""
-    if plan.playbook.changes is None or "before" not in planned:
+    if inputs.playbook.changes is None or "before" not in planned:
         return []
-    return list(plan.playbook.changes(plan, planned))
+    return list(inputs.playbook.changes(inputs, planned))
 
 
-def describe(plan: Plan, changes: t.Iterable[Change]) -> list[str]:
+def describe(inputs: RunInputs, changes: t.Iterable[Change]) -> list[str]:
     """Return a line for each change, or one that says that there is none."""
     descriptions = _descriptions(changes)
-    if plan.check_mode:
+    if inputs.check_mode:
         return [f"would have {description}" for description in descriptions] or ["nothing would change"]
     return descriptions or ["nothing changed"]
 
@@ -35,9 +35,9 @@ def _descriptions(changes: t.Iterable[Change]) -> list[str]:
     return [change.description for change in changes if change.description]
 
 
-def summary_of(plan: Plan, planned: PlanResult) -> Variables:
+def summary_of(inputs: RunInputs, planned: PlanResult) -> Variables:
     """Return the result of the step show, unless it is from a playbook that was imported earlier."""
-    summary = plan.registered(plan.play_hosts[0]).summary
+    summary = inputs.registered(inputs.play_hosts[0]).summary
     return summary if summary.get("made", 0) >= planned["made"] else {}
 
 
@@ -52,25 +52,25 @@ def timeout_error(cluster: str, causes: t.Sequence[str], changes: t.Sequence[Cha
     )
 
 
-def of_build(plan: Plan, planned: PlanResult) -> t.Iterator[Change]:
+def of_build(inputs: RunInputs, planned: PlanResult) -> t.Iterator[Change]:
     """Yield the changes of the plays of build.yml."""
-    if plan.variables.flag("_hf_rebuilt"):
-        yield Change("restored the snapshot on new servers", started=plan.wanted)
-    yield from _of_certificates(plan, planned)
-    yield from _of_installations(plan, planned)
+    if inputs.variables.flag("_hf_rebuilt"):
+        yield Change("restored the snapshot on new servers", started=inputs.wanted)
+    yield from _of_certificates(inputs, planned)
+    yield from _of_installations(inputs, planned)
     if not planned["initialized"]:
         yield Change("initialized the cluster")
-    yield from _of_membership(plan, planned)
-    yield from of_restarts(plan, planned)
+    yield from _of_membership(inputs, planned)
+    yield from of_restarts(inputs, planned)
     old_seal = planned["before"].get("seal_type")
-    new_seal = summary_of(plan, planned).get("seal_type")
+    new_seal = summary_of(inputs, planned).get("seal_type")
     if old_seal and new_seal and old_seal != new_seal:
         yield Change(f"migrated the seal from {old_seal} to {new_seal}")
-    if _has_changed(plan, "_hf_audited"):
+    if _has_changed(inputs, "_hf_audited"):
         yield Change("changed the audit devices")
-    yield from _of_firewalls(plan, planned)
-    yield from of_configure(plan, planned)
-    yield from of_schedule(plan, planned)
+    yield from _of_firewalls(inputs, planned)
+    yield from of_configure(inputs, planned)
+    yield from of_schedule(inputs, planned)
 
     # A server must serve at the end even if it has unsealed itself, or no task has reported a change for it.
     due_hosts = []
@@ -82,22 +82,22 @@ def of_build(plan: Plan, planned: PlanResult) -> t.Iterator[Change]:
     yield Change("", started=due_hosts, updated=_in_run(planned, planned["installing"]))
 
 
-def _of_certificates(plan: Plan, planned: PlanResult) -> t.Iterator[Change]:
+def _of_certificates(inputs: RunInputs, planned: PlanResult) -> t.Iterator[Change]:
     if not planned.get("certificates_due"):
         return
-    issued = _result(plan, "_hf_issued").get("issued", {})
+    issued = _result(inputs, "_hf_issued").get("issued", {})
     if "ca.pem" in issued:
         is_new = not planned.get("initialized", True)
         yield Change(f"{'created' if is_new else 'changed'} the CA in {planned['certificate_dir']}")
-    if hosts := [host for host in plan.wanted if f"{host}.pem" in issued]:
+    if hosts := [host for host in inputs.wanted if f"{host}.pem" in issued]:
         yield Change(f"issued certificates for {', '.join(hosts)}")
 
 
-def _of_installations(plan: Plan, planned: PlanResult) -> t.Iterator[Change]:
+def _of_installations(inputs: RunInputs, planned: PlanResult) -> t.Iterator[Change]:
     """Yield what the role has done on the hosts. On a host that restarts later, its result is that of the restart."""
     hosts_by_action: dict[str, list[str]] = {"installed": [], "updated the files of": [], "started": []}
     for host in _in_run(planned, planned["installing"]):
-        inspection = plan.registered(host).inspection
+        inspection = inputs.registered(host).inspection
         steps = inspection.get("done", [])
         if not steps or host in planned.get("restarting", ()):
             continue
@@ -113,13 +113,13 @@ def _of_installations(plan: Plan, planned: PlanResult) -> t.Iterator[Change]:
             yield Change(f"{action} {', '.join(hosts)}")
 
 
-def _unsealed_by_build(plan: Plan, planned: PlanResult, hosts: t.Sequence[str]) -> list[str]:
+def _unsealed_by_build(inputs: RunInputs, planned: PlanResult, hosts: t.Sequence[str]) -> list[str]:
     """Return the hosts that raft_unseal has unsealed, and the one that raft_bootstrap has unsealed before it."""
-    unsealed = _unsealed_hosts(plan, planned)
-    if not planned["initialized"] or planned["leave_sealed"] or not _has_changed(plan, "_hf_bootstrap"):
+    unsealed = _unsealed_hosts(inputs, planned)
+    if not planned["initialized"] or planned["leave_sealed"] or not _has_changed(inputs, "_hf_bootstrap"):
         return unsealed
     before = planned["before"]
-    if plan.check_mode:  # raft_unseal was skipped.
+    if inputs.check_mode:  # raft_unseal was skipped.
         return [host for host in hosts if host in before["sealed"]]
     for host in hosts:
         if planned["members"][host]["url"] == planned["first"] and host not in before["unsealed"]:
@@ -127,163 +127,163 @@ def _unsealed_by_build(plan: Plan, planned: PlanResult, hosts: t.Sequence[str]) 
     return [host for host in hosts if host in unsealed]
 
 
-def _of_membership(plan: Plan, planned: PlanResult) -> t.Iterator[Change]:
+def _of_membership(inputs: RunInputs, planned: PlanResult) -> t.Iterator[Change]:
     """Yield the unsealing, the joins and the changes of roles."""
     hosts = _in_run(planned, planned["unsettled"])
-    if hosts and (unsealed := _unsealed_by_build(plan, planned, hosts)):
+    if hosts and (unsealed := _unsealed_by_build(inputs, planned, hosts)):
         yield Change(f"unsealed {', '.join(unsealed)}")
 
-    joined = _changed_hosts(plan, hosts, "_hf_joined")
+    joined = _changed_hosts(inputs, hosts, "_hf_joined")
     if not planned["leave_sealed"]:  # With retry_join, a server has joined before that task.
         joined = [host for host in hosts if host in joined or host in planned["new_members"]]
-    changes_roles = bool(_changed_hosts(plan, hosts, "_hf_votes")) and not joined
-    if plan.check_mode:  # The join predicts changes of roles too, but nothing for a server that does not run yet.
+    changes_roles = bool(_changed_hosts(inputs, hosts, "_hf_votes")) and not joined
+    if inputs.check_mode:  # The join predicts changes of roles too, but nothing for a server that does not run yet.
         changes_roles = not set(joined) <= set(planned["new_members"])
         joined = _in_run(planned, planned["new_members"])
     if joined:
         yield Change(f"joined {', '.join(joined)}")
     if planned["switchover"]:
-        yield Change(f"moved the votes to the zone {plan.active_zone}", updated=planned["unsettled"])
+        yield Change(f"moved the votes to the zone {inputs.active_zone}", updated=planned["unsettled"])
     elif changes_roles:
         yield Change("changed the members' roles")
 
 
-def _of_firewalls(plan: Plan, planned: PlanResult) -> t.Iterator[Change]:
-    has_opened_ports = _changed_hosts(plan, planned["connecting"], "_hf_firewall")
-    if has_opened_ports or _changed_hosts(plan, planned["pruning"], "_hf_pruned"):
+def _of_firewalls(inputs: RunInputs, planned: PlanResult) -> t.Iterator[Change]:
+    has_opened_ports = _changed_hosts(inputs, planned["connecting"], "_hf_firewall")
+    if has_opened_ports or _changed_hosts(inputs, planned["pruning"], "_hf_pruned"):
         yield Change("changed firewall rules")
 
 
-def of_upgrade(plan: Plan, planned: PlanResult) -> t.Iterator[Change]:
-    changes = list(of_build(plan, planned))
-    if _has_changed(plan, "_hf_finished"):
-        changes.append(Change("enabled the new data format", updated=plan.wanted))
+def of_upgrade(inputs: RunInputs, planned: PlanResult) -> t.Iterator[Change]:
+    changes = list(of_build(inputs, planned))
+    if _has_changed(inputs, "_hf_finished"):
+        changes.append(Change("enabled the new data format", updated=inputs.wanted))
     if not _descriptions(changes):
         changes.append(Change("saved a snapshot, and changed no server"))
     yield from changes
 
 
-def of_rotation(plan: Plan, planned: PlanResult) -> t.Iterator[Change]:
-    yield from of_build(plan, planned)
-    if _has_changed(plan, "_hf_rotated"):
-        yield Change("replaced the CA of the cluster port", updated=plan.wanted)
+def of_rotation(inputs: RunInputs, planned: PlanResult) -> t.Iterator[Change]:
+    yield from of_build(inputs, planned)
+    if _has_changed(inputs, "_hf_rotated"):
+        yield Change("replaced the CA of the cluster port", updated=inputs.wanted)
 
 
-def of_adoption(plan: Plan, planned: PlanResult) -> t.Iterator[Change]:
+def of_adoption(inputs: RunInputs, planned: PlanResult) -> t.Iterator[Change]:
     """Yield the changes of the build. Its restarts have switched the units."""
     action = "restored the old unit of" if planned["adoption"] == "undo" else "adopted"
-    restarts = list(of_restarts(plan, planned))
-    for change in of_build(plan, planned):
+    restarts = list(of_restarts(inputs, planned))
+    for change in of_build(inputs, planned):
         if change in restarts:
             yield change._replace(description=f"{action} {', '.join(change.started)}")
         else:
             yield change
 
 
-def of_restarts(plan: Plan, planned: PlanResult) -> t.Iterator[Change]:
+def of_restarts(inputs: RunInputs, planned: PlanResult) -> t.Iterator[Change]:
     if restarted := _in_run(planned, planned.get("restarting", ())):
-        reboots = "holdfast_reboot" in plan.playbook.variables and plan.reboots
+        reboots = "holdfast_reboot" in inputs.playbook.variables and inputs.reboots
         yield Change(f"{'rebooted' if reboots else 'restarted'} {', '.join(restarted)}", started=restarted)
 
 
-def of_unseal(plan: Plan, planned: PlanResult) -> t.Iterator[Change]:
-    sealed = [host for host in _in_run(planned, plan.wanted) if host not in planned["before"]["unsealed"]]
-    unsealed = _unsealed_hosts(plan, planned)
+def of_unseal(inputs: RunInputs, planned: PlanResult) -> t.Iterator[Change]:
+    sealed = [host for host in _in_run(planned, inputs.wanted) if host not in planned["before"]["unsealed"]]
+    unsealed = _unsealed_hosts(inputs, planned)
     if unsealed:
         yield Change(f"unsealed {', '.join(unsealed)}")
     waiting = [host for host in sealed if host in planned["before"]["sealed"] and host not in unsealed]
-    if waiting and plan.variables.flag("holdfast_partial") and _has_changed(plan, "_hf_unsealed"):
+    if waiting and inputs.variables.flag("holdfast_partial") and _has_changed(inputs, "_hf_unsealed"):
         yield Change(f"submitted a key to {', '.join(waiting)}")
     yield Change("", started=sealed)
 
 
-def _unsealed_hosts(plan: Plan, planned: PlanResult) -> list[str]:
-    urls = _result(plan, "_hf_unsealed").get("unsealed", ())
+def _unsealed_hosts(inputs: RunInputs, planned: PlanResult) -> list[str]:
+    urls = _result(inputs, "_hf_unsealed").get("unsealed", ())
     return [host for host, member in planned["members"].items() if member["url"].rstrip("/") in urls]
 
 
-def lost_in_restore(plan: Plan) -> list[str]:
+def lost_in_restore(inputs: RunInputs) -> list[str]:
     """Return the API addresses of the servers that have failed during this run's restore."""
-    return [*_result(plan, "_hf_restored").get("lost", ()), *_result(plan, "_hf_standbys").get("lost", ())]
+    return [*_result(inputs, "_hf_restored").get("lost", ()), *_result(inputs, "_hf_standbys").get("lost", ())]
 
 
-def of_restore(plan: Plan, planned: PlanResult) -> t.Iterator[Change]:
+def of_restore(inputs: RunInputs, planned: PlanResult) -> t.Iterator[Change]:
     """Yield the restore, which reaches every running server, even with --limit."""
     before = planned["before"]
     unsealed = [] if before["leaders"] else before["sealed"]  # It finishes an interrupted restore.
-    path = _result(plan, "_hf_fetched").get("file") or planned.get("restored_file")
+    path = _result(inputs, "_hf_fetched").get("file") or planned.get("restored_file")
     snapshot = os.path.basename(path) if path else "the snapshot"
     # The run has warned of these, as of the servers that were down before it.
-    lost_urls = lost_in_restore(plan)
-    updated = [host for host in plan.wanted if plan.members[host].url not in lost_urls]
+    lost_urls = lost_in_restore(inputs)
+    updated = [host for host in inputs.wanted if inputs.members[host].url not in lost_urls]
     yield Change(f"replaced the data with that of {snapshot}", started=unsealed, updated=updated)
 
 
-def of_migration(plan: Plan, planned: PlanResult) -> t.Iterator[Change]:
-    if plan.variables.flag("holdfast_back"):
-        old_hosts = plan.groups[plan.old_group]
-        change = Change(f"abandoned the move to {plan.name}, and started {', '.join(old_hosts)}", started=old_hosts)
+def of_migration(inputs: RunInputs, planned: PlanResult) -> t.Iterator[Change]:
+    if inputs.variables.flag("holdfast_back"):
+        old_hosts = inputs.groups[inputs.old_group]
+        change = Change(f"abandoned the move to {inputs.name}, and started {', '.join(old_hosts)}", started=old_hosts)
     else:
-        description = f"stopped the servers of the group {plan.old_group}, and moved their data"
-        change = Change(description, updated=plan.wanted)
+        description = f"stopped the servers of the group {inputs.old_group}, and moved their data"
+        change = Change(description, updated=inputs.wanted)
     yield change._replace(description="") if planned.get("was_finished") else change
     if planned.get("moved"):
-        yield from of_schedule(plan, planned)
+        yield from of_schedule(inputs, planned)
 
 
-def of_recovery(plan: Plan, planned: PlanResult) -> t.Iterator[Change]:
+def of_recovery(inputs: RunInputs, planned: PlanResult) -> t.Iterator[Change]:
     if started := planned["starting"]:
         survivor = planned["survivor"]["node_id"]
         yield Change(f"brought {', '.join(started)} back into service, with the data of {survivor}", started=started)
-    yield from _of_firewalls(plan, planned)
-    yield from of_schedule(plan, planned)
+    yield from _of_firewalls(inputs, planned)
+    yield from of_schedule(inputs, planned)
 
 
-def of_shrink(plan: Plan, planned: PlanResult) -> t.Iterator[Change]:
+def of_shrink(inputs: RunInputs, planned: PlanResult) -> t.Iterator[Change]:
     if planned["leaving"]:
         yield Change(f"removed {', '.join(planned['leaving'])} from the cluster")
-    result_name = "_hf_disabled" if plan.service else "_holdfast_node_seen"
-    finished = [host for host in planned["wiped"] if not plan.registered(host).result(result_name).get("failed")]
-    if stopped := _changed_hosts(plan, finished, result_name):
-        yield Change(f"{'stopped' if plan.service else 'wiped'} {', '.join(stopped)}")
+    result_name = "_hf_disabled" if inputs.service else "_holdfast_node_seen"
+    finished = [host for host in planned["wiped"] if not inputs.registered(host).result(result_name).get("failed")]
+    if stopped := _changed_hosts(inputs, finished, result_name):
+        yield Change(f"{'stopped' if inputs.service else 'wiped'} {', '.join(stopped)}")
     if sealed := planned.get("sealed_leavers"):
         yield Change(f"sealed {', '.join(sealed)}")
-    if unscheduled := _changed_hosts(plan, planned["wiped"], "_hf_unscheduled"):
+    if unscheduled := _changed_hosts(inputs, planned["wiped"], "_hf_unscheduled"):
         yield Change(f"removed the snapshot job of {', '.join(unscheduled)}")
-    has_closed_ports = _changed_hosts(plan, planned["wiped"], "_hf_closed")
-    if has_closed_ports or _changed_hosts(plan, planned["pruning"], "_hf_pruned"):
+    has_closed_ports = _changed_hosts(inputs, planned["wiped"], "_hf_closed")
+    if has_closed_ports or _changed_hosts(inputs, planned["pruning"], "_hf_pruned"):
         yield Change("changed firewall rules")
 
 
-def of_rekey(plan: Plan, planned: PlanResult) -> t.Iterator[Change]:
+def of_rekey(inputs: RunInputs, planned: PlanResult) -> t.Iterator[Change]:
     if planned["rotating"]:
         yield Change("replaced the seal key")
-    yield from of_restarts(plan, planned)
-    yield Change(f"replaced the keys in {plan.paths.keys.place}", updated=plan.wanted)
+    yield from of_restarts(inputs, planned)
+    yield Change(f"replaced the keys in {inputs.paths.keys.place}", updated=inputs.wanted)
 
 
-def of_renewal(plan: Plan, planned: PlanResult) -> t.Iterator[Change]:
-    if renewed := _changed_hosts(plan, planned["installing"], "_holdfast_node_seen"):
+def of_renewal(inputs: RunInputs, planned: PlanResult) -> t.Iterator[Change]:
+    if renewed := _changed_hosts(inputs, planned["installing"], "_holdfast_node_seen"):
         yield Change(f"renewed the certificates of {', '.join(renewed)}", updated=renewed)
 
 
-def of_configure(plan: Plan, _planned: PlanResult) -> t.Iterator[Change]:
-    if _has_changed(plan, "_hf_configured"):
+def of_configure(inputs: RunInputs, _planned: PlanResult) -> t.Iterator[Change]:
+    if _has_changed(inputs, "_hf_configured"):
         yield Change("applied holdfast_config")
 
 
-def of_policies(plan: Plan, _planned: PlanResult) -> t.Iterator[Change]:
-    if names := _result(plan, "_hf_policies").get("written"):
+def of_policies(inputs: RunInputs, _planned: PlanResult) -> t.Iterator[Change]:
+    if names := _result(inputs, "_hf_policies").get("written"):
         yield Change(f"stored the policies {', '.join(names)}")
 
 
-def of_secret_recovery(plan: Plan, _planned: PlanResult) -> t.Iterator[Change]:
-    if _has_changed(plan, "_hf_items"):
+def of_secret_recovery(inputs: RunInputs, _planned: PlanResult) -> t.Iterator[Change]:
+    if _has_changed(inputs, "_hf_items"):
         yield Change("recovered holdfast_items")
 
 
-def of_schedule(plan: Plan, planned: PlanResult) -> t.Iterator[Change]:
-    if _has_changed(plan, "_hf_job"):
+def of_schedule(inputs: RunInputs, planned: PlanResult) -> t.Iterator[Change]:
+    if _has_changed(inputs, "_hf_job"):
         yield Change(f"{'removed' if planned['schedule'] == 'ended' else 'updated'} the snapshot job")
 
 
@@ -292,19 +292,19 @@ def _in_run(planned: PlanResult, hosts: t.Collection[str]) -> list[str]:
     return [host for host in planned["closing"] if host in hosts]
 
 
-def _result(plan: Plan, name: str) -> Variables:
+def _result(inputs: RunInputs, name: str) -> Variables:
     """Return the result of a task that has run once for all hosts."""
-    return plan.registered(plan.play_hosts[0]).result(name)
+    return inputs.registered(inputs.play_hosts[0]).result(name)
 
 
-def _changed_hosts(plan: Plan, hosts: t.Iterable[str], result_name: str) -> list[str]:
+def _changed_hosts(inputs: RunInputs, hosts: t.Iterable[str], result_name: str) -> list[str]:
     """Return those of a play's hosts on which a task has changed something.
 
     Other hosts may still have the result of a playbook that was imported earlier.
     """
-    return [host for host in hosts if plan.registered(host).has_changed(result_name)]
+    return [host for host in hosts if inputs.registered(host).has_changed(result_name)]
 
 
-def _has_changed(plan: Plan, result_name: str) -> bool:
+def _has_changed(inputs: RunInputs, result_name: str) -> bool:
     """Return whether a task of a play for all hosts has changed something."""
-    return bool(_changed_hosts(plan, plan.play_hosts, result_name))
+    return bool(_changed_hosts(inputs, inputs.play_hosts, result_name))

@@ -17,64 +17,64 @@ from ...module_utils._base.text import grouped
 from .inventory.references import used_names
 from .inventory.values import absolute, flag, names
 from .inventory.variables import CLUSTER_ROLE_SETTINGS, SETTINGS, Scope, Setting
-from .plan import Plan
+from .run_inputs import RunInputs
 
 NAME = "holdfast_cluster_name"
 MANUAL = "docs/operate/several-clusters.md"
 
 
-def warning(plan: Plan) -> str:
+def warning(inputs: RunInputs) -> str:
     """Return a warning if the hosts disagree about their cluster, or "". Any value but the name may be a secret."""
-    if clusters := _describe_clusters(plan):
-        return f"{clusters}. This run treats them all as the cluster {plan.name}. {_advice(plan)}"
-    read_names = {*plan.playbook.all_variables, "holdfast_pki_dir"} - {*plan.import_names, NAME}
+    if clusters := _describe_clusters(inputs):
+        return f"{clusters}. This run treats them all as the cluster {inputs.name}. {_advice(inputs)}"
+    read_names = {*inputs.playbook.all_variables, "holdfast_pki_dir"} - {*inputs.import_names, NAME}
     differences = []
     for name, setting in {**SETTINGS, **CLUSTER_ROLE_SETTINGS}.items():
         if name in read_names and setting.scope is not Scope.HOST:
-            hosts = [host for host in plan.wanted if _differs(plan, host, name, setting)]
+            hosts = [host for host in inputs.wanted if _differs(inputs, host, name, setting)]
             if hosts:
                 differences.append(f"{name} on {', '.join(hosts)}")
     if not differences:
         return ""
     return (
-        f"This run takes the settings of the cluster {plan.name} from {plan.play_hosts[0]}, and other hosts differ: "
-        f"{'; '.join(differences)}. Set each for the whole group {plan.group}"
+        f"This run takes the settings of the cluster {inputs.name} from {inputs.play_hosts[0]}, and other hosts "
+        f"differ: {'; '.join(differences)}. Set each for the whole group {inputs.group}"
     )
 
 
-def check_one_cluster(plan: Plan) -> str:
+def check_one_cluster(inputs: RunInputs) -> str:
     """Refuse to initialise or join servers in a group with several cluster names."""
-    clusters = _describe_clusters(plan)
+    clusters = _describe_clusters(inputs)
     if not clusters:
         return ""
-    return f"{clusters}. This run could join them into one, so nothing was changed. {_advice(plan)}"
+    return f"{clusters}. This run could join them into one, so nothing was changed. {_advice(inputs)}"
 
 
-def check_new_servers(plan: Plan) -> None:
+def check_new_servers(inputs: RunInputs) -> None:
     """Raise RaftError if the group has several cluster names, and an inspected host has no data yet."""
-    has_new_server = not all(plan.registered(host).inspection.get("has_data") for host in plan.play_hosts)
-    if has_new_server and (error := check_one_cluster(plan)):
+    has_new_server = not all(inputs.registered(host).inspection.get("has_data") for host in inputs.play_hosts)
+    if has_new_server and (error := check_one_cluster(inputs)):
         raise RaftError(error)
 
 
-def _hosts_by_cluster(plan: Plan) -> dict[str, list[str]]:
-    default = plan.name if NAME in plan.import_names else SETTINGS[NAME].default
-    return grouped((host, str(plan.settings_of(host).get(NAME) or default)) for host in plan.wanted)
+def _hosts_by_cluster(inputs: RunInputs) -> dict[str, list[str]]:
+    default = inputs.name if NAME in inputs.import_names else SETTINGS[NAME].default
+    return grouped((host, str(inputs.settings_of(host).get(NAME) or default)) for host in inputs.wanted)
 
 
-def _describe_clusters(plan: Plan) -> str:
+def _describe_clusters(inputs: RunInputs) -> str:
     """Name the clusters in the group with their hosts, or return "" if it has only one."""
-    clusters = [f"{name} ({', '.join(hosts)})" for name, hosts in _hosts_by_cluster(plan).items()]
+    clusters = [f"{name} ({', '.join(hosts)})" for name, hosts in _hosts_by_cluster(inputs).items()]
     if len(clusters) < 2:
         return ""
-    return f"The group {plan.group} has hosts of several clusters: {' and '.join(clusters)}"
+    return f"The group {inputs.group} has hosts of several clusters: {' and '.join(clusters)}"
 
 
-def _advice(plan: Plan) -> str:
+def _advice(inputs: RunInputs) -> str:
     """Return the options that select one cluster each."""
     options = []
-    for cluster, hosts in _hosts_by_cluster(plan).items():
-        groups = [name for name, members in plan.groups.items() if set(members) - set(plan.removed) == set(hosts)]
+    for cluster, hosts in _hosts_by_cluster(inputs).items():
+        groups = [name for name, members in inputs.groups.items() if set(members) - set(inputs.removed) == set(hosts)]
         if not groups:
             return (
                 f"Give all hosts one {NAME}, or give each cluster a group and choose it with -e holdfast_group=GROUP; "
@@ -85,14 +85,14 @@ def _advice(plan: Plan) -> str:
     return f"Choose one with {' or '.join(options)}; see {MANUAL}"
 
 
-def _differs(plan: Plan, host: str, name: str, setting: Setting) -> bool:
+def _differs(inputs: RunInputs, host: str, name: str, setting: Setting) -> bool:
     """Return whether a host has another value than the run's first host."""
-    hosts = (plan.play_hosts[0], host)
-    first_value, value = (_comparable(plan.settings_of(other).get(name), setting) for other in hosts)
+    hosts = (inputs.play_hosts[0], host)
+    first_value, value = (_comparable(inputs.settings_of(other).get(name), setting) for other in hosts)
     if first_value == value:
         return False
     # One template can give a new value each time, such as a token from a login or a name with the time.
-    first_written, written = (plan.as_written(other) for other in hosts)
+    first_written, written = (inputs.as_written(other) for other in hosts)
     if name not in written:
         return True
     return any(first_written.get(other) != written.get(other) for other in {name, *used_names(written, [name])})

@@ -19,7 +19,7 @@ import typing as t
 from ...module_utils._base import ephemeral, installed
 from ...module_utils._base.errors import RaftError
 from .inventory.paths import DEFAULT_HOMES, PLAYBOOK_DIRS, playbook_dir_variants
-from .plan import Plan
+from .run_inputs import RunInputs
 
 PAGE = "docs/start/own-repository.md"
 SHIPPED_SUFFIXES = (".yml", ".hcl", ".sh", ".py", ".md")
@@ -45,30 +45,30 @@ class Destination(t.NamedTuple):
     template: str
 
 
-def write_error(plan: Plan, written: t.Iterable[str]) -> str:
+def write_error(inputs: RunInputs, written: t.Iterable[str]) -> str:
     """Return an error message if one of the `written` paths is inside an installed collection, or an empty string."""
     misplaced = list(filter(_is_misplaced, written))
     if not misplaced:
         return ""
     return (
         f"This run would write {' and '.join(misplaced)} inside an installed collection, and its next update deletes "
-        f"all files there. Nothing was changed. {_advice(plan)}"
+        f"all files there. Nothing was changed. {_advice(inputs)}"
     )
 
 
-def check(plan: Plan, written: t.Iterable[str]) -> None:
+def check(inputs: RunInputs, written: t.Iterable[str]) -> None:
     """Raise RaftError if one of the `written` paths is inside an installed collection."""
-    if error := write_error(plan, written):
+    if error := write_error(inputs, written):
         raise RaftError(error)
 
 
-def check_generated(plan: Plan, generated: t.Iterable[str]) -> None:
+def check_generated(inputs: RunInputs, generated: t.Iterable[str]) -> None:
     """Raise RaftError if the inventory's lookups have just `generated` secrets inside an installed collection."""
     if misplaced := sorted(filter(_is_misplaced, generated)):
         raise RaftError(
             f"A lookup would generate {' and '.join(misplaced)} inside an installed collection, and its next update "
             "deletes all files there. Nothing was changed. Give the lookup a path below "
-            f"{_destination(plan).template}; see {PAGE}"
+            f"{_destination(inputs).template}; see {PAGE}"
         )
 
 
@@ -78,9 +78,9 @@ def discard_generated(generated: t.Iterable[str]) -> None:
         os.unlink(path)
 
 
-def warning(plan: Plan, generated: t.Iterable[str] = ()) -> str:
+def warning(inputs: RunInputs, generated: t.Iterable[str] = ()) -> str:
     """Return a warning about the user's files and paths inside an installed collection, or an empty string."""
-    variables = _misplaced_variables(plan)
+    variables = _misplaced_variables(inputs)
     files = _added_files()
     for path in variables.values():
         files |= _files_at(path)
@@ -88,11 +88,11 @@ def warning(plan: Plan, generated: t.Iterable[str] = ()) -> str:
     if files:
         return (
             "An installed collection contains files of yours, and its next update deletes them. Move them now:\n"
-            f"{move_command(files, _destination(plan).path)}\nKeep plain keys out of git. {_advice(plan)}"
+            f"{move_command(files, _destination(inputs).path)}\nKeep plain keys out of git. {_advice(inputs)}"
         )
     if variables:
         return (
-            f"A path leads into an installed collection, and its next update deletes all files there. {_advice(plan)}"
+            f"A path leads into an installed collection, and its next update deletes all files there. {_advice(inputs)}"
         )
     return ""
 
@@ -136,13 +136,13 @@ def _is_misplaced(path: str) -> bool:
     return bool(installed.collection_of(path)) and not ephemeral.loss_error(path)
 
 
-def _misplaced_variables(plan: Plan) -> dict[str, pathlib.Path]:
+def _misplaced_variables(inputs: RunInputs) -> dict[str, pathlib.Path]:
     """Return the variables whose paths are inside an installed collection."""
     misplaced: dict[str, pathlib.Path] = {}
     for name in PATH_VARIABLES:
-        if name not in plan.playbook.all_variables and name != "holdfast_pki_dir":
+        if name not in inputs.playbook.all_variables and name != "holdfast_pki_dir":
             continue
-        path = plan.variables.path(name)
+        path = inputs.variables.path(name)
         if _is_misplaced(path):
             misplaced[name] = pathlib.Path(path).resolve()
     if misplaced.get("holdfast_home") == misplaced.get("holdfast_local_dir"):
@@ -150,21 +150,21 @@ def _misplaced_variables(plan: Plan) -> dict[str, pathlib.Path]:
     return misplaced
 
 
-def _advice(plan: Plan) -> str:
+def _advice(inputs: RunInputs) -> str:
     """Return the values that the misplaced variables should get."""
-    template = _destination(plan).template
-    settings = [f'{name}: "{template}/{_relative(path)}"' for name, path in _misplaced_variables(plan).items()]
+    template = _destination(inputs).template
+    settings = [f'{name}: "{template}/{_relative(path)}"' for name, path in _misplaced_variables(inputs).items()]
     remedy = f"Set {', '.join(settings)}" if settings else f"Start your paths from {template}"
     return f"In a collection's playbook, playbook_dir is a directory of that collection. {remedy}; see {PAGE}"
 
 
-def _destination(plan: Plan) -> Destination:
+def _destination(inputs: RunInputs) -> Destination:
     """Return the directory to suggest instead of playbook_dir."""
-    inventory_dir = plan.variables.text("inventory_dir")
+    inventory_dir = inputs.variables.text("inventory_dir")
     if not inventory_dir or installed.collection_of(inventory_dir):
-        home = f"{DEFAULT_HOMES}/{plan.name}"
+        home = f"{DEFAULT_HOMES}/{inputs.name}"
         return Destination(pathlib.Path(os.path.expanduser(home)), home)
-    if any(map(os.path.isdir, plan.variables.value("ansible_inventory_sources") or ())):
+    if any(map(os.path.isdir, inputs.variables.value("ansible_inventory_sources") or ())):
         # Ansible reads every file in such a directory as an inventory, unless it is hidden.
         return Destination(pathlib.Path(inventory_dir, ".holdfast"), "{{ inventory_dir }}/.holdfast")
     return Destination(pathlib.Path(inventory_dir), "{{ inventory_dir }}")

@@ -15,9 +15,9 @@ from ...module_utils._base.results import NodeStatus
 from . import members
 from .members import Members
 from .modules import ANONYMOUS, RunModule, cluster_id_of, raft_info
-from .plan import Plan
 from .playbook import Home
 from .result import PlanResult
+from .run_inputs import RunInputs
 
 ADOPT = "run this job once with holdfast_adopt_home=true"
 
@@ -41,80 +41,80 @@ def lost_key_error(*paths: str) -> str:
     return ""
 
 
-def check_home(plan: Plan, run_module: RunModule) -> None:
+def check_home(inputs: RunInputs, run_module: RunModule) -> None:
     """Raise RaftError if a job's home is another cluster's, or is empty although the cluster has been built."""
-    paths = plan.paths
-    if not _has_mounted_home(plan) or plan.playbook.home is Home.ANY:
+    paths = inputs.paths
+    if not _has_mounted_home(inputs) or inputs.playbook.home is Home.ANY:
         return
-    if plan.variables.flag("holdfast_adopt_home"):
-        mark_home(plan, run_module)
-    elif mark := _read_mark(paths.mark) or _mark_of_keys(plan):
-        if _is_another_cluster(mark, plan, run_module):
+    if inputs.variables.flag("holdfast_adopt_home"):
+        mark_home(inputs, run_module)
+    elif mark := _read_mark(paths.mark) or _mark_of_keys(inputs):
+        if _is_another_cluster(mark, inputs, run_module):
             raise RaftError(
                 f"{paths.home} belongs to another cluster: {mark.name}, at {', '.join(mark.servers)}. Nothing was "
                 f"changed. Give each cluster its own holdfast_home. If this cluster replaces that one, {ADOPT}"
             )
     elif (
-        plan.playbook.home is Home.OWN
-        and not plan.foreign(installs=True)
-        and _is_empty(plan)
-        and cluster_exists(plan, run_module)
+        inputs.playbook.home is Home.OWN
+        and not inputs.foreign(installs=True)
+        and _is_empty(inputs)
+        and cluster_exists(inputs, run_module)
     ):
         raise RaftError(
-            f"{paths.home} has none of the files of the cluster {plan.name}, which has been built already. The job may "
-            "run on another execution node, or with another volume. Nothing was changed. Mount the same directory into "
-            "every job, or copy the files from the controller that built the cluster. If this is to be its only home, "
-            f"{ADOPT}"
+            f"{paths.home} has none of the files of the cluster {inputs.name}, which has been built already. The job "
+            "may run on another execution node, or with another volume. Nothing was changed. Mount the same directory "
+            "into every job, or copy the files from the controller that built the cluster. If this is to be its only "
+            f"home, {ADOPT}"
         )
 
 
-def mark_new_home(plan: Plan, run_module: RunModule, planned: PlanResult) -> None:
+def mark_new_home(inputs: RunInputs, run_module: RunModule, planned: PlanResult) -> None:
     """Mark the home before a cluster is built.
 
     With external keys and certificates, an interrupted build leaves no other file there.
     """
-    if plan.playbook.creates_cluster and planned.get("initialized") is False and not _has_data(plan):
-        mark_home(plan, run_module)
+    if inputs.playbook.creates_cluster and planned.get("initialized") is False and not _has_data(inputs):
+        mark_home(inputs, run_module)
 
 
-def mark_home(plan: Plan, run_module: RunModule, is_new: bool = False) -> None:
+def mark_home(inputs: RunInputs, run_module: RunModule, is_new: bool = False) -> None:
     """Record in a job's home that it belongs to this cluster."""
-    if not _has_mounted_home(plan) or plan.check_mode or plan.playbook.home is Home.ANY:
+    if not _has_mounted_home(inputs) or inputs.check_mode or inputs.playbook.home is Home.ANY:
         return
-    _record_members(plan, run_module, is_new)
+    _record_members(inputs, run_module, is_new)
 
 
-def record_members(plan: Plan, run_module: RunModule, is_new: bool = False) -> None:
+def record_members(inputs: RunInputs, run_module: RunModule, is_new: bool = False) -> None:
     """Record the cluster's servers at the end of a run that can change them, and in a job's home after every run."""
-    changes_members = plan.playbook.builds or plan.playbook.removes_servers
-    is_temporary = plan.variables.has("_hf_replaced")  # A rebuild is about to replace this cluster's data.
+    changes_members = inputs.playbook.builds or inputs.playbook.removes_servers
+    is_temporary = inputs.variables.has("_hf_replaced")  # A rebuild is about to replace this cluster's data.
     if ephemeral.in_execution_environment():
-        mark_home(plan, run_module, is_new)
-    elif changes_members and not is_temporary and not plan.check_mode:
-        if plan.playbook.builds:
-            durable.make_directories(plan.paths.home)
-        _record_members(plan, run_module, is_new)
+        mark_home(inputs, run_module, is_new)
+    elif changes_members and not is_temporary and not inputs.check_mode:
+        if inputs.playbook.builds:
+            durable.make_directories(inputs.paths.home)
+        _record_members(inputs, run_module, is_new)
 
 
-def _record_members(plan: Plan, run_module: RunModule, is_new: bool) -> None:
+def _record_members(inputs: RunInputs, run_module: RunModule, is_new: bool) -> None:
     """Write the record. A cluster that `is_new` has the original history."""
-    if not os.access(plan.paths.home, os.W_OK):
+    if not os.access(inputs.paths.home, os.W_OK):
         return
-    urls = plan.api()["url"]
-    record = Members(plan.name, cluster_id_of(_nodes(urls, run_module)), urls)
+    urls = inputs.api()["url"]
+    record = Members(inputs.name, cluster_id_of(_nodes(urls, run_module)), urls)
     if is_new:
         record = record._replace(lineage=())
     else:
-        record = record.after(members.read_if_intact(plan.paths.mark))
-    members.write(plan.paths.mark, record)
+        record = record.after(members.read_if_intact(inputs.paths.mark))
+    members.write(inputs.paths.mark, record)
 
 
-def check_generated(plan: Plan, run_module: RunModule, created: t.Iterable[str]) -> None:
+def check_generated(inputs: RunInputs, run_module: RunModule, created: t.Iterable[str]) -> None:
     """Raise RaftError if lookups have `created` files that end with the job, except for a new throw-away cluster."""
-    if not plan.playbook.sends_secrets:
+    if not inputs.playbook.sends_secrets:
         return
     lost = sorted(filter(ephemeral.loss_error, created))
-    if lost and (not plan.variables.flag("holdfast_allow_ephemeral") or cluster_exists(plan, run_module)):
+    if lost and (not inputs.variables.flag("holdfast_allow_ephemeral") or cluster_exists(inputs, run_module)):
         raise RaftError(
             f"A lookup in the inventory has generated {', '.join(lost)} inside an execution environment, which is "
             "thrown away after the job. Nobody would know that secret. Nothing was changed. Let the lookup write below "
@@ -122,32 +122,32 @@ def check_generated(plan: Plan, run_module: RunModule, created: t.Iterable[str])
         )
 
 
-def check_planned_keys(plan: Plan, planned: PlanResult) -> None:
+def check_planned_keys(inputs: RunInputs, planned: PlanResult) -> None:
     """Raise RaftError if the plan gives an existing cluster a seal key or a CA that ends with the job."""
-    if not (planned.get("initialized") or _has_data(plan)):
+    if not (planned.get("initialized") or _has_data(inputs)):
         return
     new_keys = []
     if planned.get("seal_key_due"):
-        new_keys.append(plan.seal_key)
+        new_keys.append(inputs.seal_key)
     pki = planned.get("pki")
     if pki and planned.get("certificates_due"):
-        ca_key = f"{plan.paths.certificates.directory}/ca.key"
+        ca_key = f"{inputs.paths.certificates.directory}/ca.key"
         if pki.get("ca_rotation") or not os.path.isfile(ca_key):
             new_keys.append(ca_key)
     if error := lost_key_error(*new_keys):
         raise RaftError(f"{error}. Nothing was changed")
 
 
-def _has_mounted_home(plan: Plan) -> bool:
-    return ephemeral.in_execution_environment() and not ephemeral.loss_error(plan.paths.home)
+def _has_mounted_home(inputs: RunInputs) -> bool:
+    return ephemeral.in_execution_environment() and not ephemeral.loss_error(inputs.paths.home)
 
 
-def _is_empty(plan: Plan) -> bool:
+def _is_empty(inputs: RunInputs) -> bool:
     """Return whether the job has no file that an earlier playbook wrote.
 
     A lookup may have written others a moment ago.
     """
-    paths = plan.paths
+    paths = inputs.paths
     places = (
         paths.keys.shares_file,
         paths.seal_key,
@@ -159,13 +159,13 @@ def _is_empty(plan: Plan) -> bool:
     return not any(map(persists, places))
 
 
-def cluster_exists(plan: Plan, run_module: RunModule) -> bool:
+def cluster_exists(inputs: RunInputs, run_module: RunModule) -> bool:
     """Return whether the cluster has been initialized. A stopped server counts once its host has been inspected."""
-    return _has_data(plan) or _is_initialized(_nodes(plan.api()["url"], run_module))
+    return _has_data(inputs) or _is_initialized(_nodes(inputs.api()["url"], run_module))
 
 
-def _has_data(plan: Plan) -> bool:
-    return any(plan.registered(host).inspection.get("has_data") for host in plan.wanted)
+def _has_data(inputs: RunInputs) -> bool:
+    return any(inputs.registered(host).inspection.get("has_data") for host in inputs.wanted)
 
 
 def _nodes(urls: list[str], run_module: RunModule) -> list[NodeStatus]:
@@ -180,28 +180,28 @@ def _is_initialized(nodes: list[NodeStatus]) -> bool:
     return any(node["initialized"] for node in nodes)
 
 
-def _is_another_cluster(mark: Members, plan: Plan, run_module: RunModule) -> bool:
+def _is_another_cluster(mark: Members, inputs: RunInputs, run_module: RunModule) -> bool:
     """Compare a mark with the inventory's cluster.
 
     A restore changes the ID, and new hosts the addresses, so one match is enough.
     """
-    if set(mark.servers) & set(plan.api()["url"]):
+    if set(mark.servers) & set(inputs.api()["url"]):
         return False
-    inventory_nodes = _nodes(plan.api()["url"], run_module)
+    inventory_nodes = _nodes(inputs.api()["url"], run_module)
     marked_nodes = _nodes(mark.servers, run_module)
     inventory_id = cluster_id_of(inventory_nodes)
     marked_id = mark.cluster_id or cluster_id_of(marked_nodes)
     if inventory_id and marked_id:
         return inventory_id != marked_id
-    if mark.name != plan.name:
+    if mark.name != inputs.name:
         return True
     return _is_initialized(marked_nodes) and not _is_initialized(inventory_nodes)
 
 
-def _mark_of_keys(plan: Plan) -> Members | None:
+def _mark_of_keys(inputs: RunInputs) -> Members | None:
     """Return a mark for a home that no job has marked, from the addresses that are recorded beside its key file."""
-    keys = plan.paths.keys
-    return Members(plan.name, "", keys.owners) if persists(keys.shares_file) and keys.owners else None
+    keys = inputs.paths.keys
+    return Members(inputs.name, "", keys.owners) if persists(keys.shares_file) and keys.owners else None
 
 
 def _read_mark(path: str) -> Members | None:

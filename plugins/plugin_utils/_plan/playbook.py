@@ -17,8 +17,8 @@ from .inventory.variables import COMMON_VARIABLES
 from .modules import RunModule
 from .result import PlanResult
 
-PlanT = t.TypeVar("PlanT")  # This is always plan.Plan, which imports this file.
-Step = t.Callable[[PlanT, RunModule, PlanResult], t.Mapping[str, t.Any]]
+InputsT = t.TypeVar("InputsT")  # This is always RunInputs, whose file imports this one.
+Step = t.Callable[[InputsT, RunModule, PlanResult], t.Mapping[str, t.Any]]
 
 
 class Lock(enum.Enum):
@@ -54,7 +54,7 @@ class Change(t.NamedTuple):
 
 
 @dataclasses.dataclass(frozen=True)
-class Playbook(t.Generic[PlanT]):
+class Playbook(t.Generic[InputsT]):
     """The declaration of a playbook. The defaults are the safe ones, for a playbook that changes the cluster."""
 
     name: str
@@ -62,24 +62,24 @@ class Playbook(t.Generic[PlanT]):
     home: Home = Home.OWN
     # The variables that it reads besides COMMON_VARIABLES, and the playbooks whose plays or tasks it shares.
     variables: tuple[str, ...] = ()
-    includes: tuple[Playbook[PlanT], ...] = ()
+    includes: tuple[Playbook[InputsT], ...] = ()
     # Its own checks that holdfast_override can name. It also has those of the playbooks that it includes.
     overrides: tuple[Check, ...] = ()
     # The checks before any server is contacted. Each returns an error message, or an empty string.
-    rules: tuple[t.Callable[[PlanT], str], ...] = ()
+    rules: tuple[t.Callable[[InputsT], str], ...] = ()
     # If it needs every host of the group, the error for a --limit that leaves out `{hosts}` of the `{cluster}`.
     limit_error: str = ""
     has_limit_rule: bool = False  # It also needs every host, but refuses --limit with a rule of its own.
     # The ACL policies that its token needs, without the prefix holdfast-.
     policies: tuple[str, ...] = ()
     # Its own steps of cluster_plan. `read`, and those whose names begin with `plan`, return a new plan.
-    steps: t.Mapping[str, Step[PlanT]] = dataclasses.field(default_factory=dict)
+    steps: t.Mapping[str, Step[InputsT]] = dataclasses.field(default_factory=dict)
     first_step: str = "read"
     # A function that lists the paths where it writes keys or snapshots.
-    written_paths: t.Callable[[PlanT], list[str]] | None = None
+    written_paths: t.Callable[[InputsT], list[str]] | None = None
     # A function that lists what a run has changed, for its report and its closing check. Only a playbook that leaves
     # the cluster as it is, or is meant to take it out of service, has none.
-    changes: t.Callable[[PlanT, PlanResult], t.Iterable[Change]] | None = None
+    changes: t.Callable[[InputsT, PlanResult], t.Iterable[Change]] | None = None
     repairs: Repair = Repair.NOTHING
 
     closes_with_token: bool = True  # It needs a token anyway, so its closing check may use one.

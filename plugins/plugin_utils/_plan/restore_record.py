@@ -18,8 +18,8 @@ import time
 from ...module_utils._base import durable
 from ...module_utils._cluster.backup import names
 from . import changes
-from .plan import Plan
 from .result import PlanResult
+from .run_inputs import RunInputs
 
 
 @dataclasses.dataclass(frozen=True)
@@ -36,52 +36,52 @@ class Attempt:
     needs_warning: bool | None = None
 
 
-def path_of(plan: Plan) -> str:
-    return f"{plan.paths.snapshots}/.unfinished-restore-{names.file_safe(plan.name)}"
+def path_of(inputs: RunInputs) -> str:
+    return f"{inputs.paths.snapshots}/.unfinished-restore-{names.file_safe(inputs.name)}"
 
 
-def backup_of(plan: Plan, attempt: Attempt) -> str:
-    return os.path.join(plan.paths.snapshots, attempt.backup_name)
+def backup_of(inputs: RunInputs, attempt: Attempt) -> str:
+    return os.path.join(inputs.paths.snapshots, attempt.backup_name)
 
 
-def read(plan: Plan) -> Attempt | None:
+def read(inputs: RunInputs) -> Attempt | None:
     try:
-        with open(path_of(plan), encoding="utf-8") as stream:
+        with open(path_of(inputs), encoding="utf-8") as stream:
             return Attempt(**json.load(stream))
     except (OSError, ValueError, TypeError):
         return None
 
 
-def age(plan: Plan, attempt: Attempt) -> float:
+def age(inputs: RunInputs, attempt: Attempt) -> float:
     """Return the seconds since an attempt began, or infinity without a backup. Only the record is ever rewritten."""
     if not attempt.backup_name:
         return math.inf
     try:
-        began = min(os.path.getmtime(path_of(plan)), os.path.getmtime(backup_of(plan, attempt)))
+        began = min(os.path.getmtime(path_of(inputs)), os.path.getmtime(backup_of(inputs, attempt)))
     except OSError:
         return math.inf
     return time.time() - began
 
 
-def write(plan: Plan, attempt: Attempt) -> list[str]:
+def write(inputs: RunInputs, attempt: Attempt) -> list[str]:
     try:
-        if _may_write(plan):
-            durable.write_note(path_of(plan), json.dumps(dataclasses.asdict(attempt)))
+        if _may_write(inputs):
+            durable.write_note(path_of(inputs), json.dumps(dataclasses.asdict(attempt)))
     except OSError as exc:
         return [
-            f"{path_of(plan)} cannot be written: {exc.strerror}. If this restore is interrupted, note the name of its "
-            "backup and repeat it, because no later run will remind you"
+            f"{path_of(inputs)} cannot be written: {exc.strerror}. If this restore is interrupted, note the name of "
+            "its backup and repeat it, because no later run will remind you"
         ]
     return []
 
 
-def remove(plan: Plan) -> list[str]:
+def remove(inputs: RunInputs) -> list[str]:
     try:
-        if _may_write(plan):
-            _delete_or_empty(path_of(plan))
+        if _may_write(inputs):
+            _delete_or_empty(path_of(inputs))
     except OSError as exc:
         return [
-            f"{path_of(plan)} cannot be deleted: {exc.strerror}. Delete it, or later runs will report an unfinished "
+            f"{path_of(inputs)} cannot be deleted: {exc.strerror}. Delete it, or later runs will report an unfinished "
             "restore"
         ]
     return []
@@ -94,36 +94,36 @@ def _delete_or_empty(path: str) -> None:
         durable.write_note(path, "")
 
 
-def set_warning(plan: Plan, needs_warning: bool) -> None:
+def set_warning(inputs: RunInputs, needs_warning: bool) -> None:
     """Turn the warning of a recorded restore on or off, if possible."""
-    if attempt := read(plan):
-        write(plan, dataclasses.replace(attempt, needs_warning=needs_warning))
+    if attempt := read(inputs):
+        write(inputs, dataclasses.replace(attempt, needs_warning=needs_warning))
 
 
-def is_unfinished(plan: Plan) -> bool:
+def is_unfinished(inputs: RunInputs) -> bool:
     """Return whether a recorded restore may have left servers with different data."""
-    attempt = read(plan)
+    attempt = read(inputs)
     if attempt is None:
         return False
     if attempt.needs_warning is None:
-        return os.path.isfile(backup_of(plan, attempt))
+        return os.path.isfile(backup_of(inputs, attempt))
     return attempt.needs_warning
 
 
-def is_finished_by(plan: Plan, planned: PlanResult) -> bool:
+def is_finished_by(inputs: RunInputs, planned: PlanResult) -> bool:
     """Return whether this run has built a new cluster, or has restarted every standby.
 
     A server that was down does not count, because it gets the snapshot only after it has loaded its old data.
     """
-    if plan.check_mode or "before" not in planned:
+    if inputs.check_mode or "before" not in planned:
         return False
     if not planned.get("initialized", True):
         return True
     before = planned["before"]
-    started = {host for change in changes.of_run(plan, planned) for host in change.started}
+    started = {host for change in changes.of_run(inputs, planned) for host in change.started}
     restarted = started.intersection(before["serving"])
-    return bool(restarted) and set(plan.wanted) <= restarted.union(before["leaders"])
+    return bool(restarted) and set(inputs.wanted) <= restarted.union(before["leaders"])
 
 
-def _may_write(plan: Plan) -> bool:
-    return not plan.check_mode and os.access(plan.paths.snapshots, os.W_OK)
+def _may_write(inputs: RunInputs) -> bool:
+    return not inputs.check_mode and os.access(inputs.paths.snapshots, os.W_OK)

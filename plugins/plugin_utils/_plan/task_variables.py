@@ -20,7 +20,7 @@ from .inventory.templates import check_templates
 from .inventory.unknown import ignored_variable_warnings
 from .inventory.unseen import UnseenVariables, import_warnings
 from .inventory.values import Variables
-from .plan import Plan
+from .run_inputs import RunInputs
 
 
 @dataclasses.dataclass(frozen=True)
@@ -33,7 +33,7 @@ class TaskVariables:
     templar: t.Any
     warn: t.Callable[[str], None]
 
-    def check(self, plan: Plan, names: t.Collection[str]) -> None:
+    def check(self, inputs: RunInputs, names: t.Collection[str]) -> None:
         """Warn about ignored variables.
 
         Raise RaftError if one is invalid, or if one in `names` cannot be templated for a host of the play.
@@ -46,27 +46,27 @@ class TaskVariables:
         # A direct call has no playbook of the user's, but a site.yml in the working directory would get these
         # variables.
         directories = read_invocation(self.loader).directories or [os.getcwd()]
-        if warning := self._unseen(plan, directories).message(self._inventory_dir):
+        if warning := self._unseen(inputs, directories).message(self._inventory_dir):
             self.warn(warning)
 
-        for host, variables in self._of_hosts(plan.play_hosts):
+        for host, variables in self._of_hosts(inputs.play_hosts):
             for warning in ignored_variable_warnings(variables):
                 self.warn(warning)
             check_templates(self.templar, host, variables, names)
 
-    def unseen_settings(self, plan: Plan) -> str:
+    def unseen_settings(self, inputs: RunInputs) -> str:
         """Describe the settings beside the user's playbooks that this playbook does not get, if there are any."""
-        unseen = self._unseen(plan, read_invocation(self.loader).directories)
+        unseen = self._unseen(inputs, read_invocation(self.loader).directories)
         return unseen.message(self._inventory_dir) if unseen.has_settings else ""
 
     @property
     def _inventory_dir(self) -> str:
         return str(self.values.get("inventory_dir") or "the inventory's directory")
 
-    def _unseen(self, plan: Plan, directories: t.Iterable[str]) -> UnseenVariables:
-        hosts = [*plan.play_hosts, *plan.groups.get(plan.old_group, ())]
+    def _unseen(self, inputs: RunInputs, directories: t.Iterable[str]) -> UnseenVariables:
+        hosts = [*inputs.play_hosts, *inputs.groups.get(inputs.old_group, ())]
         unseen = UnseenVariables(
-            self.loader, self.values["hostvars"], self.import_variables, plan.playbook.all_variables
+            self.loader, self.values["hostvars"], self.import_variables, inputs.playbook.all_variables
         )
         for directory in directories:
             unseen.search(directory, hosts)

@@ -8,57 +8,57 @@ from __future__ import annotations
 
 import os
 
-from .plan import Plan
+from .run_inputs import RunInputs
 
 
-def of_new_cluster(plan: Plan) -> list[str]:
-    paths = [plan.variables.path("holdfast_local_dir"), plan.paths.keys.shares_file, plan.seal_key]
-    if plan.paths.certificates.issued_by_us:
-        paths.append(plan.paths.certificates.directory)
-    if plan.pgp_keys:
-        paths.append(plan.paths.shares)
+def of_new_cluster(inputs: RunInputs) -> list[str]:
+    paths = [inputs.variables.path("holdfast_local_dir"), inputs.paths.keys.shares_file, inputs.seal_key]
+    if inputs.paths.certificates.issued_by_us:
+        paths.append(inputs.paths.certificates.directory)
+    if inputs.pgp_keys:
+        paths.append(inputs.paths.shares)
     return paths
 
 
-def of_snapshot(plan: Plan) -> list[str]:
-    return [plan.variables.path("holdfast_snapshot_file") or plan.paths.snapshots]
+def of_snapshot(inputs: RunInputs) -> list[str]:
+    return [inputs.variables.path("holdfast_snapshot_file") or inputs.paths.snapshots]
 
 
-def of_clean(plan: Plan) -> list[str]:
-    if plan.schedule_state or os.path.isdir(plan.paths.snapshots):
-        return [plan.paths.old_keys]
+def of_clean(inputs: RunInputs) -> list[str]:
+    if inputs.schedule_state or os.path.isdir(inputs.paths.snapshots):
+        return [inputs.paths.old_keys]
     return []
 
 
-def of_decommission(plan: Plan) -> list[str]:
-    if plan.variables.flag("holdfast_backup", True):
-        return [*of_snapshot(plan), plan.paths.old_keys]
-    return of_clean(plan)
+def of_decommission(inputs: RunInputs) -> list[str]:
+    if inputs.variables.flag("holdfast_backup", True):
+        return [*of_snapshot(inputs), inputs.paths.old_keys]
+    return of_clean(inputs)
 
 
-def of_migration(plan: Plan) -> list[str]:
-    if plan.variables.flag("holdfast_back"):
+def of_migration(inputs: RunInputs) -> list[str]:
+    if inputs.variables.flag("holdfast_back"):
         return []
-    return [plan.paths.migration, *_of_replaced_keys(plan)]
+    return [inputs.paths.migration, *_of_replaced_keys(inputs)]
 
 
-def of_rekey(plan: Plan) -> list[str]:
-    paths = _of_replaced_keys(plan)
-    if plan.pgp_keys:
-        paths.append(plan.paths.shares)
-    if plan.rotates_seal_key:
-        paths.append(plan.seal_key)
+def of_rekey(inputs: RunInputs) -> list[str]:
+    paths = _of_replaced_keys(inputs)
+    if inputs.pgp_keys:
+        paths.append(inputs.paths.shares)
+    if inputs.rotates_seal_key:
+        paths.append(inputs.seal_key)
     return paths
 
 
-def of_restore(plan: Plan) -> list[str]:
+def of_restore(inputs: RunInputs) -> list[str]:
     paths = []
-    if plan.variables.flag("holdfast_backup", True):
-        paths.append(plan.paths.snapshots)
-    if plan.variables.text("holdfast_restore_shares_file"):
-        paths += _of_replaced_keys(plan)
+    if inputs.variables.flag("holdfast_backup", True):
+        paths.append(inputs.paths.snapshots)
+    if inputs.variables.text("holdfast_restore_shares_file"):
+        paths += _of_replaced_keys(inputs)
     return paths
 
 
-def _of_replaced_keys(plan: Plan) -> list[str]:
-    return [plan.paths.keys.shares_file, plan.paths.old_keys]
+def _of_replaced_keys(inputs: RunInputs) -> list[str]:
+    return [inputs.paths.keys.shares_file, inputs.paths.old_keys]

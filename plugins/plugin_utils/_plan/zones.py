@@ -11,45 +11,45 @@ import typing as t
 from ...module_utils._base.products import KINDS
 from .inventory.hosts import active_zone_of
 from .inventory.values import flag
-from .plan import Plan
+from .run_inputs import RunInputs
 
 
-def check_zones(plan: Plan) -> str:
+def check_zones(inputs: RunInputs) -> str:
     """Refuse an inventory in which only some hosts have a zone."""
-    without_zone = [host for host in plan.wanted if not plan.zones[host]]
-    has_zones = plan.active_zone or without_zone != plan.wanted
+    without_zone = [host for host in inputs.wanted if not inputs.zones[host]]
+    has_zones = inputs.active_zone or without_zone != inputs.wanted
     if without_zone and has_zones:
         return f"holdfast_zone is not set for {', '.join(without_zone)}. Nothing was changed. Give every host a zone"
     return ""
 
 
-def check_active_zone(plan: Plan) -> str:
+def check_active_zone(inputs: RunInputs) -> str:
     """Refuse an active zone from which the servers' roles do not follow."""
-    values = {active_zone_of(host, plan.hostvars[host]) for host in plan.wanted}
-    if value_of_play := plan.variables.text("holdfast_active_zone").strip():
+    values = {active_zone_of(host, inputs.hostvars[host]) for host in inputs.wanted}
+    if value_of_play := inputs.variables.text("holdfast_active_zone").strip():
         values.add(value_of_play)
     if len(values) > 1:
         return (
             "holdfast_active_zone must be the same for all hosts. Nothing was changed. Set it once, for the group "
-            f"{plan.group} in the inventory"
+            f"{inputs.group} in the inventory"
         )
-    if not plan.active_zone:
+    if not inputs.active_zone:
         return ""
-    if error := check_zones(plan):
+    if error := check_zones(inputs):
         return error
-    if plan.active_zone not in plan.zones.values():
-        zones = ", ".join(sorted(set(plan.zones.values()) - {""}))
+    if inputs.active_zone not in inputs.zones.values():
+        zones = ", ".join(sorted(set(inputs.zones.values()) - {""}))
         return (
-            f"holdfast_active_zone is {plan.active_zone}, and no host is in that zone. Nothing was changed. Use one of "
-            f"these: {zones}"
+            f"holdfast_active_zone is {inputs.active_zone}, and no host is in that zone. Nothing was changed. Use one "
+            f"of these: {zones}"
         )
-    if plan.in_database:
+    if inputs.in_database:
         return (
             "holdfast_active_zone needs Raft storage, because a non-voter has no copy of the data in PostgreSQL. "
             "Nothing was changed. Leave it out, and replicate the database"
         )
-    for host, member in plan.members.items():
-        if flag(plan.hostvars[host].get("holdfast_node_non_voter"), member.non_voter) != member.non_voter:
+    for host, member in inputs.members.items():
+        if flag(inputs.hostvars[host].get("holdfast_node_non_voter"), member.non_voter) != member.non_voter:
             return (
                 f"holdfast_node_non_voter of {host} contradicts holdfast_active_zone. Nothing was changed. Remove it, "
                 "because the zones decide who votes"
@@ -57,9 +57,9 @@ def check_active_zone(plan: Plan) -> str:
     return ""
 
 
-def product_error(plan: Plan, product: str, versions: t.Iterable[str]) -> str:
+def product_error(inputs: RunInputs, product: str, versions: t.Iterable[str]) -> str:
     """Return an error if the running servers cannot have an active zone."""
-    if not plan.active_zone or product not in KINDS or KINDS[product].has_non_voters:
+    if not inputs.active_zone or product not in KINDS or KINDS[product].has_non_voters:
         return ""
     if any("+ent" in version for version in versions):
         return ""

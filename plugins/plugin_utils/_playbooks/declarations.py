@@ -29,8 +29,8 @@ from .._features.servers.playbooks import (
 from .._features.snapshot.playbooks import SNAPSHOT, SNAPSHOT_SCHEDULE
 from .._features.status.playbooks import STATUS
 from .._features.upgrade.playbooks import UPGRADE
-from .._plan.plan import Plan
 from .._plan.playbook import Playbook
+from .._plan.run_inputs import RunInputs
 
 DECLARATIONS = (
     ADOPT,
@@ -62,21 +62,21 @@ DECLARATIONS = (
 PLAYBOOKS = {playbook.name: playbook for playbook in DECLARATIONS}
 
 
-def find_playbook(name: str) -> Playbook[Plan]:
+def find_playbook(name: str) -> Playbook[RunInputs]:
     """Return a playbook's declaration. Raise RaftError if there is none."""
     if name not in PLAYBOOKS:
         raise RaftError(f"The collection has no playbook {name}. Use one of these: {', '.join(sorted(PLAYBOOKS))}")
     return PLAYBOOKS[name]
 
 
-def variables_of_run(plan: Plan) -> set[str]:
+def variables_of_run(inputs: RunInputs) -> set[str]:
     """Return the names of the variables that a run reads.
 
     Only these are checked for template errors, because other variables may refer to files that this run was not given.
     """
-    names = set(plan.playbook.all_variables)
-    if plan.rotates_seal_key:
+    names = set(inputs.playbook.all_variables)
+    if inputs.rotates_seal_key:
         names |= BUILD.all_variables
-    if not plan.applies_config:  # A secret that it generates must not stop a recovery.
+    if not inputs.applies_config:  # A secret that it generates must not stop a recovery.
         names.discard("holdfast_config")
     return names

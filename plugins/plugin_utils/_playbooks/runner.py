@@ -16,18 +16,18 @@ from .._features.status import closing, leaders, reminders, show
 from .._plan import cluster_settings, installed, jobs, lock, written_paths
 from .._plan.inventory.overrides import FORCE_WARNING
 from .._plan.modules import RunModule
-from .._plan.plan import Plan, old_plan
 from .._plan.playbook import Lock, Playbook, Step
 from .._plan.result import PlanResult
+from .._plan.run_inputs import RunInputs, old_inputs
 from .._plan.validation import first_error
 
 
-def _add_nothing(_plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> PlanResult:
+def _add_nothing(_inputs: RunInputs, _run_module: RunModule, _earlier: PlanResult) -> PlanResult:
     return {}
 
 
 # Every playbook has these steps.
-SHARED_STEPS: dict[str, Step[Plan]] = {
+SHARED_STEPS: dict[str, Step[RunInputs]] = {
     "read": _add_nothing,
     "check_ports": ports.check_ports,
     "check_mounts": restarts.check_mounts,
@@ -62,7 +62,7 @@ RELEASED_STEPS = {
 }
 
 
-def find_step(playbook: Playbook[Plan], name: str) -> Step[Plan]:
+def find_step(playbook: Playbook[RunInputs], name: str) -> Step[RunInputs]:
     """Return the function of a playbook's step. Raise RaftError if it has no such step."""
     steps = {**SHARED_STEPS, **playbook.steps}
     for candidate in (name, *RELEASED_STEPS.get(name, ())):
@@ -78,28 +78,28 @@ def returns_plan(name: str) -> bool:
     return name in ("read", "verify") or name.startswith("plan")
 
 
-def is_first_step(playbook: Playbook[Plan], name: str, earlier: PlanResult) -> bool:
+def is_first_step(playbook: Playbook[RunInputs], name: str, earlier: PlanResult) -> bool:
     """Return whether a step begins its playbook. The earlier plan may be from another import of the same playbook."""
     if name in ("read", playbook.first_step):
         return True
     return returns_plan(name) and earlier.get("playbook") != playbook.name
 
 
-def take_lock(plan: Plan) -> None:
+def take_lock(inputs: RunInputs) -> None:
     """Wait for the lock of each cluster that the run changes, if the playbook's declaration asks for that."""
-    if plan.check_mode or plan.playbook.lock is Lock.NEVER:
+    if inputs.check_mode or inputs.playbook.lock is Lock.NEVER:
         return
-    if plan.playbook.lock is Lock.IN_AWX and not in_execution_environment():
+    if inputs.playbook.lock is Lock.IN_AWX and not in_execution_environment():
         return
-    homes = [plan.home]
-    if plan.old_group:
-        homes.append(old_plan(plan).home)
+    homes = [inputs.home]
+    if inputs.old_group:
+        homes.append(old_inputs(inputs).home)
     for home in sorted(homes):  # With one order, two migrations cannot wait for each other.
         lock.hold(home)
 
 
 def run_step(
-    plan: Plan,
+    inputs: RunInputs,
     name: str,
     earlier: PlanResult,
     run_module: RunModule,
@@ -112,78 +112,78 @@ def run_step(
     `generated` has the files that the inventory's lookups have created. `unseen_settings` describes the user's settings
     that this playbook does not get. `warn` prints a warning at once, so that it also comes before an error.
     """
-    playbook = plan.playbook
+    playbook = inputs.playbook
     step = find_step(playbook, name)
     if name in ("read", "plan"):
         # This comes first, because describing the servers also templates the variables that this playbook does not use.
-        jobs.check_generated(plan, run_module, generated)
+        jobs.check_generated(inputs, run_module, generated)
         if playbook.sends_secrets:
-            installed.check_generated(plan, generated)
-        jobs.check_home(plan, run_module)
+            installed.check_generated(inputs, generated)
+        jobs.check_home(inputs, run_module)
     # Later steps do not validate again, because the run itself changes the files that are checked.
     if is_first_step(playbook, name, earlier):
-        if warning := cluster_settings.warning(plan):
+        if warning := cluster_settings.warning(inputs):
             warn(warning)
-        if error := first_error(plan):
+        if error := first_error(inputs):
             raise RaftError(error)
         if playbook.written_paths:
-            installed.check(plan, playbook.written_paths(plan))
+            installed.check(inputs, playbook.written_paths(inputs))
     if name == "plan" and playbook.builds:
-        cluster_settings.check_new_servers(plan)
+        cluster_settings.check_new_servers(inputs)
     if name == "plan" and playbook.creates_cluster:
-        _check_new_cluster(plan, run_module, unseen_settings)
+        _check_new_cluster(inputs, run_module, unseen_settings)
     closing_plan: PlanResult = {}
     if "before" in earlier and not is_first_step(playbook, name, earlier):
         closing_plan = {"before": earlier["before"], "closing": earlier["closing"]}
     elif name == ("plan" if "plan" in playbook.steps else "read"):
-        closing_plan = _inspect_servers(plan, run_module)
-    result = dict(step(plan, run_module, earlier))
-    if notices := _override_notices(plan, is_first_step(playbook, name, earlier)):
+        closing_plan = _inspect_servers(inputs, run_module)
+    result = dict(step(inputs, run_module, earlier))
+    if notices := _override_notices(inputs, is_first_step(playbook, name, earlier)):
         result["warnings"] = [*result.get("warnings", ()), *notices]
     if name == "plan" and result.get("seal_key_due"):
-        installed.check(plan, [plan.seal_key])
+        installed.check(inputs, [inputs.seal_key])
     if name == "plan" and under_runner():
-        jobs.check_planned_keys(plan, t.cast(PlanResult, result))
-        jobs.mark_new_home(plan, run_module, t.cast(PlanResult, result))
+        jobs.check_planned_keys(inputs, t.cast(PlanResult, result))
+        jobs.mark_new_home(inputs, run_module, t.cast(PlanResult, result))
     if name == "show" and not result["key_fault"]:
-        jobs.record_members(plan, run_module, is_new=not earlier.get("initialized", True))
+        jobs.record_members(inputs, run_module, is_new=not earlier.get("initialized", True))
     if returns_plan(name):
-        return {**plan.described(), **closing_plan, **result}
+        return {**inputs.described(), **closing_plan, **result}
     return result
 
 
-def _override_notices(plan: Plan, is_first: bool) -> list[str]:
+def _override_notices(inputs: RunInputs, is_first: bool) -> list[str]:
     """Return a warning for each check that a step has overridden. The first step also warns of holdfast_force."""
-    notices = [check.notice for check in dict.fromkeys(plan.used_overrides)]
-    if is_first and plan.override_names and plan.variables.flag("holdfast_force"):
+    notices = [check.notice for check in dict.fromkeys(inputs.used_overrides)]
+    if is_first and inputs.override_names and inputs.variables.flag("holdfast_force"):
         return [FORCE_WARNING, *notices]
     return notices
 
 
-def _inspect_servers(plan: Plan, run_module: RunModule) -> PlanResult:
+def _inspect_servers(inputs: RunInputs, run_module: RunModule) -> PlanResult:
     """Read the servers' status before the first change, and return the plan entries for the closing check.
 
     Raise RaftError if two servers lead, and the playbook does not allow that.
     """
-    playbook = plan.playbook
-    hosts = list(plan.wanted)
+    playbook = inputs.playbook
+    hosts = list(inputs.wanted)
     # With holdfast_remove, a playbook that only reads can still use one of the sides.
     if playbook.needs_one_leader and playbook.lock is Lock.ALWAYS:
-        hosts += plan.leavers
+        hosts += inputs.leavers
     checks_leaders = playbook.needs_one_leader and len(hosts) > 1
     nodes = {}
     if checks_leaders or playbook.changes:
-        nodes = leaders.read_nodes(plan, run_module, hosts)
+        nodes = leaders.read_nodes(inputs, run_module, hosts)
     if checks_leaders:
         leaders.check_one_leader(nodes)
-    return closing.plan_check(plan, nodes) if playbook.changes else {}
+    return closing.plan_check(inputs, nodes) if playbook.changes else {}
 
 
-def _check_new_cluster(plan: Plan, run_module: RunModule, unseen_settings: str) -> None:
+def _check_new_cluster(inputs: RunInputs, run_module: RunModule, unseen_settings: str) -> None:
     """Raise RaftError for the mistakes that stop a new cluster, and of which an existing one is only warned."""
     if unseen_settings:
         error = f"{unseen_settings}. A new cluster is not built without them, so nothing was changed"
     else:
-        error = installed.write_error(plan, written_paths.of_new_cluster(plan))
-    if error and not jobs.cluster_exists(plan, run_module):
+        error = installed.write_error(inputs, written_paths.of_new_cluster(inputs))
+    if error and not jobs.cluster_exists(inputs, run_module):
         raise RaftError(error)

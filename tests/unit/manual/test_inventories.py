@@ -17,8 +17,8 @@ from ansible.vars.manager import VariableManager
 from framework import ROOT
 
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.adopt import adopted
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import RETIRED, Plan
-from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import plan
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.run_inputs import RETIRED, RunInputs
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import run_inputs
 
 CLUSTER_GROUPS = ("holdfast", "openbao", "vault", "old", "production", "staging")
 # A server that leaves needs no zone, and these variables of Ansible describe the groups.
@@ -75,11 +75,11 @@ class Inventory:
             variables = manager.get_vars(host=host, include_hostvars=False)
             self.hosts[name] = {key: value for key, value in variables.items() if key not in UNNEEDED}
 
-    def shrink(self, group: str, **extra_variables: str) -> Plan:
+    def shrink(self, group: str, **extra_variables: str) -> RunInputs:
         """Return the plan of shrink for a group."""
         name = self.hosts[self.groups[group][0]].get("holdfast_cluster_name", "holdfast")
         extra_variables.update(holdfast_group=group, holdfast_cluster_name=name)
-        return plan("shrink", hosts=self.hosts, groups=self.groups, **extra_variables)
+        return run_inputs("shrink", hosts=self.hosts, groups=self.groups, **extra_variables)
 
 
 def check_removals(directory: pathlib.Path, files: dict[str, str] | None = None) -> None:

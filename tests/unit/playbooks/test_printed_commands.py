@@ -21,10 +21,10 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import command
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.variables import known
 from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.declarations import PLAYBOOKS
 from ansible_collections.holdfast.raft.tests.unit.plugins.module_utils.features.status.test_rules import CASES, evidence
-from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import plan
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import run_inputs
 
 INVENTORIES = ["my hosts.yml", "more.yml"]
-RUN = plan(ansible_inventory_sources=INVENTORIES, playbook_dir="/ansible_collections/holdfast/raft/playbooks")
+RUN = run_inputs(ansible_inventory_sources=INVENTORIES, playbook_dir="/ansible_collections/holdfast/raft/playbooks")
 
 
 @pytest.fixture(autouse=True)

@@ -17,7 +17,7 @@ from ansible_collections.holdfast.raft.plugins.modules import snapshot_fetch, sn
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.drill import inputs
 from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks import runner
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_snapshot_site import HOUR, ID, NOW, Site
-from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import plan, step
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import run_inputs, step
 
 SCHEDULE = {"to": ":s3:backups"}
 SNAPSHOT_FACTS = {"product": "holdfast", "seal_type": "shamir", "secret_shares": 1, "secret_threshold": 1}
@@ -88,7 +88,7 @@ class World:
         return Side(f"n{self.now}", site, home, snapshots)
 
     def plan(self, side, playbook, **variables):
-        return plan(
+        return run_inputs(
             playbook,
             hosts={side.host: {"_hf_data": {"members": [], "damage": ""}}},
             holdfast_cluster_name="prod",

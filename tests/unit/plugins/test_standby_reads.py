@@ -13,7 +13,13 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status.evi
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.modules.test_holdfast_node import Host
 from ansible_collections.holdfast.raft.tests.unit.plugins.modules.test_holdfast_node_release import release
-from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import HOSTS, JUDGED, Servers, plan, step
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import (
+    HOSTS,
+    JUDGED,
+    Servers,
+    run_inputs,
+    step,
+)
 
 SETTING = "disable_standby_reads"
 
@@ -92,7 +98,7 @@ def planned_value(member_values, servers, limit=()):
     hosts = {name: {"_holdfast_node_seen": {"server": "OpenBao 2.6.2"}} for name in HOSTS}
     for name, value in zip(HOSTS, member_values):
         hosts[name]["_holdfast_node_seen"].update(has_data=True, standby_setting=value)
-    return step("build", "plan")(plan(hosts=hosts, limit=limit), servers, {})["standby_setting"]
+    return step("build", "plan")(run_inputs(hosts=hosts, limit=limit), servers, {})["standby_setting"]
 
 
 @pytest.mark.parametrize(
@@ -125,7 +131,7 @@ def test_the_standbys_are_asked_if_a_limit_leaves_out_their_hosts(lab, standby_r
 
 def remedies(lab, info, variables, **planned):
     hosts = {name: {"holdfast_node_api_addr": lab.nodes[name].url, **variables} for name in HOSTS}
-    run = plan("status", hosts=hosts)
+    run = run_inputs("status", hosts=hosts)
     return [risk.remedy for risk in risks.standby_reads(gather(run, info, {**run.described(), **planned}))]
 
 

@@ -25,7 +25,7 @@ from ..._ansible.task_socket import serve, task_environment
 from ..._plan.inventory.local import WithLocalDefaults
 from ..._plan.inventory.unmanaged import group_of
 from ..._plan.inventory.values import RunVariables, Variables
-from ..._plan.plan import RETIRED
+from ..._plan.run_inputs import RETIRED
 from ..controller import Templated, Values
 from .login import log_in
 from .routes import SSH, VARIABLE, Route, find, with_advice

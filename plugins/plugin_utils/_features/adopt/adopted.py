@@ -19,7 +19,7 @@ from ....module_utils._host.configuration.diff import has_secret
 from ..._ansible.as_written import TEMPLATE_SYNTAX, Encrypted, Template
 from ..._plan.inventory.references import scalars_in
 from ..._plan.inventory.unmanaged import DEFAULT_GROUP, PRODUCT_GROUPS
-from ..._plan.plan import RETIRED
+from ..._plan.run_inputs import RETIRED
 
 Values = t.Dict[str, t.Any]
 

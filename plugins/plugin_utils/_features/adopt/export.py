@@ -26,17 +26,17 @@ from ..._plan import command_line, jobs
 from ..._plan.inventory.references import used_names
 from ..._plan.inventory.values import Variables
 from ..._plan.modules import RunModule, raft_info
-from ..._plan.plan import Plan
 from ..._plan.result import ModuleResult, PlanResult
+from ..._plan.run_inputs import RunInputs
 from ..servers.role import node_options
 from ..status.evidence import gather
 from . import adopted, carried, steps
 from .adopted import Values
 
 
-def write_inventory(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> ModuleResult:
+def write_inventory(inputs: RunInputs, run_module: RunModule, _earlier: PlanResult) -> ModuleResult:
     """Write the inventory and its secrets. Raise RaftError if a server was not understood."""
-    servers = {host: plan.registered(host).old_server for host in plan.wanted}
+    servers = {host: inputs.registered(host).old_server for host in inputs.wanted}
     obstacles = []
     for host, server in servers.items():
         reasons = server.get("obstacles", [f"it was not read: {server.get('msg') or 'run again with -vvv'}"])
@@ -46,51 +46,53 @@ def write_inventory(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> 
 
     info = raft_info(run_module)
     enabled_devices = run_module("audit_devices", devices=[])["present"]
-    written = {host: plan.as_written(host) for host in servers}
+    written = {host: inputs.as_written(host) for host in servers}
     hosts = {}
     for host, server in servers.items():
         server_variables = _server_variables(host, _plain(server["variables"]), info)
-        hosts[_plain(host)] = _host_variables(plan, host, written[host], server_variables)
+        hosts[_plain(host)] = _host_variables(inputs, host, written[host], server_variables)
     _add_api_devices(list(hosts.values()), _plain(enabled_devices))
 
     for host, server in servers.items():
         obstacles += [f"{host}: {error}" for error in setting_errors(server, hosts[host])]
-    obstacles += _cluster_errors(plan, run_module, info, hosts)
+    obstacles += _cluster_errors(inputs, run_module, info, hosts)
 
-    path = plan.variables.path("holdfast_export_file")
+    path = inputs.variables.path("holdfast_export_file")
     secrets_path = f"{os.path.splitext(path)[0]}.secrets.yml"
     location = f"inventory_dir ~ {'/' + os.path.basename(secrets_path)!r}"
     if in_execution_environment():  # A job's inventory is a copy in another directory.
         location = repr(secrets_path)
-    inventory, secrets = adopted.render(_plain(plan.group), hosts, location)
+    inventory, secrets = adopted.render(_plain(inputs.group), hosts, location)
     if text_of(path) == adopted.in_earlier_layout(inventory):
         inventory = text_of(path)
     texts = {secrets_path: secrets, path: inventory} if secrets else {path: inventory}
-    changed = _write(texts, plan.check_mode)
-    jobs.mark_home(plan, run_module)  # Jobs with the new inventory would refuse an empty home.
+    changed = _write(texts, inputs.check_mode)
+    jobs.mark_home(inputs, run_module)  # Jobs with the new inventory would refuse an empty home.
 
-    lines = [f"{'would write' if plan.check_mode else 'wrote'} {file}" for file in reversed(texts)]
+    lines = [f"{'would write' if inputs.check_mode else 'wrote'} {file}" for file in reversed(texts)]
     lines += [f"WARNING: {obstacle}" for obstacle in obstacles]
     lines += [f"WARNING: {host}: {note}" for host, server in servers.items() for note in server.get("notes", ())]
-    lines += _standby_warnings(plan, info)
+    lines += _standby_warnings(inputs, info)
     if any(_changes_directory(written[host], hosts[host], path) for host in hosts):
         lines.append("WARNING: its templates use inventory_dir. Move it beside the old inventory, or correct them")
     left_out = {name for host in hosts for name in carried.missing_names(written[host], hosts[host])}
     if left_out:
         lines.append(f"copy these variables yourself, if you still need them: {', '.join(sorted(left_out))}")
-    command = command_line.command("adopt --check --diff", plan.variables.text("playbook_dir"), [path])
-    if command_line.is_awx_job(plan.variables):
-        template = command_line.template_name("adoption plan", plan.variables)
+    command = command_line.command("adopt --check --diff", inputs.variables.text("playbook_dir"), [path])
+    if command_line.is_awx_job(inputs.variables):
+        template = command_line.template_name("adoption plan", inputs.variables)
         command = f"replace the repository's inventory with {path}, and launch {template}"
     return {"changed": changed, "summary": [*lines, "next:", command]}
 
 
-def _standby_warnings(plan: Plan, info: ClusterInfo) -> list[str]:
+def _standby_warnings(inputs: RunInputs, info: ClusterInfo) -> list[str]:
     """Return the warning of standbys that answer reads. Its remedy must wait, as an adoption keeps the settings."""
     if not any(node.get("product") == OPENBAO.name for node in info["nodes"]):
         return []
     remedy = "After the adoption, add `disable_standby_reads: true` to holdfast_node_settings, and run build"
-    return [f"WARNING: {risk.cause}. {remedy}" for risk in risks.standby_reads(gather(plan, info, plan.described()))]
+    return [
+        f"WARNING: {risk.cause}. {remedy}" for risk in risks.standby_reads(gather(inputs, info, inputs.described()))
+    ]
 
 
 def setting_errors(server: Variables, variables: Values) -> list[str]:
@@ -108,7 +110,7 @@ def setting_errors(server: Variables, variables: Values) -> list[str]:
     return errors
 
 
-def _cluster_errors(plan: Plan, run_module: RunModule, info: ClusterInfo, hosts: Values) -> list[str]:
+def _cluster_errors(inputs: RunInputs, run_module: RunModule, info: ClusterInfo, hosts: Values) -> list[str]:
     """Return the errors that the next run would find through the API. None keeps the inventory from being written."""
     try:
         inventory = steps.NewInventory(
@@ -116,7 +118,7 @@ def _cluster_errors(plan: Plan, run_module: RunModule, info: ClusterInfo, hosts:
             versions={_named_version(variables.get("holdfast_release")) for variables in hosts.values()} - {""},
             audit={host: variables.get("holdfast_audit", []) for host, variables in hosts.items()},
         )
-        return steps.cluster_errors(plan, run_module, info, inventory, has_begun=False)
+        return steps.cluster_errors(inputs, run_module, info, inventory, has_begun=False)
     except RaftError as exc:
         return [str(exc)]
 
@@ -141,12 +143,12 @@ def _changes_directory(written: Variables, new_variables: Values, path: str) -> 
     return os.path.realpath(str(written.get("inventory_dir"))) != os.path.realpath(os.path.dirname(path))
 
 
-def _host_variables(plan: Plan, host: str, written: Variables, server_variables: Values) -> Values:
+def _host_variables(inputs: RunInputs, host: str, written: Variables, server_variables: Values) -> Values:
     """Combine a host's old variables, as they are `written`, with those that describe its server."""
     copied, withheld = carried.split(written)
     # The host keeps its certificate, and the rotation of its audit log.
-    defaults = {"holdfast_cluster_name": _plain(plan.name), "holdfast_pki": False, "holdfast_node_audit_log_days": 0}
-    address = plan.hostvars[host].get("ansible_host")
+    defaults = {"holdfast_cluster_name": _plain(inputs.name), "holdfast_pki": False, "holdfast_node_audit_log_days": 0}
+    address = inputs.hostvars[host].get("ansible_host")
     variable = "ansible_host" if address else "inventory_hostname"
     server_variables = adopted.with_address_templates(server_variables, variable, str(address or host))
     variables = dict(copied)

@@ -20,8 +20,8 @@ from ....module_utils._cluster import audit
 from ....module_utils._features.status.rules import diagnose
 from ..._plan import command_line
 from ..._plan.modules import RunModule, raft_info
-from ..._plan.plan import Plan
 from ..._plan.result import ModuleResult, PlanResult
+from ..._plan.run_inputs import RunInputs
 from ..servers import build, restarts
 from ..snapshot import steps
 from ..status import closing, summary
@@ -45,25 +45,25 @@ class NewInventory(t.NamedTuple):
     audit: dict[str, t.Any]
 
 
-def read(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> PlanResult:
+def read(inputs: RunInputs, _run_module: RunModule, _earlier: PlanResult) -> PlanResult:
     """Choose the task: writing the inventory, adopting the servers, or undoing that."""
-    if plan.service:
+    if inputs.service:
         return {"adoption": ""}
-    return {"adoption": _direction(plan)}
+    return {"adoption": _direction(inputs)}
 
 
-def _direction(plan: Plan) -> str:
-    return "undo" if plan.variables.flag("holdfast_undo_adoption") else "adopt"
+def _direction(inputs: RunInputs) -> str:
+    return "undo" if inputs.variables.flag("holdfast_undo_adoption") else "adopt"
 
 
-def adopt(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
+def adopt(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -> PlanResult:
     """Plan a build that switches the units. Raise RaftError with every reason against it."""
-    direction = _direction(plan)
-    reports = {host: plan.registered(host).inspection["adoption"] for host in plan.wanted}
-    switching = [host for host in plan.wanted if plan.registered(host).inspection["restart"]]
+    direction = _direction(inputs)
+    reports = {host: inputs.registered(host).inspection["adoption"] for host in inputs.wanted}
+    switching = [host for host in inputs.wanted if inputs.registered(host).inspection["restart"]]
     is_finished = all(report["stage"] in ("adopted", "managed") for report in reports.values())
     has_begun = any(report["stage"] in ("adopted", "switching") for report in reports.values())
-    accepted = plan.variables.names("holdfast_accept_differences")
+    accepted = inputs.variables.names("holdfast_accept_differences")
     info = raft_info(run_module)
 
     errors = []
@@ -76,14 +76,14 @@ def adopt(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
             errors.append((host, "it was adopted with other settings. Restore the inventory, or undo the adoption"))
     reasons = _lines_by_message(errors)
     if direction == "adopt" and not is_finished:
-        node_ids = {member.node_id for member in plan.members.values()}
-        wanted = {plan.registered(host).inspection["server"].partition(" ")[2] for host in plan.wanted}
-        devices = {host: plan.hostvars[host].get("holdfast_audit") or [] for host in plan.wanted}
-        reasons += cluster_errors(plan, run_module, info, NewInventory(node_ids, wanted, devices), has_begun)
+        node_ids = {member.node_id for member in inputs.members.values()}
+        wanted = {inputs.registered(host).inspection["server"].partition(" ")[2] for host in inputs.wanted}
+        devices = {host: inputs.hostvars[host].get("holdfast_audit") or [] for host in inputs.wanted}
+        reasons += cluster_errors(inputs, run_module, info, NewInventory(node_ids, wanted, devices), has_begun)
     if reasons:
         raise RaftError("\n".join(["Nothing was changed, because of:", *reasons]))
 
-    build_plan = build.grow(plan, run_module, earlier)
+    build_plan = build.grow(inputs, run_module, earlier)
     if build_plan["waiting"]:
         raise RaftError("An adoption restarts the servers, and holdfast_restart is false. Nothing was changed")
     build_plan["dead_mounts"] = restarts.dead_mounts(info)
@@ -100,10 +100,10 @@ def adopt(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
             "serves": False,
             "warnings": warnings,
         }
-    if switching and any(member.url.startswith("http:") for member in plan.members.values()):
+    if switching and any(member.url.startswith("http:") for member in inputs.members.values()):
         warnings.append("The servers' API has no TLS, so tokens and unseal keys cross the network unencrypted")
     if switching and not has_begun:
-        path = steps.rollback_path(plan, run_module, "adoption")
+        path = steps.rollback_path(inputs, run_module, "adoption")
         build_plan["rollback_snapshot"] = {"path": path, "versions": "", "obstacle": ""}
         build_plan["saving_first"] = switching[:1]
     return {**build_plan, "adoption": direction, "warnings": warnings}
@@ -138,7 +138,7 @@ def _lines_by_message(messages: t.Iterable[tuple[str, str]]) -> list[str]:
 
 
 def cluster_errors(
-    plan: Plan, run_module: RunModule, info: ClusterInfo, inventory: NewInventory, has_begun: bool
+    inputs: RunInputs, run_module: RunModule, info: ClusterInfo, inventory: NewInventory, has_begun: bool
 ) -> list[str]:
     """Return the reasons against an adoption that the API shows. One that has begun may have left a server sealed."""
     if not info["members"]:
@@ -156,7 +156,7 @@ def cluster_errors(
         )
     errors += _audit_errors(inventory.audit, run_module("audit_devices", devices=[])["present"])
     if not has_begun:
-        errors += _key_errors(plan, run_module) + _status_errors(plan, info)
+        errors += _key_errors(inputs, run_module) + _status_errors(inputs, info)
     return errors
 
 
@@ -176,25 +176,25 @@ def _audit_errors(devices_by_host: t.Mapping[str, t.Any], enabled_devices: audit
     return _lines_by_message(errors)
 
 
-def _key_errors(plan: Plan, run_module: RunModule) -> list[str]:
+def _key_errors(inputs: RunInputs, run_module: RunModule) -> list[str]:
     """Return an error unless the stored keys are proven, or the servers need none from this controller."""
-    if plan.leave_sealed:
+    if inputs.leave_sealed:
         return []
     proofs = run_module("raft_keys_info")
     shares = proofs["shares"]
     if shares["status"] == "wrong":
-        return [f"the keys in {plan.paths.keys.place} are not this cluster's. Put the valid ones there"]
+        return [f"the keys in {inputs.paths.keys.place} are not this cluster's. Put the valid ones there"]
     if shares["status"] != "proven" and proofs["seal_type"] == "shamir":
         return [f"the unseal keys are not proven: {shares['reason']}. Check holdfast_shares_file"]
     return []
 
 
-def _status_errors(plan: Plan, info: ClusterInfo) -> list[str]:
+def _status_errors(inputs: RunInputs, info: ClusterInfo) -> list[str]:
     """Return the problems that the playbook status would report for the old servers."""
-    if plan.use_override(overrides.STATUS_PROBLEMS):
+    if inputs.use_override(overrides.STATUS_PROBLEMS):
         return []
-    diagnosing = dataclasses.replace(plan, playbook=dataclasses.replace(plan.playbook, diagnoses=True))
-    problems = summary.problems(diagnose(gather(diagnosing, info, plan.described())))
+    diagnosing = dataclasses.replace(inputs, playbook=dataclasses.replace(inputs.playbook, diagnoses=True))
+    problems = summary.problems(diagnose(gather(diagnosing, info, inputs.described())))
     causes = [problem.cause for problem in problems if problem.rule != "adoption_unfinished"]
     errors = [f"{cause}. The playbook status, with the old inventory, has the remedy" for cause in causes]
     if errors:
@@ -202,38 +202,38 @@ def _status_errors(plan: Plan, info: ClusterInfo) -> list[str]:
     return errors
 
 
-def require_snapshot(plan: Plan, _run_module: RunModule, earlier: PlanResult) -> ModuleResult:
+def require_snapshot(inputs: RunInputs, _run_module: RunModule, earlier: PlanResult) -> ModuleResult:
     """Return a line that names the snapshot from before the adoption. Raise RaftError if it was not saved."""
     path = earlier["rollback_snapshot"]["path"]
-    if plan.check_mode:
+    if inputs.check_mode:
         return {"line": "a snapshot would be saved first"}
     if not os.path.isfile(path):
-        reason = str(plan.result.get("msg") or "no file was written").rstrip(".")
+        reason = str(inputs.result.get("msg") or "no file was written").rstrip(".")
         raise RaftError(f"No server was adopted, because the snapshot was not saved: {reason}")
     return {"line": f"this snapshot was saved first: {path}"}
 
 
-def check_result(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
+def check_result(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
     """Run the closing check, and add what the operator still has to do to its report."""
     next_steps = []
     if earlier["adoption"] == "undo":
-        notes = _notes_of_undo(plan, earlier)
+        notes = _notes_of_undo(inputs, earlier)
     elif not earlier["restarting"]:
         notes = ["all servers are adopted already. The playbook build applies changes of the inventory", *ADVICE]
-    elif plan.check_mode:
-        has_differences = any(plan.registered(host).inspection["adoption"]["differences"] for host in plan.wanted)
+    elif inputs.check_mode:
+        has_differences = any(inputs.registered(host).inspection["adoption"]["differences"] for host in inputs.wanted)
         notes = ["only the accepted settings change" if has_differences else "no setting changes"]
-        arguments = playbook_arguments("adopt", confirm=plan.name)
-        next_steps = [command_line.for_this_inventory(arguments, plan.variables)]
+        arguments = playbook_arguments("adopt", confirm=inputs.name)
+        next_steps = [command_line.for_this_inventory(arguments, inputs.variables)]
     else:
         notes = list(ADVICE)
-    return closing.check_result(plan, run_module, earlier, notes, next_steps)
+    return closing.check_result(inputs, run_module, earlier, notes, next_steps)
 
 
-def _notes_of_undo(plan: Plan, earlier: PlanResult) -> list[str]:
+def _notes_of_undo(inputs: RunInputs, earlier: PlanResult) -> list[str]:
     notes = []
-    if managed := [host for host in plan.wanted if host not in earlier["returned"]]:
+    if managed := [host for host in inputs.wanted if host not in earlier["returned"]]:
         notes.append(f"added after the adoption, and still managed: {', '.join(managed)}")
-    if not plan.check_mode:
+    if not inputs.check_mode:
         notes.append("use the old inventory again, with holdfast_service")
     return notes

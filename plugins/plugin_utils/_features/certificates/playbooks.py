@@ -8,12 +8,12 @@ from __future__ import annotations
 
 from ....module_utils._base import overrides
 from ..._plan import addresses, changes, validation, zones
-from ..._plan.plan import Plan
 from ..._plan.playbook import Playbook, Repair
+from ..._plan.run_inputs import RunInputs
 from ..servers.playbooks import BUILD
 from . import rules, steps
 
-RENEW_CERTIFICATES = Playbook[Plan](
+RENEW_CERTIFICATES = Playbook[RunInputs](
     "renew_certificates",
     includes=(BUILD,),
     steps={"read": steps.hosts, "plan": steps.renew},
@@ -23,7 +23,7 @@ RENEW_CERTIFICATES = Playbook[Plan](
     repairs=Repair.FILES,
     closes_with_token=False,
 )
-ROTATE_CERTIFICATES = Playbook[Plan](
+ROTATE_CERTIFICATES = Playbook[RunInputs](
     "rotate_certificates",
     variables=("holdfast_allow_ephemeral", "holdfast_rotate", "holdfast_snapshot_schedule"),
     includes=(BUILD,),

@@ -8,29 +8,29 @@ from __future__ import annotations
 
 import os
 
-from ..._plan.plan import Plan
+from ..._plan.run_inputs import RunInputs
 
 
-def check_own_certificates(plan: Plan) -> str:
+def check_own_certificates(inputs: RunInputs) -> str:
     """Refuse to rotate certificates that this collection did not issue."""
-    if plan.paths.certificates.own_ca:
+    if inputs.paths.certificates.own_ca:
         return ""
     return (
-        f"The certificates of the cluster {plan.name} are not made by this collection (holdfast_pki, "
+        f"The certificates of the cluster {inputs.name} are not made by this collection (holdfast_pki, "
         "holdfast_ca_cert). Nothing was changed. Bring the new ones to the controller, and use the playbook build: the "
         "servers load them without a restart."
     )
 
 
-def check_ca_to_rotate(plan: Plan) -> str:
+def check_ca_to_rotate(inputs: RunInputs) -> str:
     """Refuse a rotation without the CA on this controller.
 
     The servers are not contacted, as their certificates may have expired.
     """
-    if os.path.isfile(plan.paths.certificates.ca):
+    if os.path.isfile(inputs.paths.certificates.ca):
         return ""
     return (
-        f"{plan.paths.certificates.ca} is not on this controller, so there is nothing to rotate. Nothing was changed. "
-        "Copy the PKI directory of the controller that built the cluster (holdfast_pki_dir), or build it first, with "
-        "the playbook holdfast.raft.build."
+        f"{inputs.paths.certificates.ca} is not on this controller, so there is nothing to rotate. Nothing was "
+        "changed. Copy the PKI directory of the controller that built the cluster (holdfast_pki_dir), or build it "
+        "first, with the playbook holdfast.raft.build."
     )

@@ -11,42 +11,42 @@ import os
 from ....module_utils._base.errors import RaftError
 from ....module_utils._host.pki import ca_checks, certificate, store
 from ..._plan.modules import RunModule
-from ..._plan.plan import Plan
 from ..._plan.result import PlanResult
+from ..._plan.run_inputs import RunInputs
 from ..servers.options import ca_name, pki_options
 
 
-def hosts(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> PlanResult:
+def hosts(inputs: RunInputs, _run_module: RunModule, _earlier: PlanResult) -> PlanResult:
     """Plan which hosts to inspect: none, unless the collection issues their certificates."""
-    return {} if _issues(plan) else {"managed_hosts": [], "unmanaged_hosts": []}
+    return {} if _issues(inputs) else {"managed_hosts": [], "unmanaged_hosts": []}
 
 
-def renew(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> PlanResult:
+def renew(inputs: RunInputs, _run_module: RunModule, _earlier: PlanResult) -> PlanResult:
     """Plan the renewal for the hosts that have a certificate.
 
     Raise RaftError if a certificate would change in another way too.
     """
-    if not _issues(plan):
+    if not _issues(inputs):
         return {
             "installing": [],
-            "warnings": [f"nothing was renewed, because the certificates of {plan.name} come from elsewhere"],
+            "warnings": [f"nothing was renewed, because the certificates of {inputs.name} come from elsewhere"],
         }
-    pki = pki_options(plan)
-    certificates = plan.paths.certificates
+    pki = pki_options(inputs)
+    certificates = inputs.paths.certificates
     installed = []
-    for host, member in plan.members.items():
-        inspection = plan.registered(host).inspection
-        if inspection.get("certificate") and not plan.hostvars[host].get("holdfast_tls_cert"):
+    for host, member in inputs.members.items():
+        inspection = inputs.registered(host).inspection
+        if inspection.get("certificate") and not inputs.hostvars[host].get("holdfast_tls_cert"):
             path = f"{certificates.directory}/{host}.pem"
             installed.append(
                 ca_checks.HostCertificates(host, member.url, inspection["ca"], inspection["certificate"], own=path)
             )
     if not installed:
-        raise RaftError(f"No host of {plan.name} has a certificate to renew. Run the playbook build first")
+        raise RaftError(f"No host of {inputs.name} has a certificate to renew. Run the playbook build first")
     names = [entry.host for entry in installed]
     pki["servers"] = [server for server in pki["servers"] if server["host"] in names]
     ca_checks.check(
-        ca_checks.ControllerCa(certificates.ca, os.path.join(certificates.directory, "ca.key"), ca_name(plan)),
+        ca_checks.ControllerCa(certificates.ca, os.path.join(certificates.directory, "ca.key"), ca_name(inputs)),
         installed,
     )
     due = store.due(pki)
@@ -60,5 +60,5 @@ def renew(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> PlanResul
     return {"installing": names, "pki": pki, "certificates_due": bool(due)}
 
 
-def _issues(plan: Plan) -> bool:
-    return plan.paths.certificates.own_ca and not plan.foreign(installs=True)
+def _issues(inputs: RunInputs) -> bool:
+    return inputs.paths.certificates.own_ca and not inputs.foreign(installs=True)

@@ -8,12 +8,12 @@ from __future__ import annotations
 
 from ..._plan import validation, written_paths
 from ..._plan.inventory.variables import role_variables
-from ..._plan.plan import Plan
 from ..._plan.playbook import Playbook
+from ..._plan.run_inputs import RunInputs
 from ..snapshot.playbooks import SNAPSHOT
 from . import rules, steps
 
-CLEAN = Playbook[Plan](
+CLEAN = Playbook[RunInputs](
     "clean",
     variables=(
         *role_variables(),
@@ -43,7 +43,7 @@ CLEAN = Playbook[Plan](
     sends_secrets=False,
     needs_one_leader=False,
 )
-DECOMMISSION = Playbook[Plan](
+DECOMMISSION = Playbook[RunInputs](
     "decommission",
     variables=("holdfast_allow_ephemeral", "holdfast_snapshot_file", "holdfast_backup", "holdfast_confirm"),
     includes=(SNAPSHOT, CLEAN),

@@ -9,13 +9,13 @@ from __future__ import annotations
 import os
 
 from ..._plan import jobs
-from ..._plan.plan import Plan
+from ..._plan.run_inputs import RunInputs
 from ..._plan.validation import snapshot_given
 
 
-def check_old_keys_directory(plan: Plan) -> str:
+def check_old_keys_directory(inputs: RunInputs) -> str:
     """Refuse to keep the keys of old snapshots in a job, or in holdfast_state_dir, which goes with the cluster."""
-    paths = plan.paths
+    paths = inputs.paths
     if jobs.persists(paths.keys.shares_file) or jobs.persists(paths.seal_key):
         if error := jobs.lost_key_error(paths.old_keys):
             return f"{error}. Nothing was changed"
@@ -27,33 +27,33 @@ def check_old_keys_directory(plan: Plan) -> str:
     )
 
 
-def check_clean_confirmation(plan: Plan) -> str:
+def check_clean_confirmation(inputs: RunInputs) -> str:
     """Refuse to delete a cluster's data unless holdfast_clean is its name. An inventory of test clusters may set it."""
-    if plan.variables.text("holdfast_clean") == plan.name:
+    if inputs.variables.text("holdfast_clean") == inputs.name:
         return ""
-    return f"All data of the cluster {plan.name} would be lost; to confirm, set holdfast_clean={plan.name}"
+    return f"All data of the cluster {inputs.name} would be lost; to confirm, set holdfast_clean={inputs.name}"
 
 
-def check_decommission_confirmation(plan: Plan) -> str:
+def check_decommission_confirmation(inputs: RunInputs) -> str:
     """Refuse to decommission a cluster unless holdfast_confirm is its name."""
-    if plan.variables.text("holdfast_confirm") == plan.name:
+    if inputs.variables.text("holdfast_confirm") == inputs.name:
         return ""
     return (
-        f"The cluster {plan.name} would be gone for good; nothing was changed. To confirm, set "
-        f"holdfast_confirm={plan.name}"
+        f"The cluster {inputs.name} would be gone for good; nothing was changed. To confirm, set "
+        f"holdfast_confirm={inputs.name}"
     )
 
 
-def check_snapshot_directory(plan: Plan) -> str:
+def check_snapshot_directory(inputs: RunInputs) -> str:
     """Refuse to remove a cluster whose snapshots would be deleted with holdfast_state_dir."""
-    paths = plan.paths
+    paths = inputs.paths
     if not paths.state:
         return ""
     directories = set()
     if os.path.exists(paths.snapshots):
         directories.add(paths.snapshots)
-    if plan.variables.flag("holdfast_backup", True):
-        snapshot_file = snapshot_given(plan)
+    if inputs.variables.flag("holdfast_backup", True):
+        snapshot_file = snapshot_given(inputs)
         directories.add(os.path.dirname(snapshot_file) if snapshot_file else paths.snapshots)
     lost = [f"{path}/" for path in sorted(directories) if f"{path}/".startswith(f"{paths.state}/")]
     if not lost:

@@ -7,8 +7,8 @@
 from __future__ import annotations
 
 from ..._plan import changes
-from ..._plan.plan import Plan
 from ..._plan.playbook import Home, Playbook
+from ..._plan.run_inputs import RunInputs
 from . import rules, shipped_policies
 
 CONFIG_VARIABLES = (
@@ -18,13 +18,13 @@ CONFIG_VARIABLES = (
     "holdfast_config_resend_only",
     "holdfast_confirm",
 )
-CONFIGURE = Playbook[Plan](
+CONFIGURE = Playbook[RunInputs](
     "configure",
     variables=CONFIG_VARIABLES,
     rules=(rules.check_config, rules.check_config_is_set),
     changes=changes.of_configure,
 )
-POLICIES = Playbook[Plan](
+POLICIES = Playbook[RunInputs](
     "policies",
     home=Home.OWN_OR_EMPTY,
     sends_secrets=False,

@@ -8,23 +8,23 @@ from __future__ import annotations
 
 from ....module_utils._base.errors import RaftError
 from ....module_utils._features.configure import entries, misplaced, mounts, pruning
-from ..._plan.plan import Plan
+from ..._plan.run_inputs import RunInputs
 
 
-def check_config(plan: Plan) -> str:
+def check_config(inputs: RunInputs) -> str:
     """Refuse an invalid holdfast_config or holdfast_config_prune."""
-    if not plan.applies_config:
+    if not inputs.applies_config:
         return ""
     variable = "holdfast_config"
     try:
-        for entry in entries.parse(plan.variables.value(variable) or []):
+        for entry in entries.parse(inputs.variables.value(variable) or []):
             if entry.is_mount:
                 mounts.declared(entry)
         variable = "holdfast_config_prune"
-        paths = pruning.parse(plan.variables.names(variable))
+        paths = pruning.parse(inputs.variables.names(variable))
     except RaftError as exc:
         return f"Nothing was changed, because {variable} is invalid: {exc}"
-    if paths and not plan.variables.has_list("holdfast_config"):
+    if paths and not inputs.variables.has_list("holdfast_config"):
         return (
             f"holdfast_config is not set, so holdfast_config_prune would delete everything below {', '.join(paths)}. "
             "Nothing was changed. If you want that, set holdfast_config to []"
@@ -32,10 +32,10 @@ def check_config(plan: Plan) -> str:
     return ""
 
 
-def check_new_mounts(plan: Plan) -> str:
+def check_new_mounts(inputs: RunInputs) -> str:
     """Refuse limits without effect in the mounts of a cluster that does not exist yet, and so has stored none."""
     try:
-        for entry in entries.parse(plan.variables.value("holdfast_config") or []):
+        for entry in entries.parse(inputs.variables.value("holdfast_config") or []):
             if entry.is_mount:
                 misplaced.check_mount(entry, {})
     except RaftError as exc:
@@ -43,11 +43,11 @@ def check_new_mounts(plan: Plan) -> str:
     return ""
 
 
-def check_config_is_set(plan: Plan) -> str:
+def check_config_is_set(inputs: RunInputs) -> str:
     """Refuse configure without a configuration. It would report success for a misplaced variable."""
-    if plan.variables.has_list("holdfast_config"):
+    if inputs.variables.has_list("holdfast_config"):
         return ""
     return (
-        f"holdfast_config is not set for the group {plan.group}, so there is nothing to apply; "
+        f"holdfast_config is not set for the group {inputs.group}, so there is nothing to apply; "
         "see docs/use/configure.md"
     )

@@ -10,8 +10,8 @@ Only the most specific rule for a path applies. So a rule that only reads hides 
 from __future__ import annotations
 
 from ..._plan.modules import RunModule
-from ..._plan.plan import Plan
 from ..._plan.result import ModuleResult, PlanResult
+from ..._plan.run_inputs import RunInputs
 
 MANUAL = "docs/operate/tokens-and-policies.md#shipped-policies-beside-wider-ones"
 AUTOPILOT = "sys/storage/raft/autopilot/configuration"
@@ -26,10 +26,10 @@ READ_ONLY_RULES = {
 }
 
 
-def warn_of_lost_rights(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> ModuleResult:
+def warn_of_lost_rights(inputs: RunInputs, _run_module: RunModule, _earlier: PlanResult) -> ModuleResult:
     """Return a warning with the read-only rules of the policies that the run has written."""
     rules = []
-    for name in plan.result.get("written", ()):
+    for name in inputs.result.get("written", ()):
         if name in READ_ONLY_RULES:
             rules.append(f"{name} ({', '.join(READ_ONLY_RULES[name])})")
     if not rules:

@@ -9,11 +9,11 @@ from __future__ import annotations
 from ....module_utils._base import overrides
 from ..._plan import validation
 from ..._plan.inventory.variables import RELEASE_VARIABLES
-from ..._plan.plan import Plan
 from ..._plan.playbook import Home, Lock, Playbook
+from ..._plan.run_inputs import RunInputs
 from . import rules, steps
 
-DRILL = Playbook[Plan](
+DRILL = Playbook[RunInputs](
     "drill",
     lock=Lock.IN_AWX,
     home=Home.OWN_OR_EMPTY,

@@ -7,24 +7,26 @@
 from __future__ import annotations
 
 from ....module_utils._cluster.backup import choice
-from ..._plan.plan import Plan
+from ..._plan.run_inputs import RunInputs
 from ..._plan.validation import snapshot_given
 
 
-def check_drill(plan: Plan) -> str:
+def check_drill(inputs: RunInputs) -> str:
     """Refuse a drill on a host outside the play, or of a snapshot that is named wrongly or twice."""
-    host = plan.variables.text("holdfast_drill_host")
-    wanted = plan.variables.text("holdfast_drill_from")
-    hosts = [name for name in plan.play_hosts if name in plan.wanted]
+    host = inputs.variables.text("holdfast_drill_host")
+    wanted = inputs.variables.text("holdfast_drill_from")
+    hosts = [name for name in inputs.play_hosts if name in inputs.wanted]
     if host and host not in hosts:
         return f"holdfast_drill_host is {host}, and must be one of the cluster's hosts in this run: {', '.join(hosts)}"
     if wanted and not choice.is_valid(wanted):
         return f"holdfast_drill_from must be a cluster ID or the name of a stored snapshot, not {wanted}"
-    if plan.variables.text("holdfast_restore_from") not in ("", choice.LATEST) and not (wanted or snapshot_given(plan)):
+    if inputs.variables.text("holdfast_restore_from") not in ("", choice.LATEST) and not (
+        wanted or snapshot_given(inputs)
+    ):
         return (
             "This playbook does not use holdfast_restore_from, and would try another snapshot. To try that one, set "
             "holdfast_drill_from"
         )
-    if wanted and snapshot_given(plan):
+    if wanted and snapshot_given(inputs):
         return "Set only one of holdfast_drill_from and holdfast_snapshot_file"
     return ""

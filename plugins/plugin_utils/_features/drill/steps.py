@@ -12,53 +12,53 @@ from ....module_utils._cluster.backup import history
 from ..._actions.release.download import is_download
 from ..._plan.inventory.values import RunVariables, absolute
 from ..._plan.modules import NO_TOKEN, RunModule, raft_info
-from ..._plan.plan import Plan
 from ..._plan.result import Options, PlanResult
+from ..._plan.run_inputs import RunInputs
 from ..._plan.validation import snapshot_given
 from ..snapshot import histories
 
 
-def read_drill(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> PlanResult:
+def read_drill(inputs: RunInputs, _run_module: RunModule, _earlier: PlanResult) -> PlanResult:
     """List the hosts that could run the drill. Raise RaftError if this kind of cluster allows none.
 
     In a workflow, only say so, because that must not prevent its upgrades.
     """
-    reason = _obstacle(plan, verdict="No drill is possible", verb="Test")
+    reason = _obstacle(inputs, verdict="No drill is possible", verb="Test")
     if not reason:
-        return {"no_drill": "", "inspecting": _candidates(plan)}
-    if plan.variables.text("holdfast_result_snapshot"):
+        return {"no_drill": "", "inspecting": _candidates(inputs)}
+    if inputs.variables.text("holdfast_result_snapshot"):
         return {"no_drill": reason}
     raise RaftError(reason)
 
 
-def read_recovery(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> PlanResult:
+def read_recovery(inputs: RunInputs, _run_module: RunModule, _earlier: PlanResult) -> PlanResult:
     """List the hosts that could open a snapshot. Raise RaftError if this kind of cluster does not allow that."""
-    if reason := _obstacle(plan, verdict="No snapshot can be opened", verb="Use"):
+    if reason := _obstacle(inputs, verdict="No snapshot can be opened", verb="Use"):
         raise RaftError(reason)
-    return {"inspecting": _candidates(plan)}
+    return {"inspecting": _candidates(inputs)}
 
 
-def plan_drill(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
+def plan_drill(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -> PlanResult:
     """Plan the drill. In an AWX workflow, it tries the snapshot that an earlier job has saved."""
-    return _plan_sandbox(plan, run_module, earlier, plan.variables.path("holdfast_result_snapshot"))
+    return _plan_sandbox(inputs, run_module, earlier, inputs.variables.path("holdfast_result_snapshot"))
 
 
-def plan_recovery(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
+def plan_recovery(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -> PlanResult:
     """Plan the recovery of items. A snapshot that the workflow has just saved would lack a deleted secret."""
-    return _plan_sandbox(plan, run_module, earlier, workflow_snapshot="")
+    return _plan_sandbox(inputs, run_module, earlier, workflow_snapshot="")
 
 
-def _candidates(plan: Plan) -> list[str]:
-    if chosen_host := plan.variables.text("holdfast_drill_host"):
+def _candidates(inputs: RunInputs) -> list[str]:
+    if chosen_host := inputs.variables.text("holdfast_drill_host"):
         return [chosen_host]
-    return [host for host in plan.play_hosts if host in plan.wanted]
+    return [host for host in inputs.play_hosts if host in inputs.wanted]
 
 
-def _obstacle(plan: Plan, verdict: str, verb: str) -> str:
+def _obstacle(inputs: RunInputs, verdict: str, verb: str) -> str:
     """Return the reason why the inventory allows no drill, or an empty string."""
-    if plan.in_database:
+    if inputs.in_database:
         return f"{verdict}, because the data is in PostgreSQL. {verb} the database's own backups instead"
-    if plan.leave_sealed and not plan.variables.text("holdfast_restore_shares_file"):
+    if inputs.leave_sealed and not inputs.variables.text("holdfast_restore_shares_file"):
         return (
             f"{verdict}, because the key holders have the unseal keys. Give enough of them in "
             "holdfast_restore_shares_file"
@@ -66,14 +66,14 @@ def _obstacle(plan: Plan, verdict: str, verb: str) -> str:
     return ""
 
 
-def _plan_sandbox(plan: Plan, run_module: RunModule, earlier: PlanResult, workflow_snapshot: str) -> PlanResult:
+def _plan_sandbox(inputs: RunInputs, run_module: RunModule, earlier: PlanResult, workflow_snapshot: str) -> PlanResult:
     """Choose the host, and the options of raft_drill that hold no secret.
 
     The cluster need not respond, and no token is needed.
     """
-    errors = {host: plan.registered(host).host_info.get("error") for host in earlier["inspecting"]}
+    errors = {host: inputs.registered(host).host_info.get("error") for host in earlier["inspecting"]}
     info = raft_info(run_module, probe=False, tolerate=True, timeout=5, **NO_TOKEN)
-    nodes = dict(zip(plan.wanted, info.get("nodes", ())))
+    nodes = dict(zip(inputs.wanted, info.get("nodes", ())))
     usable = [host for host, error in errors.items() if not error]
     if not usable:
         reasons = "; ".join(f"{host}: {error}" for host, error in errors.items())
@@ -82,9 +82,9 @@ def _plan_sandbox(plan: Plan, run_module: RunModule, earlier: PlanResult, workfl
     cluster_ids = {node["cluster_id"] for node in nodes.values() if node["cluster_id"]}
     cluster_id = cluster_ids.pop() if len(cluster_ids) == 1 else ""
     # Reading the cluster's record would need a token. The host's snapshot job remembers the same.
-    lineage = histories.find(plan, list(nodes.values()), recorded_lineage=None).known if cluster_id else None
+    lineage = histories.find(inputs, list(nodes.values()), recorded_lineage=None).known if cluster_id else None
     running = {"cluster_id": cluster_id, "lineage": history.to_option(lineage)}
-    return {"drilling": host, "drill": {**running, **_options(plan, host, workflow_snapshot)}}
+    return {"drilling": host, "drill": {**running, **_options(inputs, host, workflow_snapshot)}}
 
 
 def _rank(node: NodeStatus | None) -> int:
@@ -96,37 +96,37 @@ def _rank(node: NodeStatus | None) -> int:
     return 1
 
 
-def _options(plan: Plan, host: str, workflow_snapshot: str) -> Options:
-    variables = plan.variables
-    host_variables = RunVariables(plan.hostvars[host])
+def _options(inputs: RunInputs, host: str, workflow_snapshot: str) -> Options:
+    variables = inputs.variables
+    host_variables = RunVariables(inputs.hostvars[host])
     other_shares = variables.path("holdfast_restore_shares_file")
     stored_snapshot = variables.text("holdfast_drill_from")
-    path = snapshot_given(plan)
-    if not path and not plan.schedule:
-        path = plan.paths.snapshots
+    path = snapshot_given(inputs)
+    if not path and not inputs.schedule:
+        path = inputs.paths.snapshots
         if workflow_snapshot and not stored_snapshot:
             path = workflow_snapshot
     extras_variable = "holdfast_node_extras" if host_variables.has("holdfast_node_extras") else "holdfast_extras"
     extras = list(host_variables.names(extras_variable))
-    if plan.pgp_keys:
+    if inputs.pgp_keys:
         extras.append("pgp")
     return {
         "path": path,
         "snapshot": stored_snapshot,
-        "shares_file": other_shares or plan.paths.keys.shares_file,
-        "shares_command": [] if other_shares else plan.paths.keys.shares_command,
-        "seal_key_files": [plan.paths.seal_key, plan.paths.previous_seal_key],
-        "package": _package(plan, host_variables),
+        "shares_file": other_shares or inputs.paths.keys.shares_file,
+        "shares_command": [] if other_shares else inputs.paths.keys.shares_command,
+        "seal_key_files": [inputs.paths.seal_key, inputs.paths.previous_seal_key],
+        "package": _package(inputs, host_variables),
         "extras": extras,
         "archive_cache": host_variables.text("holdfast_node_archive_cache"),
         "python": host_variables.text("holdfast_node_python"),
     }
 
 
-def _package(plan: Plan, host_variables: RunVariables) -> str:
+def _package(inputs: RunInputs, host_variables: RunVariables) -> str:
     """Return the archive or release that the inventory names, so that the drill can rehearse the upgrade to it."""
     for name in ("holdfast_node_archive", "holdfast_release"):
         package = host_variables.text(name)
         if package not in ("", "auto"):
             return package if is_download(package) else absolute(package)
-    return "" if plan.service else "auto"
+    return "" if inputs.service else "auto"

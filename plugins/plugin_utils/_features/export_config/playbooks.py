@@ -7,10 +7,10 @@
 from __future__ import annotations
 
 from ..._plan import validation
-from ..._plan.plan import Plan
 from ..._plan.playbook import Home, Lock, Playbook
+from ..._plan.run_inputs import RunInputs
 
-EXPORT_CONFIG = Playbook[Plan](
+EXPORT_CONFIG = Playbook[RunInputs](
     "export_config",
     lock=Lock.NEVER,
     home=Home.OWN_OR_EMPTY,

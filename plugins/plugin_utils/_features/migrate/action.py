@@ -14,9 +14,9 @@ from ....module_utils._base.errors import RaftError, Refused
 from ....module_utils._features.drill.report import FAILED, PASSED
 from ..._actions.controller import Values
 from ..._plan.modules import RunModule
-from ..._plan.plan import Plan
 from ..._plan.result import PlanResult
-from ..drill import inputs
+from ..._plan.run_inputs import RunInputs
+from ..drill import inputs as drill_inputs
 from ..drill.sandbox_host import SandboxHost
 from .clusters import Clusters
 from .stages import Migration
@@ -25,21 +25,25 @@ from .stages import Migration
 WRITING_TEMPORARY_FILES = ("raft_snapshot", "migration_convert", "migration_proof")
 
 
-def in_check_mode(plan: Plan, module: str) -> bool:
+def in_check_mode(inputs: RunInputs, module: str) -> bool:
     """Return whether a step runs this module in check mode."""
-    return plan.check_mode and module not in WRITING_TEMPORARY_FILES
+    return inputs.check_mode and module not in WRITING_TEMPORARY_FILES
 
 
 def run_step(
-    plan: Plan, name: str, earlier: PlanResult, run: RunModule, opener: t.Callable[[Clusters, str, Values], Values]
+    inputs: RunInputs,
+    name: str,
+    earlier: PlanResult,
+    run: RunModule,
+    opener: t.Callable[[Clusters, str, Values], Values],
 ) -> Values:
     """Run a step, and return the plan for the tasks that follow it, without the orders of the previous step."""
     lists: Values = {key: [] for key in ("stopping", "starting", "rejoining", "summary")}
     cleared: Values = {**earlier, **lists, "keys_due": False, "changed": False, "made": time.time()}
-    if plan.check_mode and name != "plan":
+    if inputs.check_mode and name != "plan":
         return cleared
 
-    migration = Migration(Clusters(plan, run), earlier, opener)
+    migration = Migration(Clusters(inputs, run), earlier, opener)
     if name == "plan":
         cleared["was_finished"] = migration.is_finished
     step_result = getattr(migration, name)()
@@ -63,7 +67,7 @@ def open_copy(host: SandboxHost, name: str, loader: t.Any, clusters: Clusters, s
         timeout=new.variables.number("holdfast_restore_timeout", 600),
         inside="_features.migrate.copy",
         task=task,
-        **inputs.keys(loader, sources),
+        **drill_inputs.keys(loader, sources),
     )
     if report["verdict"] == FAILED:
         raise RaftError(f"on {name}, {report['reason']}")

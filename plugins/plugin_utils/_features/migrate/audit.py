@@ -18,7 +18,7 @@ from ....module_utils._base.products import HOLDFAST, OPENBAO, Product
 from ....module_utils._cluster import audit
 from ....module_utils._cluster.audit import Device, Table
 from ....module_utils._cluster.snapshot.conversion import Report
-from ..._plan.plan import Plan
+from ..._plan.run_inputs import RunInputs
 
 
 @dataclasses.dataclass(frozen=True)
@@ -39,7 +39,7 @@ class AuditMove:
     wanted: t.Sequence[Device] | None
 
     @classmethod
-    def of(cls, old: Plan, new: Plan, target: Product, report: Report) -> AuditMove:
+    def of(cls, old: RunInputs, new: RunInputs, target: Product, report: Report) -> AuditMove:
         """Collect the devices from the report on the old cluster, the results of raft_data and the inventory."""
         left_behind = {entry["name"] for entry in report.get("left_behind") or ()}
         old_devices = report.get("audit_devices") or {}
@@ -151,8 +151,8 @@ class AuditMove:
         return f"In holdfast_audit of the group {self.group}, {in_inventory}, and run build for that group"
 
 
-def _blocks(plan: Plan) -> list[Table]:
-    return [plan.registered(host).data.get("audit_blocks") or {} for host in plan.wanted]
+def _blocks(inputs: RunInputs) -> list[Table]:
+    return [inputs.registered(host).data.get("audit_blocks") or {} for host in inputs.wanted]
 
 
 def _masked(device: Device) -> Device:

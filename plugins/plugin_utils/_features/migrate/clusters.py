@@ -16,12 +16,12 @@ from ....module_utils._base.results import NodeStatus
 from ....module_utils._features.migrate import findings
 from ..._actions.controller import with_api_defaults
 from ..._plan.modules import NO_TOKEN, RunModule, raft_info
-from ..._plan.plan import Plan, old_plan
 from ..._plan.result import ModuleResult, Options
+from ..._plan.run_inputs import RunInputs, old_inputs
 from . import converter
 
 
-def as_restore(new: Plan, old: Plan) -> Plan:
+def as_restore(new: RunInputs, old: RunInputs) -> RunInputs:
     """Return the new cluster's plan with the variables that restore the old cluster's snapshot.
 
     An empty cluster needs no backup.
@@ -33,11 +33,11 @@ def as_restore(new: Plan, old: Plan) -> Plan:
     return dataclasses.replace(new, variables=variables)
 
 
-def token_of(plan: Plan) -> Options:
+def token_of(inputs: RunInputs) -> Options:
     """Return the options that supply a cluster's token."""
-    keys = plan.paths.keys
+    keys = inputs.paths.keys
     return {
-        "token": plan.variables.text("holdfast_token") or None,
+        "token": inputs.variables.text("holdfast_token") or None,
         "token_file": keys.token_file,
         "token_command": keys.token_command,
     }
@@ -50,11 +50,11 @@ class Clusters:
     that get the snapshot.
     """
 
-    def __init__(self, plan: Plan, run_module: RunModule) -> None:
-        self.old = old_plan(plan)
-        self.new = self.filled = as_restore(plan, self.old)
+    def __init__(self, inputs: RunInputs, run_module: RunModule) -> None:
+        self.old = old_inputs(inputs)
+        self.new = self.filled = as_restore(inputs, self.old)
         self.keys = self.new.variables.path("holdfast_restore_shares_file")
-        self.leave_behind = plan.variables.names("holdfast_leave_behind")
+        self.leave_behind = inputs.variables.names("holdfast_leave_behind")
         self._run_module = run_module
 
     def fill_only(self, host: str) -> None:
@@ -62,8 +62,8 @@ class Clusters:
         others = [other for other in self.new.wanted if other != host]
         self.filled = dataclasses.replace(self.new, variables=self.new.variables.overridden(holdfast_remove=others))
 
-    def _run(self, plan: Plan, module: str, tolerate: bool = False, **options: t.Any) -> ModuleResult:
-        api = {**plan.api(), "token": plan.variables.text("holdfast_token")}
+    def _run(self, inputs: RunInputs, module: str, tolerate: bool = False, **options: t.Any) -> ModuleResult:
+        api = {**inputs.api(), "token": inputs.variables.text("holdfast_token")}
         return self._run_module(module, tolerate, **with_api_defaults(module, options, api))
 
     @property
@@ -79,12 +79,12 @@ class Clusters:
         """Return a runner for the new cluster after the restore, when it accepts the old cluster's token."""
         return functools.partial(self._run, self.filled, **token_of(self.old))
 
-    def nodes(self, plan: Plan) -> dict[str, NodeStatus]:
+    def nodes(self, inputs: RunInputs) -> dict[str, NodeStatus]:
         """Return the status of each host's server. No token is sent."""
-        info = raft_info(functools.partial(self._run, plan), tolerate=True, probe=False, timeout=5, **NO_TOKEN)
+        info = raft_info(functools.partial(self._run, inputs), tolerate=True, probe=False, timeout=5, **NO_TOKEN)
         if "nodes" not in info:
-            raise RaftError(f"the cluster {plan.name} cannot be queried: {info.get('msg')}")
-        return dict(zip(plan.wanted, info["nodes"]))
+            raise RaftError(f"the cluster {inputs.name} cannot be queried: {info.get('msg')}")
+        return dict(zip(inputs.wanted, info["nodes"]))
 
     @functools.cached_property
     def _new_version(self) -> str:
@@ -92,10 +92,10 @@ class Clusters:
         versions = [node.get("version") for node in self.nodes(self.filled).values()]
         return next(filter(None, versions), "")
 
-    def unseal(self, plan: Plan, **options: t.Any) -> ModuleResult:
+    def unseal(self, inputs: RunInputs, **options: t.Any) -> ModuleResult:
         """Unseal a cluster, by default with the old cluster's keys."""
-        timeout = plan.wait_timeout
-        return self._run(plan, "raft_unseal", **{"shares_file": self.keys, "wait_timeout": timeout, **options})
+        timeout = inputs.wait_timeout
+        return self._run(inputs, "raft_unseal", **{"shares_file": self.keys, "wait_timeout": timeout, **options})
 
     def check(self, target: str, types: t.Mapping[str, list[str]], known_secrets: Options | None) -> ModuleResult:
         """Return what the old cluster's API shows about the move. The trial compares the settings."""

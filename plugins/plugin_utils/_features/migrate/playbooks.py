@@ -7,13 +7,13 @@
 from __future__ import annotations
 
 from ..._plan import changes, validation, written_paths
-from ..._plan.plan import Plan
 from ..._plan.playbook import Playbook
+from ..._plan.run_inputs import RunInputs
 from ..restore import steps as restore
 from ..restore.playbooks import RESTORE
 from . import steps
 
-MIGRATE = Playbook[Plan](
+MIGRATE = Playbook[RunInputs](
     "migrate",
     variables=(
         "holdfast_audit",

@@ -13,8 +13,8 @@ from ....module_utils._base import ephemeral
 from ....module_utils._base.products import version_numbers
 from ....module_utils._base.results import ClusterInfo
 from ....module_utils._cluster.contents.source import HOLDFAST_WITH_IDENTITY
-from ..._plan.plan import Plan
 from ..._plan.result import ModuleResult
+from ..._plan.run_inputs import RunInputs
 from ..restore.rules import check_key_encryption, check_key_storage
 from . import record
 
@@ -26,7 +26,7 @@ def _refusal(reason: str) -> str:
     return f"{reason}. Nothing was changed"
 
 
-def inventory_error(old: Plan, new: Plan) -> str:
+def inventory_error(old: RunInputs, new: RunInputs) -> str:
     """Check the inventory and the variables."""
     return (
         _groups_error(old, new)
@@ -37,7 +37,7 @@ def inventory_error(old: Plan, new: Plan) -> str:
     )
 
 
-def _groups_error(old: Plan, new: Plan) -> str:
+def _groups_error(old: RunInputs, new: RunInputs) -> str:
     """Check that the run covers two separate, whole Raft clusters."""
     if set(old.wanted) & set(new.wanted):
         return _refusal(
@@ -53,7 +53,7 @@ def _groups_error(old: Plan, new: Plan) -> str:
     return ""
 
 
-def _files_error(old: Plan, new: Plan) -> str:
+def _files_error(old: RunInputs, new: RunInputs) -> str:
     """Check the places of the keys and of the record on the controller."""
     if _file_locations(old) & _file_locations(new):
         return _refusal(
@@ -75,14 +75,14 @@ def _files_error(old: Plan, new: Plan) -> str:
     return ""
 
 
-def _file_locations(plan: Plan) -> set[str | tuple[str, ...]]:
+def _file_locations(inputs: RunInputs) -> set[str | tuple[str, ...]]:
     """Return a cluster's home, and the file or command that stores its keys."""
-    keys = plan.paths.keys
-    locations = (plan.paths.home, keys.shares_file, tuple(keys.shares_command))
+    keys = inputs.paths.keys
+    locations = (inputs.paths.home, keys.shares_file, tuple(keys.shares_command))
     return {location for location in locations if location}
 
 
-def _confirmation_error(old: Plan, new: Plan) -> str:
+def _confirmation_error(old: RunInputs, new: RunInputs) -> str:
     if new.confirms(old.name):
         return ""
     return _refusal(
@@ -91,7 +91,7 @@ def _confirmation_error(old: Plan, new: Plan) -> str:
     )
 
 
-def record_error(progress: record.Record, back: bool, old: Plan, new: Plan) -> str:
+def record_error(progress: record.Record, back: bool, old: RunInputs, new: RunInputs) -> str:
     """Check that the run fits the record of an earlier one."""
     old_mark = record.read(old.paths.out_of_service)
     new_mark = record.read(new.paths.out_of_service)
@@ -106,11 +106,11 @@ def record_error(progress: record.Record, back: bool, old: Plan, new: Plan) -> s
         return _refusal(
             f"The cluster {new.name} is stopped, and still has the copy from an earlier migration. {REBUILD}"
         )
-    for plan, mark in ((old, old_mark), (new, new_mark)):
+    for inputs, mark in ((old, old_mark), (new, new_mark)):
         if mark and mark != progress.run_id:
             return _refusal(
-                f"Another migration has taken the cluster {plan.name} out of service. Undo that one first or, if its "
-                f"other cluster is gone for good, delete {plan.paths.out_of_service}"
+                f"Another migration has taken the cluster {inputs.name} out of service. Undo that one first or, if its "
+                f"other cluster is gone for good, delete {inputs.paths.out_of_service}"
             )
     if back and progress.stage in record.HAS_COPY and not old_mark:
         return _refusal(
@@ -120,13 +120,13 @@ def record_error(progress: record.Record, back: bool, old: Plan, new: Plan) -> s
     return ""
 
 
-def host_error(plan: Plan, first: str = "") -> str:
+def host_error(inputs: RunInputs, first: str = "") -> str:
     """Check that the playbook can stop and start the server on every host, from the results of raft_data.
 
     If only the host `first` gets the snapshot, an interrupted run may have emptied the others.
     """
-    for host in plan.wanted:
-        server = plan.registered(host).data
+    for host in inputs.wanted:
+        server = inputs.registered(host).data
         if "installed" not in server:
             return _refusal(
                 f"The host {host} cannot be inspected, so its server could not be stopped or started "
@@ -137,11 +137,11 @@ def host_error(plan: Plan, first: str = "") -> str:
         needs_data = first in ("", host)
         has_data = server.get("last_index") or server.get("damage")
         if needs_data and not has_data:
-            return _refusal(f"The server on {host} has no data, so it is not in {plan.name}")
+            return _refusal(f"The server on {host} has no data, so it is not in {inputs.name}")
     return ""
 
 
-def cluster_error(plan: Plan, info: ClusterInfo) -> str:
+def cluster_error(inputs: RunInputs, info: ClusterInfo) -> str:
     """Check that a cluster is in service, and that the inventory has all of its members.
 
     `info` is the result of raft_info.
@@ -149,26 +149,26 @@ def cluster_error(plan: Plan, info: ClusterInfo) -> str:
     unavailable = [*info.get("sealed", ()), *info.get("not_answering", ())]
     if unavailable:
         return _refusal(
-            f"Every server of the cluster {plan.name} must be in service, and these are sealed or do not respond: "
+            f"Every server of the cluster {inputs.name} must be in service, and these are sealed or do not respond: "
             f"{', '.join(unavailable)}"
         )
 
     members = info.get("members")
     if not members:
         cause = info.get("membership_error") or info.get("msg")
-        return _refusal(f"The cluster {plan.name} cannot be read: {cause}")
+        return _refusal(f"The cluster {inputs.name} cannot be read: {cause}")
 
     cluster_ids = {node["cluster_id"] for node in info.get("nodes", ())}
-    if len(members) != len(plan.wanted) or len(cluster_ids) > 1:
+    if len(members) != len(inputs.wanted) or len(cluster_ids) > 1:
         node_ids = ", ".join(member["node_id"] for member in members)
         return _refusal(
-            f"The cluster {plan.name} has the members {node_ids}, and the group {plan.group} must have exactly their "
-            "hosts. A server that is left out could not be stopped"
+            f"The cluster {inputs.name} has the members {node_ids}, and the group {inputs.group} must have exactly "
+            "their hosts. A server that is left out could not be stopped"
         )
     return ""
 
 
-def version_error(old: Plan, new: Plan, infos: t.Sequence[ClusterInfo]) -> str:
+def version_error(old: RunInputs, new: RunInputs, infos: t.Sequence[ClusterInfo]) -> str:
     """Check that no server has a version of holdfast that is too old.
 
     `infos` are the results of raft_info for both clusters.
@@ -177,12 +177,12 @@ def version_error(old: Plan, new: Plan, infos: t.Sequence[ClusterInfo]) -> str:
         (old, OLDEST_SOURCE, "Upgrade it with the playbook upgrade"),
         (new, HOLDFAST_WITH_IDENTITY, REBUILD),
     )
-    for (plan, oldest, advice), info in zip(requirements, infos):
+    for (inputs, oldest, advice), info in zip(requirements, infos):
         for node in info["nodes"]:
             if node["product"] == "holdfast" and version_numbers(node["version"]) < version_numbers(oldest):
                 return _refusal(
-                    f"The cluster {plan.name} runs holdfast {node['version']}, and a migration needs {oldest} or later "
-                    f"there. {advice}"
+                    f"The cluster {inputs.name} runs holdfast {node['version']}, and a migration needs {oldest} or "
+                    f"later there. {advice}"
                 )
     return ""
 
@@ -200,7 +200,7 @@ class Facts(t.NamedTuple):
     keeps_token: bool  # The new cluster's variables will lead to a valid token after the move.
 
 
-def target_errors(new: Plan, facts: Facts) -> list[str]:
+def target_errors(new: RunInputs, facts: Facts) -> list[str]:
     """Check that the move destroys nothing, and that the operator can manage the new cluster afterwards."""
     errors = []
     if facts.contents:
@@ -216,7 +216,7 @@ def target_errors(new: Plan, facts: Facts) -> list[str]:
     return errors
 
 
-def key_errors(old: Plan, new: Plan, facts: Facts) -> list[str]:
+def key_errors(old: RunInputs, new: RunInputs, facts: Facts) -> list[str]:
     """Check that the new cluster can open the old one's data with the keys of this run."""
     errors = []
     old_seal = facts.old_proofs["seal_type"]

@@ -30,8 +30,8 @@ from ....module_utils._features.migrate import logins
 from ....module_utils._features.migrate import record as inventories
 from ..._plan import command_line
 from ..._plan.modules import raft_info
-from ..._plan.plan import Plan
 from ..._plan.result import ModuleResult, Options, PlanResult
+from ..._plan.run_inputs import RunInputs
 from ..restore import steps
 from . import activity, record, rules
 from .clusters import Clusters, token_of
@@ -433,36 +433,38 @@ class Migration:
             self._record.fault = str(exc)
             self._advance(record.BACK[self._record.stage])
 
-    def _require_stopped(self, plan: Plan, advice: str) -> None:
+    def _require_stopped(self, inputs: RunInputs, advice: str) -> None:
         """Raise RaftError unless each host reports its server as stopped, and none responds.
 
         Silence alone proves nothing, because a proxy or a firewall may be its cause.
         """
-        if running := [host for host, node in self._clusters.nodes(plan).items() if not node["silent"]]:
+        if running := [host for host, node in self._clusters.nodes(inputs).items() if not node["silent"]]:
             raise RaftError(
-                f"The cluster {plan.name} must be stopped now, and it responds on {', '.join(running)}. {advice}"
+                f"The cluster {inputs.name} must be stopped now, and it responds on {', '.join(running)}. {advice}"
             )
-        reports = {host: plan.registered(host).data_after_stop or plan.registered(host).data for host in plan.wanted}
+        reports = {
+            host: inputs.registered(host).data_after_stop or inputs.registered(host).data for host in inputs.wanted
+        }
         if running := [host for host, report in reports.items() if report.get("running", True)]:
             raise RaftError(
-                f"The cluster {plan.name} must be stopped now, and its service has not stopped on "
+                f"The cluster {inputs.name} must be stopped now, and its service has not stopped on "
                 f"{', '.join(running)}, although it does not respond. {advice}"
             )
 
-    def _open(self, plan: Plan) -> None:
+    def _open(self, inputs: RunInputs) -> None:
         """Unseal a cluster with the old cluster's keys, and wait for its leader."""
-        self._clusters.unseal(plan)
-        self._wait_for_leader(plan)
+        self._clusters.unseal(inputs)
+        self._wait_for_leader(inputs)
 
-    def _wait_for_leader(self, plan: Plan) -> None:
-        self._wait(plan, "to elect a leader", lambda nodes: any(node["is_leader"] for node in nodes))
+    def _wait_for_leader(self, inputs: RunInputs) -> None:
+        self._wait(inputs, "to elect a leader", lambda nodes: any(node["is_leader"] for node in nodes))
 
-    def _wait(self, plan: Plan, what: str, reached: t.Callable[[t.Iterable[NodeStatus]], bool]) -> None:
+    def _wait(self, inputs: RunInputs, what: str, reached: t.Callable[[t.Iterable[NodeStatus]], bool]) -> None:
         """Wait until the status of a cluster's servers satisfies `reached`, or raise RaftError."""
-        for _round in Waiter(plan.wait_timeout).rounds(POLL_INTERVAL_S):
-            if reached(self._clusters.nodes(plan).values()):
+        for _round in Waiter(inputs.wait_timeout).rounds(POLL_INTERVAL_S):
+            if reached(self._clusters.nodes(inputs).values()):
                 return
-        raise RaftError(f"timed out waiting for the servers of the cluster {plan.name} {what}; see their logs")
+        raise RaftError(f"timed out waiting for the servers of the cluster {inputs.name} {what}; see their logs")
 
 
 def describe_proof(proof: ModuleResult) -> list[str]:

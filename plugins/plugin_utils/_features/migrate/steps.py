@@ -9,28 +9,28 @@ from __future__ import annotations
 from ....module_utils._base.errors import RaftError
 from ..._plan import jobs
 from ..._plan.modules import RunModule
-from ..._plan.plan import Plan, old_plan
 from ..._plan.result import PlanResult
+from ..._plan.run_inputs import RunInputs, old_inputs
 from ..restore import steps
 from . import rules
 from .clusters import as_restore
 
 
-def both_clusters(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResult:
+def both_clusters(inputs: RunInputs, run_module: RunModule, _earlier: PlanResult) -> PlanResult:
     """Read the old cluster from the inventory. Raise RaftError if the two clusters do not allow a migration."""
-    old = old_plan(plan)
-    if error := rules.inventory_error(old, as_restore(plan, old)):
+    old = old_inputs(inputs)
+    if error := rules.inventory_error(old, as_restore(inputs, old)):
         raise RaftError(error)
     jobs.check_home(old, run_module)
-    return {"old_plan": dict(old.described()), "old_home": old.paths.home, "all_hosts": [*plan.wanted, *old.wanted]}
+    return {"old_plan": dict(old.described()), "old_home": old.paths.home, "all_hosts": [*inputs.wanted, *old.wanted]}
 
 
-def plan_token(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
+def plan_token(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -> PlanResult:
     """Find the token that the new cluster accepts after the move, as the playbook restore does."""
-    restore_plan = steps.restore(as_restore(plan, old_plan(plan)), run_module, {})
+    restore_plan = steps.restore(as_restore(inputs, old_inputs(inputs)), run_module, {})
     if not restore_plan["has_token"]:
         raise RaftError(
-            f"The data has moved, but {plan.name} cannot be read with its token. Unseal it if necessary, or set "
+            f"The data has moved, but {inputs.name} cannot be read with its token. Unseal it if necessary, or set "
             "holdfast_token_file"
         )
     return {

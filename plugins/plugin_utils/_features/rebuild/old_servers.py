@@ -15,23 +15,23 @@ from ....module_utils._cluster.backup.names import SnapshotName
 from ....module_utils._cluster.models import is_port_closed
 from ..._plan import members, shell_file
 from ..._plan.modules import RunModule
-from ..._plan.plan import Plan
+from ..._plan.run_inputs import RunInputs
 from ..status import leaders
 
 
-def check_own_addresses(plan: Plan, run_module: RunModule) -> None:
+def check_own_addresses(inputs: RunInputs, run_module: RunModule) -> None:
     """Raise RaftError if a host that the rebuild needs has an initialized server, of whichever cluster."""
-    _check_gone(leaders.statuses(run_module, sorted(plan.api()["url"])))
+    _check_gone(leaders.statuses(run_module, sorted(inputs.api()["url"])))
 
 
-def check_former_addresses(plan: Plan, run_module: RunModule, snapshot_path: str) -> list[str]:
+def check_former_addresses(inputs: RunInputs, run_module: RunModule, snapshot_path: str) -> list[str]:
     """Raise RaftError if an address that the cluster has had has a server, unless that is known to be of another one.
 
     A sealed server does not tell its cluster's ID. Return a line about the addresses whose state is unknown. Lost hosts
     look the same, so only the operator's confirmation covers these.
     """
-    record = _read_record(plan)
-    sources = _sources_by_url(plan, record)
+    record = _read_record(inputs)
+    sources = _sources_by_url(inputs, record)
     if not sources:
         return []
     own_ids = [record.cluster_id] if record and record.cluster_id else []
@@ -52,26 +52,26 @@ def check_former_addresses(plan: Plan, run_module: RunModule, snapshot_path: str
     return [f"no status from {', '.join(unknown)}: only holdfast_confirm says that the old servers there are gone"]
 
 
-def _read_record(plan: Plan) -> members.Members | None:
+def _read_record(inputs: RunInputs) -> members.Members | None:
     try:
-        return members.read(plan.paths.mark)
+        return members.read(inputs.paths.mark)
     except ValueError:
         raise RaftError(
-            f"{plan.paths.mark} is damaged, so the old servers' addresses are unknown. Nothing was changed. Make sure "
-            "that those servers are gone, and delete the file"
+            f"{inputs.paths.mark} is damaged, so the old servers' addresses are unknown. Nothing was changed. Make "
+            "sure that those servers are gone, and delete the file"
         ) from None
 
 
-def _sources_by_url(plan: Plan, record: members.Members | None) -> dict[str, list[str]]:
+def _sources_by_url(inputs: RunInputs, record: members.Members | None) -> dict[str, list[str]]:
     """Return where each former address is written. Version 0.5.0 left no record, but the shell and lock files."""
-    paths = plan.paths
+    paths = inputs.paths
     urls_by_source = {
-        "the inventory": [member.url for member in plan.servers(plan.leavers).values()],
+        "the inventory": [member.url for member in inputs.servers(inputs.leavers).values()],
         paths.mark: record.servers if record else [],
         paths.environment: shell_file.addresses(paths.environment),
         f"{paths.keys.shares_file}.lock": paths.keys.owners,
     }
-    own_urls = {url.rstrip("/") for url in plan.api()["url"]}
+    own_urls = {url.rstrip("/") for url in inputs.api()["url"]}
     sources: dict[str, list[str]] = {}
     for source, urls in urls_by_source.items():
         for url in {url.rstrip("/") for url in urls} - own_urls:

@@ -9,14 +9,14 @@ from __future__ import annotations
 from ....module_utils._base import overrides
 from ..._plan import validation, written_paths
 from ..._plan.cluster_settings import check_one_cluster
-from ..._plan.plan import Plan
 from ..._plan.playbook import Playbook
+from ..._plan.run_inputs import RunInputs
 from ..restore.playbooks import RESTORE
 from ..servers.playbooks import BUILD, BUILD_RULES
 from ..status.playbooks import STATUS
 from . import steps
 
-REBUILD = Playbook[Plan](
+REBUILD = Playbook[RunInputs](
     "rebuild",
     variables=("holdfast_snapshot_file", "holdfast_restore_from", "holdfast_take_over", "holdfast_confirm"),
     includes=(BUILD, RESTORE, STATUS),

@@ -14,19 +14,19 @@ from ....module_utils._base.errors import RaftError, Refused
 from ....module_utils._cluster.backup import choice, names
 from ....module_utils._cluster.backup.names import SnapshotName
 from ..._plan import validation
-from ..._plan.plan import Plan
+from ..._plan.run_inputs import RunInputs
 from ..snapshot import histories
 
 ADVICE = "To take it, name it in holdfast_snapshot_file"
 
 
-def choose(plan: Plan, wanted: str) -> str:
+def choose(inputs: RunInputs, wanted: str) -> str:
     """Return the path of the snapshot that `wanted` means. Raise RaftError unless there is exactly one."""
-    directory, cluster = histories.location(plan)
+    directory, cluster = histories.location(inputs)
     try:
         name = choice.choose(_files(directory), cluster, wanted, time.time())
     except Refused as exc:
-        unnamed = _never_chosen(plan, since=0)
+        unnamed = _never_chosen(inputs, since=0)
         note = f". Never chosen unasked: {', '.join(unnamed)}" if unnamed else ""
         raise RaftError(
             f"In {directory}, {exc}{note}. Nothing was changed. Name one in holdfast_snapshot_file"
@@ -34,24 +34,24 @@ def choose(plan: Plan, wanted: str) -> str:
     return os.path.join(directory, name.file)
 
 
-def passed_over(plan: Plan, chosen_path: str) -> dict[str, str]:
+def passed_over(inputs: RunInputs, chosen_path: str) -> dict[str, str]:
     """Return a note for each snapshot of another history that `choose` has passed over, by its path."""
     chosen = SnapshotName.parse(os.path.basename(chosen_path))
-    is_named = validation.snapshot_given(plan) or choice.names_history(plan.variables.text("holdfast_restore_from"))
-    if not chosen or is_named or plan.schedule:
+    is_named = validation.snapshot_given(inputs) or choice.names_history(inputs.variables.text("holdfast_restore_from"))
+    if not chosen or is_named or inputs.schedule:
         return {}
-    directory, _cluster = histories.location(plan)
+    directory, _cluster = histories.location(inputs)
     notes = choice.passed_over(_files(directory), chosen, time.time())
     return {f"{directory}/{file}": note for file, note in notes.items()}
 
 
-def warnings(plan: Plan, chosen_path: str, except_paths: t.Collection[str]) -> list[str]:
+def warnings(inputs: RunInputs, chosen_path: str, except_paths: t.Collection[str]) -> list[str]:
     """Name the controller's snapshots that are newer than the chosen one, unless the operator has named that."""
     chosen = SnapshotName.parse(os.path.basename(chosen_path))
-    wanted = plan.variables.text("holdfast_restore_from")
-    if not chosen or wanted == chosen.file or validation.snapshot_given(plan):
+    wanted = inputs.variables.text("holdfast_restore_from")
+    if not chosen or wanted == chosen.file or validation.snapshot_given(inputs):
         return []
-    directory, cluster = histories.location(plan)
+    directory, cluster = histories.location(inputs)
     newest = {}
     for name in names.complete(_files(directory), cluster, time.time()):
         if name.time > chosen.time:
@@ -62,7 +62,7 @@ def warnings(plan: Plan, chosen_path: str, except_paths: t.Collection[str]) -> l
             continue
         origin = "" if name.stem == chosen.stem else ", but from another history or cluster"
         lines.append(f"{directory}/{name.file} is newer than {chosen.file}{origin}. {ADVICE}")
-    for path in _never_chosen(plan, since=chosen.time):
+    for path in _never_chosen(inputs, since=chosen.time):
         is_backup = os.path.basename(path).startswith(names.BEFORE_RESTORE)
         reason = "a restore has replaced its data" if is_backup else "its name does not show its cluster or its age"
         lines.append(f"{path} was saved after {chosen.file}, and was not chosen, because {reason}. {ADVICE}")
@@ -77,10 +77,10 @@ def _listed(directory: str) -> list[str]:
     return sorted(os.listdir(directory)) if os.path.isdir(directory) else []
 
 
-def _never_chosen(plan: Plan, since: int) -> list[str]:
+def _never_chosen(inputs: RunInputs, since: int) -> list[str]:
     """Return the paths of the snapshots that were written after the Unix time `since`, and that no choice considers."""
     paths = []
-    for directory in dict.fromkeys([plan.paths.snapshots, histories.location(plan)[0]]):
+    for directory in dict.fromkeys([inputs.paths.snapshots, histories.location(inputs)[0]]):
         for file in _listed(directory):
             name = SnapshotName.parse(file)
             if not file.endswith(".snap") or (name and not name.is_from_future(time.time())):

@@ -20,8 +20,8 @@ from ....module_utils._base.secret_files import same_content
 from ....module_utils._cluster.backup import choice, history
 from ..._plan import jobs, validation
 from ..._plan.modules import RunModule, raft_info
-from ..._plan.plan import Plan
 from ..._plan.result import ModuleResult, Options, PlanResult, kept
+from ..._plan.run_inputs import RunInputs
 from ..restore import alternatives
 from ..restore.rules import check_snapshot_file
 from ..restore.standbys import keeps_cluster_keys
@@ -41,57 +41,57 @@ class _Files(t.NamedTuple):
     saved_keys: str  # the cluster's own key file, or a copy of what holdfast_shares_command reads
 
     @classmethod
-    def of(cls, plan: Plan) -> _Files:
-        directory = f"{plan.paths.home}/unfinished-rebuild"
-        saved_keys = plan.paths.keys.shares_file or f"{directory}/saved-keys.json"
+    def of(cls, inputs: RunInputs) -> _Files:
+        directory = f"{inputs.paths.home}/unfinished-rebuild"
+        saved_keys = inputs.paths.keys.shares_file or f"{directory}/saved-keys.json"
         return cls(directory, f"{directory}/keys.json", f"{directory}/old-keys", saved_keys)
 
 
-def check_rebuild(plan: Plan) -> str:
+def check_rebuild(inputs: RunInputs) -> str:
     """Refuse a rebuild without its confirmation, without the saved keys, or of a cluster that it cannot build."""
-    left_out = plan.left_out(plan.wanted)
-    missing = [path for path in (plan.paths.keys.shares_file, plan.seal_key) if path and not os.path.isfile(path)]
-    if not plan.confirms(plan.name):
+    left_out = inputs.left_out(inputs.wanted)
+    missing = [path for path in (inputs.paths.keys.shares_file, inputs.seal_key) if path and not os.path.isfile(path)]
+    if not inputs.confirms(inputs.name):
         error = (
             "A rebuild loses all writes since its snapshot, and no old server may run, even one that cannot be "
-            f"reached. To confirm, set holdfast_confirm={plan.name}"
+            f"reached. To confirm, set holdfast_confirm={inputs.name}"
         )
-    elif plan.foreign(installs=True) or plan.in_database:
+    elif inputs.foreign(installs=True) or inputs.in_database:
         error = f"A rebuild needs Raft storage, and servers that this collection installs; see {MANUAL}"
     elif left_out:
         error = f"A rebuild needs all hosts, and the play leaves out {left_out}. Run it without --limit"
-    elif plan.leave_sealed:
+    elif inputs.leave_sealed:
         error = f"A rebuild needs the key holders' keys in one file; see {MANUAL}"
     elif missing:
         error = f"A rebuild needs the saved keys. Copy {' and '.join(missing)} from your backup"
-    elif plan.variables.text("holdfast_restore_shares_file"):
+    elif inputs.variables.text("holdfast_restore_shares_file"):
         error = (
             "A rebuild never replaces the saved keys. Leave out holdfast_restore_shares_file, and put the snapshot's "
-            f"keys in the place of {plan.paths.keys.place}"
+            f"keys in the place of {inputs.paths.keys.place}"
         )
     else:
-        error = jobs.lost_key_error(_Files.of(plan).keys)
+        error = jobs.lost_key_error(_Files.of(inputs).keys)
     return f"{error}. Nothing was changed" if error else ""
 
 
-def check_source(plan: Plan) -> str:
+def check_source(inputs: RunInputs) -> str:
     """Refuse a snapshot that is named wrongly or twice."""
-    is_named = plan.schedule and plan.variables.text("holdfast_restore_from")
-    return check_snapshot_file(plan) if is_named or validation.snapshot_given(plan) else ""
+    is_named = inputs.schedule and inputs.variables.text("holdfast_restore_from")
+    return check_snapshot_file(inputs) if is_named or validation.snapshot_given(inputs) else ""
 
 
-def choose_snapshot(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResult:
+def choose_snapshot(inputs: RunInputs, run_module: RunModule, _earlier: PlanResult) -> PlanResult:
     """Say where the snapshot comes from. Raise RaftError unless the old cluster is gone."""
-    _check_old_cluster(plan, run_module)
-    wanted = plan.variables.text("holdfast_restore_from", choice.LATEST)
-    path = validation.snapshot_given(plan)
-    if not path and not plan.schedule:
-        path = saved_snapshots.choose(plan, wanted)
+    _check_old_cluster(inputs, run_module)
+    wanted = inputs.variables.text("holdfast_restore_from", choice.LATEST)
+    path = validation.snapshot_given(inputs)
+    if not path and not inputs.schedule:
+        path = saved_snapshots.choose(inputs, wanted)
     return {
         "restored_file": path,
         "source": {
             "snapshot": "" if path else wanted,
-            "host": plan.wanted[0],
+            "host": inputs.wanted[0],
             "cluster_id": "",
             "lineage": "",
             "rebuilt": False,
@@ -99,70 +99,70 @@ def choose_snapshot(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> 
     }
 
 
-def _hosts_with_data(plan: Plan) -> list[str]:
-    reports = {host: plan.registered(host).data for host in plan.wanted}
+def _hosts_with_data(inputs: RunInputs) -> list[str]:
+    reports = {host: inputs.registered(host).data for host in inputs.wanted}
     return [host for host, report in reports.items() if report["members"] or report["damage"]]
 
 
-def _is_resumed(plan: Plan) -> bool:
+def _is_resumed(inputs: RunInputs) -> bool:
     """Return whether an interrupted rebuild has initialized a server."""
-    keys = _Files.of(plan).keys
-    return bool(_hosts_with_data(plan)) and any(map(os.path.exists, (keys, f"{keys}.pending")))
+    keys = _Files.of(inputs).keys
+    return bool(_hosts_with_data(inputs)) and any(map(os.path.exists, (keys, f"{keys}.pending")))
 
 
-def _check_old_cluster(plan: Plan, run_module: RunModule) -> None:
+def _check_old_cluster(inputs: RunInputs, run_module: RunModule) -> None:
     """Raise RaftError if a host of the inventory has data, or an initialized server."""
-    is_resumed = _is_resumed(plan)
+    is_resumed = _is_resumed(inputs)
     if not is_resumed:
-        old_servers.check_own_addresses(plan, run_module)
-    if _hosts_with_data(plan) and not is_resumed:
+        old_servers.check_own_addresses(inputs, run_module)
+    if _hosts_with_data(inputs) and not is_resumed:
         raise RaftError(
-            f"{', '.join(_hosts_with_data(plan))}: the data directory is not empty. Nothing was changed. The playbook "
-            "build or recover_quorum continues from that data. To rebuild all the same, move it aside first"
+            f"{', '.join(_hosts_with_data(inputs))}: the data directory is not empty. Nothing was changed. The "
+            "playbook build or recover_quorum continues from that data. To rebuild all the same, move it aside first"
         )
 
 
-def plan_phases(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
+def plan_phases(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -> PlanResult:
     """Try the saved keys on the snapshot, and plan the phases that are left. `result` is that of fetching it."""
-    path = plan.result.get("path") or earlier["restored_file"]
-    notes = old_servers.check_former_addresses(plan, run_module, path)
-    keys = plan.paths.keys
+    path = inputs.result.get("path") or earlier["restored_file"]
+    notes = old_servers.check_former_addresses(inputs, run_module, path)
+    keys = inputs.paths.keys
     snapshot = run_module(
         "raft_snapshot",
         path=path,
         state="checked",
         shares_file=keys.shares_file,
         shares_command=keys.shares_command,
-        seal_key_file=plan.seal_key or None,
+        seal_key_file=inputs.seal_key or None,
     )
-    if error := _mismatch(plan, snapshot):
+    if error := _mismatch(inputs, snapshot):
         raise RaftError(f"{error}. Nothing was changed")
 
-    passed_over = plan.result.get("passed_over") or saved_snapshots.passed_over(plan, path)
-    histories.note_origin(plan, path)
-    files = _Files.of(plan)
-    phases = _remaining_phases(plan, run_module)
+    passed_over = inputs.result.get("passed_over") or saved_snapshots.passed_over(inputs, path)
+    histories.note_origin(inputs, path)
+    files = _Files.of(inputs)
+    phases = _remaining_phases(inputs, run_module)
     if "restore" in phases:
-        verb = "would get" if plan.check_mode else "gets"
-        summary = f"the saved keys fit, and {plan.name} {verb} the data of {os.path.basename(path)}"
-        warnings = alternatives.describe(plan, passed_over, "rebuild", **_confirmations(plan))
-        warnings += saved_snapshots.warnings(plan, path, except_paths=passed_over)
+        verb = "would get" if inputs.check_mode else "gets"
+        summary = f"the saved keys fit, and {inputs.name} {verb} the data of {os.path.basename(path)}"
+        warnings = alternatives.describe(inputs, passed_over, "rebuild", **_confirmations(inputs))
+        warnings += saved_snapshots.warnings(inputs, path, except_paths=passed_over)
     else:
         warnings = []
         summary = "an earlier run has restored the snapshot"
     # That run may have ended before it had restarted all servers.
-    reloads = phases == ["finish"] and keeps_cluster_keys(leaders.statuses(run_module, plan.api()["url"]))
+    reloads = phases == ["finish"] and keeps_cluster_keys(leaders.statuses(run_module, inputs.api()["url"]))
     return {
         **kept(earlier),
         "restarts_all": reloads,
-        "reloading": plan.wanted if reloads and not plan.check_mode else [],
+        "reloading": inputs.wanted if reloads and not inputs.check_mode else [],
         "rebuild": {
-            "phases": [] if plan.check_mode else phases,
-            "starts_over": not _is_resumed(plan),
+            "phases": [] if inputs.check_mode else phases,
+            "starts_over": not _is_resumed(inputs),
             "directory": files.directory,
             "saved_keys": files.saved_keys,
             "history": history.new_id(time.time()),
-            "choice_warnings": [] if plan.check_mode else alternatives.describe(plan, passed_over, "restore"),
+            "choice_warnings": [] if inputs.check_mode else alternatives.describe(inputs, passed_over, "restore"),
             "variables": _variables_by_phase(files, path, snapshot),
         },
         "summary": [summary, *notes],
@@ -170,17 +170,17 @@ def plan_phases(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanR
     }
 
 
-def _confirmations(plan: Plan) -> dict[str, str]:
+def _confirmations(inputs: RunInputs) -> dict[str, str]:
     """Return the variables that a repetition of this run needs."""
-    take_over = {"take_over": "true"} if plan.variables.flag("holdfast_take_over") else {}
-    return {"confirm": plan.name, **take_over}
+    take_over = {"take_over": "true"} if inputs.variables.flag("holdfast_take_over") else {}
+    return {"confirm": inputs.name, **take_over}
 
 
-def _mismatch(plan: Plan, snapshot: ModuleResult) -> str:
+def _mismatch(inputs: RunInputs, snapshot: ModuleResult) -> str:
     """Return why the cluster that the inventory describes would refuse the snapshot, or an empty string."""
-    variables = plan.variables
-    seals = [name for name in variables.value("holdfast_seal") or () if name not in plan.disabled_seals]
-    if snapshot["seal_type"] not in (seals or ["shamir"]) and not plan.use_override(overrides.SNAPSHOT_SEAL):
+    variables = inputs.variables
+    seals = [name for name in variables.value("holdfast_seal") or () if name not in inputs.disabled_seals]
+    if snapshot["seal_type"] not in (seals or ["shamir"]) and not inputs.use_override(overrides.SNAPSHOT_SEAL):
         return (
             f"The snapshot has the seal {snapshot['seal_type']}. Set holdfast_seal as it was then, or set "
             f"{overrides.SNAPSHOT_SEAL.setting} if the servers get that seal in another way"
@@ -189,7 +189,7 @@ def _mismatch(plan: Plan, snapshot: ModuleResult) -> str:
         return ""
     is_holdfast = snapshot["product"] == HOLDFAST.name
     has_archive = variables.text("holdfast_node_archive", "auto") != "auto"
-    if is_holdfast == bool(plan.release) and not has_archive:
+    if is_holdfast == bool(inputs.release) and not has_archive:
         return f"The snapshot is one of {snapshot['product']}. Set holdfast_release as it was then"
     if not is_holdfast and not variables.flag("holdfast_take_over"):
         return (
@@ -199,11 +199,11 @@ def _mismatch(plan: Plan, snapshot: ModuleResult) -> str:
     return ""
 
 
-def _remaining_phases(plan: Plan, run_module: RunModule) -> list[str]:
-    files = _Files.of(plan)
-    if _is_resumed(plan):
+def _remaining_phases(inputs: RunInputs, run_module: RunModule) -> list[str]:
+    files = _Files.of(inputs)
+    if _is_resumed(inputs):
         has_both_files = os.path.isfile(files.keys) and os.path.isfile(files.saved_keys)
-        if (has_both_files and same_content(files.keys, files.saved_keys)) or _has_old_data(plan, run_module):
+        if (has_both_files and same_content(files.keys, files.saved_keys)) or _has_old_data(inputs, run_module):
             return ["finish"]
         if os.path.isdir(files.old_keys) and not _accepts(run_module, token_file=files.keys):
             return ["restore", "finish"]
@@ -214,9 +214,9 @@ def _accepts(run_module: RunModule, **token: t.Any) -> bool:
     return bool(raft_info(run_module, probe=False, tolerate=True, **token).get("members"))
 
 
-def _has_old_data(plan: Plan, run_module: RunModule) -> bool:
+def _has_old_data(inputs: RunInputs, run_module: RunModule) -> bool:
     """Return whether the cluster accepts the inventory's token, or the root token that is saved with the keys."""
-    keys = plan.paths.keys
+    keys = inputs.paths.keys
     return _accepts(run_module) or _accepts(run_module, token_file=keys.shares_file, token_command=keys.shares_command)
 
 
@@ -244,13 +244,13 @@ def _variables_by_phase(files: _Files, path: str, snapshot: ModuleResult) -> dic
     return {"build": of_build, "restore": of_restore}
 
 
-def start_history(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> ModuleResult:
+def start_history(inputs: RunInputs, run_module: RunModule, _earlier: PlanResult) -> ModuleResult:
     """Record that the rebuilt cluster's snapshots belong to the new history in `result`."""
-    return histories.start(plan, run_module, plan.result["history"])
+    return histories.start(inputs, run_module, inputs.result["history"])
 
 
-def check_empty(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> ModuleResult:
+def check_empty(inputs: RunInputs, run_module: RunModule, _earlier: PlanResult) -> ModuleResult:
     """Raise RaftError if the servers that the build has started are not the empty ones."""
-    if _has_old_data(plan, run_module):
+    if _has_old_data(inputs, run_module):
         raise RaftError("The servers have the old cluster's data, so nothing was restored. Run this playbook again")
     return {}

@@ -12,35 +12,35 @@ from ....module_utils._base import overrides
 from ....module_utils._base.address import endpoint
 from ....module_utils._base.errors import Refused
 from ....module_utils._features.status.membership import SAFE_VOTERS
-from ..._plan.plan import Plan
+from ..._plan.run_inputs import RunInputs
 from .recovery import Decision, Host
 
 
-def voters(plan: Plan, hosts: t.Sequence[str], survivor: str) -> list[str]:
+def voters(inputs: RunInputs, hosts: t.Sequence[str], survivor: str) -> list[str]:
     """Return the hosts that vote after a recovery. The survivor does, unless an active zone can take over."""
-    wanted = [host for host in hosts if not plan.members[host].non_voter]
-    if plan.active_zone and wanted:
+    wanted = [host for host in hosts if not inputs.members[host].non_voter]
+    if inputs.active_zone and wanted:
         return wanted
     return [host for host in hosts if host in wanted or host == survivor]
 
 
-def role_warnings(plan: Plan, hosts: t.Sequence[Host], decision: Decision) -> list[str]:
+def role_warnings(inputs: RunInputs, hosts: t.Sequence[Host], decision: Decision) -> list[str]:
     """Warn if the inventory's roles leave too few voters, and say how to promote the other servers."""
     if decision.stage not in ("recover", "continue"):
         return []
     staying = [host for host in hosts if host.installed and not host.lost]
-    voting = voters(plan, [host.name for host in staying], decision.survivor.name)
+    voting = voters(inputs, [host.name for host in staying], decision.survivor.name)
     if len(voting) >= min(SAFE_VOTERS, len(staying)):
         return []
     non_voters = [host for host in staying if host.non_voter]
-    if plan.active_zone:
-        edit = f"set holdfast_active_zone to {plan.zones[non_voters[0].name]}"
+    if inputs.active_zone:
+        edit = f"set holdfast_active_zone to {inputs.zones[non_voters[0].name]}"
     else:
         edit = f"remove holdfast_node_non_voter from {', '.join(host.name for host in non_voters)}"
-    if plan.service:
+    if inputs.service:
         command = f"the module raft_peer with node_ids={','.join(host.node_id for host in non_voters)}"
-    elif plan.removed:
-        command = f"the playbook build with -e holdfast_remove={','.join(plan.removed)}"
+    elif inputs.removed:
+        command = f"the playbook build with -e holdfast_remove={','.join(inputs.removed)}"
     else:
         command = "the playbook build"
     return [
@@ -49,20 +49,24 @@ def role_warnings(plan: Plan, hosts: t.Sequence[Host], decision: Decision) -> li
     ]
 
 
-def check_return(plan: Plan, hosts: t.Sequence[Host], decision: Decision, leaders: t.Collection[str]) -> None:
+def check_return(inputs: RunInputs, hosts: t.Sequence[Host], decision: Decision, leaders: t.Collection[str]) -> None:
     """Raise Refused if an outdated inventory would give the votes back to the site that returns."""
-    if decision.stage != "rejoin" or not plan.active_zone:
+    if decision.stage != "rejoin" or not inputs.active_zone:
         return
     for host in hosts:
         if host.name in leaders and host.non_voter and host not in decision.emptied:
             raise Refused(
-                f"{host.name} leads the recovered cluster, and holdfast_active_zone is {plan.active_zone}. Set it to "
-                f"{plan.zones[host.name]}, and switch over after the old members have joined"
+                f"{host.name} leads the recovered cluster, and holdfast_active_zone is {inputs.active_zone}. Set it to "
+                f"{inputs.zones[host.name]}, and switch over after the old members have joined"
             )
 
 
 def hosts_to_fence(
-    plan: Plan, hosts: t.Sequence[Host], decision: Decision, addresses: t.Mapping[str, str], firewalled: t.Sequence[str]
+    inputs: RunInputs,
+    hosts: t.Sequence[Host],
+    decision: Decision,
+    addresses: t.Mapping[str, str],
+    firewalled: t.Sequence[str],
 ) -> list[str]:
     """Return the hosts whose firewall must keep the lost members out. Raise Refused if a failover has no such fence.
 
@@ -78,11 +82,11 @@ def hosts_to_fence(
             old_addresses.update(endpoint(peer.address) for peer in host.members)
     unmoved = [host for host, address in addresses.items() if endpoint(address) in old_addresses]
     exposed = [host for host in unmoved if host not in firewalled]
-    if exposed and plan.active_zone and not plan.use_override(overrides.FENCING):
-        setting = "cluster_addr and cluster_address" if plan.service else "holdfast_node_cluster_addr"
+    if exposed and inputs.active_zone and not inputs.use_override(overrides.FENCING):
+        setting = "cluster_addr and cluster_address" if inputs.service else "holdfast_node_cluster_addr"
         raise Refused(
             f"If the lost servers return, they take {', '.join(exposed)} back, and all writes since the failover are "
             f"lost. Give these hosts another port in {setting}, or let the playbooks manage their firewalls "
             f"(docs/operate/sites.md). If the lost servers can never reach them again, set {overrides.FENCING.setting}"
         )
-    return [] if plan.check_mode else list(firewalled)
+    return [] if inputs.check_mode else list(firewalled)

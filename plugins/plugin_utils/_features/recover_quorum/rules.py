@@ -7,33 +7,33 @@
 from __future__ import annotations
 
 from ....module_utils._base import ephemeral
-from ..._plan.plan import Plan
+from ..._plan.run_inputs import RunInputs
 from ..._plan.validation import snapshot_given
 
 
-def check_raft_storage(plan: Plan) -> str:
+def check_raft_storage(inputs: RunInputs) -> str:
     """Refuse to recover a cluster whose data is in a database. Its Raft log only serves to elect the active server."""
-    if not plan.in_database:
+    if not inputs.in_database:
         return ""
     return (
-        f"The data of the cluster {plan.name} is in PostgreSQL, so no server's log has to be recovered. Nothing was "
+        f"The data of the cluster {inputs.name} is in PostgreSQL, so no server's log has to be recovered. Nothing was "
         "changed. Form a new cluster on the same database; see With PostgreSQL in docs/operate/quorum-loss.md"
     )
 
 
-def check_recovery_confirmation(plan: Plan) -> str:
+def check_recovery_confirmation(inputs: RunInputs) -> str:
     """Refuse a recovery unless holdfast_confirm is the cluster's name."""
-    if plan.confirms(plan.name):
+    if inputs.confirms(inputs.name):
         return ""
     return (
-        f"Writes that only the lost servers of the cluster {plan.name} have would be gone for good; nothing was "
-        f"changed. Run this with --check to see the survivors. To confirm, set holdfast_confirm={plan.name}"
+        f"Writes that only the lost servers of the cluster {inputs.name} have would be gone for good; nothing was "
+        f"changed. Run this with --check to see the survivors. To confirm, set holdfast_confirm={inputs.name}"
     )
 
 
-def check_snapshot_storage(plan: Plan) -> str:
+def check_snapshot_storage(inputs: RunInputs) -> str:
     """Refuse a run whose final snapshot would be lost with the job's container."""
-    if plan.variables.flag("holdfast_allow_ephemeral"):
+    if inputs.variables.flag("holdfast_allow_ephemeral"):
         return ""
-    error = ephemeral.loss_error(snapshot_given(plan) or plan.paths.snapshots)
+    error = ephemeral.loss_error(snapshot_given(inputs) or inputs.paths.snapshots)
     return f"{error}. Nothing was changed" if error else ""

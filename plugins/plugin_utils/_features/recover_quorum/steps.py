@@ -23,8 +23,8 @@ from ....module_utils._features.recover_quorum.log import Peer, Position
 from ..._plan import jobs
 from ..._plan.inventory.hosts import Member, preflight_host
 from ..._plan.modules import NO_TOKEN, RunModule, raft_info
-from ..._plan.plan import Plan
 from ..._plan.result import MemberEntry, ModuleResult, PlanResult, kept
+from ..._plan.run_inputs import RunInputs
 from ..servers import build, firewall, ports, version_change
 from ..snapshot import histories
 from ..status import leaders
@@ -46,32 +46,32 @@ REPORTED = (
 )
 
 
-def all_hosts(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> PlanResult:
+def all_hosts(inputs: RunInputs, _run_module: RunModule, _earlier: PlanResult) -> PlanResult:
     """List the hosts of the group and those in holdfast_remove."""
-    return {"all_hosts": _host_names(plan)}
+    return {"all_hosts": _host_names(inputs)}
 
 
-def recover(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
+def recover(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -> PlanResult:
     """Plan the recovery, or raise RaftError.
 
     A second call, after the servers were stopped, chooses again from their final logs.
     """
     if "stage" not in earlier:
         try:
-            return _first_plan(plan, run_module)
+            return _first_plan(inputs, run_module)
         except Refused as exc:
             raise RaftError(f"{exc}. Nothing was changed") from None
-    if earlier["stage"] != "recover" or plan.check_mode:
+    if earlier["stage"] != "recover" or inputs.check_mode:
         return kept(earlier)
     try:
-        hosts = _hosts(plan)
+        hosts = _hosts(inputs)
         # The first call has already checked that there is no quorum.
-        return {**kept(earlier), **_work(plan, hosts, recovery.decide(hosts, "", despite_quorum=True))}
+        return {**kept(earlier), **_work(inputs, hosts, recovery.decide(hosts, "", despite_quorum=True))}
     except Refused as exc:
         raise RaftError(f"{exc}. The servers were stopped, and their data is unchanged") from None
 
 
-def plan_joins(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
+def plan_joins(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -> PlanResult:
     """Wait for a leader, and compare its membership with the plan.
 
     Raise RaftError if they differ or the key holders are needed.
@@ -89,10 +89,10 @@ def plan_joins(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanRe
             f"playbook holdfast.raft.unseal with --limit {','.join(sealed)}, holdfast_partial=true and their key in "
             "holdfast_shares_file. Then run this playbook again"
         )
-    run_module("raft_peer", url=urls, node_ids=[], wait_timeout=plan.wait_timeout)
+    run_module("raft_peer", url=urls, node_ids=[], wait_timeout=inputs.wait_timeout)
     info = raft_info(run_module, url=urls, probe=False)
     addresses = {member["node_id"]: member["address"] for member in info["members"]}
-    ids = {host: _current_id(plan, member, addresses) for host, member in members.items()}
+    ids = {host: _current_id(inputs, member, addresses) for host, member in members.items()}
     survivor_address = addresses.get(survivor["node_id"], "")
     moved = earlier["stage"] == "recover" and endpoint(survivor_address) != endpoint(survivor["address"])
     has_unplanned_members = earlier["stage"] != "rejoin" and set(addresses) - set(ids.values())
@@ -111,26 +111,26 @@ def plan_joins(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanRe
         ready = [host for host in ready if host in earlier["emptied"] or ids[host] not in addresses]
         voting = [host for host in ready if not members[host]["non_voter"]]
     else:
-        voting = failover.voters(plan, ready, earlier["host_of"][survivor["node_id"]])
+        voting = failover.voters(inputs, ready, earlier["host_of"][survivor["node_id"]])
     return {
         **kept(earlier),
-        **plan.named(ids),
+        **inputs.named(ids),
         "first": info["leader"],
         "voters": [ids[host] for host in voting],
         "non_voters": [ids[host] for host in ready if host not in voting],
     }
 
 
-def check_members(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
+def check_members(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
     """Raise RaftError unless each server is a member, and the hosts reach each member at its cluster address."""
-    verified = plan_joins(plan, run_module, earlier)
+    verified = plan_joins(inputs, run_module, earlier)
     info = raft_info(run_module, url=earlier["asked"], probe=False)
     address_of = {member["node_id"]: member["address"] for member in info["members"]}
     if outside := [verified["host_of"][node_id] for node_id in verified["voters"] if node_id not in address_of]:
         raise RaftError(
             f"{', '.join(outside)} has not joined the recovered cluster. Run the playbook status for the cause"
         )
-    reports = [_report(plan, host) for host in earlier["starting"]]
+    reports = [_report(inputs, host) for host in earlier["starting"]]
     # A server that has just joined may not have the newest membership in its log yet, so a host may not have tried
     # every address.
     tried = set()
@@ -150,12 +150,12 @@ def check_members(plan: Plan, run_module: RunModule, earlier: PlanResult) -> Mod
     return {}
 
 
-def start_history(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
+def start_history(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
     """Record that the recovered cluster's snapshots belong to a new history."""
     # The controller tells the two sides apart by their addresses. The end of the run reports a failure to write them.
     with contextlib.suppress(OSError):
-        jobs.record_members(plan, run_module)
-    return histories.start(plan, run_module, earlier["history"], is_copy=False)
+        jobs.record_members(inputs, run_module)
+    return histories.start(inputs, run_module, earlier["history"], is_copy=False)
 
 
 def _history(decision: recovery.Decision) -> str:
@@ -181,12 +181,12 @@ def _check_one_cluster(nodes: t.Mapping[str, NodeStatus], survivor: str) -> None
         )
 
 
-def _current_id(plan: Plan, member: MemberEntry, addresses: t.Mapping[str, str]) -> str:
+def _current_id(inputs: RunInputs, member: MemberEntry, addresses: t.Mapping[str, str]) -> str:
     """Return a running server's node ID.
 
     One that was wiped may have generated a new ID, and joined under it by itself.
     """
-    report = _report(plan, member["host"])
+    report = _report(inputs, member["host"])
     address = endpoint(report["cluster_addr"] or member["cluster_addr"], CLUSTER_PORT)
     if report["node_id"]:
         return str(report["node_id"])
@@ -196,47 +196,47 @@ def _current_id(plan: Plan, member: MemberEntry, addresses: t.Mapping[str, str])
     return member["node_id"]
 
 
-def _host_names(plan: Plan) -> list[str]:
-    return list(dict.fromkeys([*plan.groups[plan.group], *plan.removed]))
+def _host_names(inputs: RunInputs) -> list[str]:
+    return list(dict.fromkeys([*inputs.groups[inputs.group], *inputs.removed]))
 
 
-def _first_plan(plan: Plan, run_module: RunModule) -> PlanResult:
-    hosts = _hosts(plan)
-    leading = _find_leaders(plan, run_module, hosts)
-    decision = recovery.decide_among(hosts, leading, plan.variables.flag("holdfast_recover_despite_quorum"))
+def _first_plan(inputs: RunInputs, run_module: RunModule) -> PlanResult:
+    hosts = _hosts(inputs)
+    leading = _find_leaders(inputs, run_module, hosts)
+    decision = recovery.decide_among(hosts, leading, inputs.variables.flag("holdfast_recover_despite_quorum"))
     work: PlanResult = {
-        "all_hosts": _host_names(plan),
-        **_work(plan, hosts, decision),
-        **_network(plan, hosts, decision),
+        "all_hosts": _host_names(inputs),
+        **_work(inputs, hosts, decision),
+        **_network(inputs, hosts, decision),
     }
     if decision.stage == "finished":
         return work
-    _check_survivor(plan, decision)
-    failover.check_return(plan, hosts, decision, leading)
-    addresses = {host.name: _address(plan, host) for host in hosts if host.installed and not host.lost}
-    work["fencing"] = failover.hosts_to_fence(plan, hosts, decision, addresses, firewalled=work["pruning"])
-    auto_unseals = _report(plan, decision.survivor.name)["auto_unseal"]
+    _check_survivor(inputs, decision)
+    failover.check_return(inputs, hosts, decision, leading)
+    addresses = {host.name: _address(inputs, host) for host in hosts if host.installed and not host.lost}
+    work["fencing"] = failover.hosts_to_fence(inputs, hosts, decision, addresses, firewalled=work["pruning"])
+    auto_unseals = _report(inputs, decision.survivor.name)["auto_unseal"]
     starting = [host for host in hosts if host.installed and not host.lost]
     preflight_hosts = []
     for host in sorted(starting, key=lambda host: host.name in _former_members(decision)):  # The old side may lead too.
-        entry = preflight_host(plan.members[host.name], plan.hostvars[host.name], present=True)
+        entry = preflight_host(inputs.members[host.name], inputs.hostvars[host.name], present=True)
         preflight_hosts.append({**entry, "state": bool(host.members), "restart": False})
-    keyless = auto_unseals or plan.leave_sealed
+    keyless = auto_unseals or inputs.leave_sealed
     return {
         **work,
         # No snapshot can be saved without a quorum. The copy of the data serves for a rollback.
-        **version_change.plan_report(plan, version_change.detect(plan, [host.name for host in starting])),
-        **build.check_recovery(plan, run_module, preflight_hosts, keyless),
-        "leave_sealed": plan.leave_sealed and not auto_unseals,
-        "join_keys": build.join_keys(plan, keyless),
+        **version_change.plan_report(inputs, version_change.detect(inputs, [host.name for host in starting])),
+        **build.check_recovery(inputs, run_module, preflight_hosts, keyless),
+        "leave_sealed": inputs.leave_sealed and not auto_unseals,
+        "join_keys": build.join_keys(inputs, keyless),
     }
 
 
-def _network(plan: Plan, hosts: t.Sequence[recovery.Host], decision: recovery.Decision) -> PlanResult:
+def _network(inputs: RunInputs, hosts: t.Sequence[recovery.Host], decision: recovery.Decision) -> PlanResult:
     """Return the plan entries for the firewall rules and the port check."""
     staying = {host.name: host.node_id for host in hosts if not host.lost and decision.stage != "finished"}
-    opening = firewall.managed(plan, list(staying), new=False)
-    checks = ports.checks(plan, list(staying), [host for host in staying if host != decision.survivor.name])
+    opening = firewall.managed(inputs, list(staying), new=False)
+    checks = ports.checks(inputs, list(staying), [host for host in staying if host != decision.survivor.name])
     keep = list(staying.values())
     if decision.stage == "rejoin":
         keep += decision.survivor.membership
@@ -244,16 +244,16 @@ def _network(plan: Plan, hosts: t.Sequence[recovery.Host], decision: recovery.De
         keep += decision.absent
     return {
         "fencing": [],
-        "firewall": firewall.rules(plan, opening, dict.fromkeys(keep)),
+        "firewall": firewall.rules(inputs, opening, dict.fromkeys(keep)),
         "port_checks": checks,
         "connecting": list({**dict.fromkeys(opening), **checks}),
         "pruning": opening,
     }
 
 
-def _report(plan: Plan, host: str) -> ModuleResult:
+def _report(inputs: RunInputs, host: str) -> ModuleResult:
     """Return the newest result of raft_data for a host, or an empty one if the host cannot be reached."""
-    registered = plan.registered(host)
+    registered = inputs.registered(host)
     for result in (registered.data_after_start, registered.data_after_stop, registered.data):
         if "members" in result:
             return dict(result)
@@ -263,29 +263,29 @@ def _report(plan: Plan, host: str) -> ModuleResult:
     raise Refused(f"The data of {host} cannot be inspected: {reason.rstrip('.')}")
 
 
-def _hosts(plan: Plan) -> list[recovery.Host]:
+def _hosts(inputs: RunInputs) -> list[recovery.Host]:
     """Combine the inventory with the results of raft_data."""
-    reports = {host: _report(plan, host) for host in _host_names(plan)}
+    reports = {host: _report(inputs, host) for host in _host_names(inputs)}
     peers = [Peer(**member) for report in reports.values() for member in report.get("members", ())]
     hosts = []
-    for host, member in plan.servers(reports).items():
+    for host, member in inputs.servers(reports).items():
         report = reports[host]
-        lost = host in plan.removed
+        lost = host in inputs.removed
         if not report:
-            hosts.append(recovery.Host(host, _node_id(plan, member, {}, peers), lost, reached=False))
+            hosts.append(recovery.Host(host, _node_id(inputs, member, {}, peers), lost, reached=False))
             continue
-        if not plan.service and report["cluster_name"] not in ("", plan.name):
+        if not inputs.service and report["cluster_name"] not in ("", inputs.name):
             raise Refused(
-                f"The server on {host} belongs to the cluster {report['cluster_name']}, not to {plan.name}. Correct "
+                f"The server on {host} belongs to the cluster {report['cluster_name']}, not to {inputs.name}. Correct "
                 "the inventory"
             )
         hosts.append(
             recovery.Host(
                 name=host,
-                node_id=_node_id(plan, member, report, peers),
+                node_id=_node_id(inputs, member, report, peers),
                 lost=lost,
                 non_voter=member.non_voter,
-                installed=report["installed"] or not plan.service,  # The playbook installs a managed server.
+                installed=report["installed"] or not inputs.service,  # The playbook installs a managed server.
                 position=Position(report["last_term"], report["last_index"]),
                 members=tuple(Peer(**peer) for peer in report["members"]),
                 old_position=Position(*report["old_position"]),
@@ -297,12 +297,12 @@ def _hosts(plan: Plan) -> list[recovery.Host]:
     return hosts
 
 
-def _node_id(plan: Plan, member: Member, report: ModuleResult, peers: t.Sequence[Peer]) -> str:
+def _node_id(inputs: RunInputs, member: Member, report: ModuleResult, peers: t.Sequence[Peer]) -> str:
     """Return a host's node ID.
 
     An unmanaged server may get it from its environment, and is then recognised by its cluster address.
     """
-    if not plan.service:
+    if not inputs.service:
         if report.get("members") and report["node_id"] not in ("", member.node_id):
             raise Refused(
                 f"{member.host} has the data of {report['node_id']}, and the inventory calls it {member.node_id}. Set "
@@ -310,7 +310,7 @@ def _node_id(plan: Plan, member: Member, report: ModuleResult, peers: t.Sequence
             )
         return member.node_id
     address = endpoint(report.get("cluster_addr") or member.cluster_addr, CLUSTER_PORT)
-    configured_id = report.get("node_id") or plan.hostvars[member.host].get("holdfast_node_id")
+    configured_id = report.get("node_id") or inputs.hostvars[member.host].get("holdfast_node_id")
     if configured_id:
         return str(configured_id)
     for peer in peers:
@@ -319,12 +319,12 @@ def _node_id(plan: Plan, member: Member, report: ModuleResult, peers: t.Sequence
     return member.node_id
 
 
-def _find_leaders(plan: Plan, run_module: RunModule, hosts: t.Sequence[recovery.Host]) -> list[str]:
+def _find_leaders(inputs: RunInputs, run_module: RunModule, hosts: t.Sequence[recovery.Host]) -> list[str]:
     """Return the hosts that lead, or the address of a leader that is not in the inventory.
 
     Only a server's own claim counts, because OpenBao and Vault keep naming the old leader after quorum loss.
     """
-    urls = {member.url: host for host, member in plan.servers(host.name for host in hosts).items()}
+    urls = {member.url: host for host, member in inputs.servers(host.name for host in hosts).items()}
     nodes = leaders.statuses(run_module, urls, STATUS_TIMEOUT_S)
     for host, node in zip(hosts, nodes):
         if node["reachable"] and node["storage_type"] not in ("", "raft"):
@@ -334,7 +334,7 @@ def _find_leaders(plan: Plan, run_module: RunModule, hosts: t.Sequence[recovery.
             )
         has_no_data = host.reached and not host.members and not host.damage
         if node["reachable"] and not node["sealed"] and has_no_data:
-            place = _report(plan, host.name)["data_dir"] or f"the service {plan.service_of(host.name)}"
+            place = _report(inputs, host.name)["data_dir"] or f"the service {inputs.service_of(host.name)}"
             raise Refused(
                 f"An unsealed server responds at {node['url']}, but {host.name} has no data in {place}. Correct the "
                 "inventory if its data is elsewhere. If the data was deleted, stop that server"
@@ -345,14 +345,14 @@ def _find_leaders(plan: Plan, run_module: RunModule, hosts: t.Sequence[recovery.
     return [urls.get(node["url"], node["url"]) for node in nodes if node["is_leader"]]
 
 
-def _check_survivor(plan: Plan, decision: recovery.Decision) -> None:
+def _check_survivor(inputs: RunInputs, decision: recovery.Decision) -> None:
     """Refuse a survivor that could not be recovered or started as the inventory describes it."""
     host = decision.survivor
-    registered = plan.registered(host.name)
+    registered = inputs.registered(host.name)
     inspection = registered.inspection
     too_old = inspection.get("server") == HOLDFAST.name and version_numbers(inspection["version"]) < FIRST_WITH_COMMAND
     if decision.stage == "recover" and (too_old or not registered.data["recoverable"]):
-        if plan.service:
+        if inputs.service:
             remedy = f"Install a newer one on {host.name}"
         else:
             remedy = "Leave out holdfast_node_archive, or name a newer archive"
@@ -369,22 +369,22 @@ def _check_survivor(plan: Plan, decision: recovery.Decision) -> None:
                 f"{host.name} has the seal {old_seal}, and holdfast_seal asks for {new_seal}. Recover the cluster "
                 "before you change its seal"
             )
-    if plan.seal_key and not os.path.isfile(plan.seal_key):
+    if inputs.seal_key and not os.path.isfile(inputs.seal_key):
         raise Refused(
-            f"The servers need the seal key {plan.seal_key}, which is not on this controller. Copy it from the "
+            f"The servers need the seal key {inputs.seal_key}, which is not on this controller. Copy it from the "
             "controller that built the cluster, or copy current_key from a server's configuration into it"
         )
 
 
-def _address(plan: Plan, survivor: recovery.Host) -> str:
+def _address(inputs: RunInputs, survivor: recovery.Host) -> str:
     """Return a surviving server's cluster address as HOST:PORT.
 
     For an unmanaged server, the inventory's default is only a guess.
     """
     stored = next((peer.address for peer in survivor.members if peer.node_id == survivor.node_id), "")
-    configured = _report(plan, survivor.name)["cluster_addr"]
-    address = plan.members[survivor.name].cluster_addr
-    if plan.service and not plan.hostvars[survivor.name].get("holdfast_node_cluster_addr"):
+    configured = _report(inputs, survivor.name)["cluster_addr"]
+    address = inputs.members[survivor.name].cluster_addr
+    if inputs.service and not inputs.hostvars[survivor.name].get("holdfast_node_cluster_addr"):
         address = configured or stored or address
     return hostport(url(address, CLUSTER_PORT))
 
@@ -394,19 +394,19 @@ def _former_members(decision: recovery.Decision) -> list[str]:
     return [] if decision.stage == "recover" else [host.name for host in decision.emptied]
 
 
-def _work(plan: Plan, hosts: t.Sequence[recovery.Host], decision: recovery.Decision) -> PlanResult:
+def _work(inputs: RunInputs, hosts: t.Sequence[recovery.Host], decision: recovery.Decision) -> PlanResult:
     """Return the hosts of each task, and the messages. In check mode, no task has hosts."""
     survivor = decision.survivor
-    warnings = _warnings(plan, hosts, decision)
+    warnings = _warnings(inputs, hosts, decision)
     emptied = []
     recovering = []
     starting = []
     if decision.stage == "finished":
         summary = [
-            f"The cluster {plan.name} has a leader, and its recovery from {survivor.name} is finished. Nothing was "
+            f"The cluster {inputs.name} has a leader, and its recovery from {survivor.name} is finished. Nothing was "
             "changed"
         ]
-    elif plan.check_mode:
+    elif inputs.check_mode:
         summary = [*recovery.table(hosts, decision), *warnings]
     else:
         summary = recovery.table(hosts, decision)
@@ -415,29 +415,33 @@ def _work(plan: Plan, hosts: t.Sequence[recovery.Host], decision: recovery.Decis
         if decision.stage == "recover":
             recovering = [survivor.name]
     return {
-        **plan.named({host.name: host.node_id for host in hosts}),
+        **inputs.named({host.name: host.node_id for host in hosts}),
         "stage": decision.stage,
         "history": _history(decision),
-        "survivor": {"node_id": survivor.node_id, "address": _address(plan, survivor), "absent": list(decision.absent)},
+        "survivor": {
+            "node_id": survivor.node_id,
+            "address": _address(inputs, survivor),
+            "absent": list(decision.absent),
+        },
         "survivors": summary,
         "stopping": [*recovering, *emptied],
-        "former_members": [] if plan.check_mode else _former_members(decision),
+        "former_members": [] if inputs.check_mode else _former_members(decision),
         "recovering": recovering,
         "emptied": emptied,
         "starting": starting,
         "joining": [host for host in starting if host != survivor.name],
-        "asked": [plan.members[host].url for host in starting],
+        "asked": [inputs.members[host].url for host in starting],
         "recovery_warnings": warnings,
     }
 
 
-def _warnings(plan: Plan, hosts: t.Sequence[recovery.Host], decision: recovery.Decision) -> list[str]:
+def _warnings(inputs: RunInputs, hosts: t.Sequence[recovery.Host], decision: recovery.Decision) -> list[str]:
     """Name the hosts that must be wiped, and those that the operator must still take care of."""
     names = {host.node_id: host.name for host in hosts}
     absent = [names.get(node_id, f"the host of {node_id}") for node_id in decision.absent]
     absent += [host.name for host in hosts if not host.reached and host.name not in absent]
-    warnings = failover.role_warnings(plan, hosts, decision)
-    if absent and plan.active_zone:
+    warnings = failover.role_warnings(inputs, hosts, decision)
+    if absent and inputs.active_zone:
         warnings.append(
             f"Keep clients away from {', '.join(absent)}, which may still serve the old data. When they are back, run "
             "this playbook again without holdfast_remove. Until then, give other playbooks the same holdfast_remove."
@@ -449,19 +453,19 @@ def _warnings(plan: Plan, hosts: t.Sequence[recovery.Host], decision: recovery.D
             f"Wipe the data directory of {', '.join(absent)} before a server starts there again. Old members can elect "
             f"their own leader, and writes would then be lost.{exception if decision.survivor.cluster_id else ''}"
         )
-    listed = [host for host in plan.removed if host in plan.groups[plan.group]]
-    if listed and not plan.active_zone:
-        join_method = "raft_join" if plan.service else "the playbook build"
+    listed = [host for host in inputs.removed if host in inputs.groups[inputs.group]]
+    if listed and not inputs.active_zone:
+        join_method = "raft_join" if inputs.service else "the playbook build"
         warnings.append(
-            f"Take {', '.join(listed)} out of the inventory group {plan.group}, or let a wiped or new host join with "
+            f"Take {', '.join(listed)} out of the inventory group {inputs.group}, or let a wiped or new host join with "
             f"{join_method}."
         )
     if without_service := [host.name for host in hosts if host.reached and not host.lost and not host.installed]:
         warnings.append(
-            f"No service {plan.service_of(without_service[0])} is installed on {', '.join(without_service)}. Install "
+            f"No service {inputs.service_of(without_service[0])} is installed on {', '.join(without_service)}. Install "
             "it, and join with raft_join."
         )
     starting = [host.name for host in hosts if host.installed and not host.lost]
-    if version := version_change.differing_version(plan, version_change.detect(plan, starting)):
+    if version := version_change.differing_version(inputs, version_change.detect(inputs, starting)):
         warnings.append(not_checked(version, "the cluster has no quorum"))
     return [f"WARNING: {warning}" for warning in warnings]

@@ -7,14 +7,14 @@
 from __future__ import annotations
 
 from ..._plan import changes, validation
-from ..._plan.plan import Plan
 from ..._plan.playbook import Home, Playbook
+from ..._plan.run_inputs import RunInputs
 from ..drill import steps as drill
 from ..drill.playbooks import DRILL
 from ..drill.rules import check_drill
 from . import rules
 
-RECOVER_SECRETS = Playbook[Plan](
+RECOVER_SECRETS = Playbook[RunInputs](
     "recover_secrets",
     home=Home.OWN_OR_EMPTY,
     variables=(

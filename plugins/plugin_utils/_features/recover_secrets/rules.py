@@ -10,17 +10,17 @@ import os
 
 from ....module_utils._base.errors import RaftError
 from ....module_utils._features.recover_secrets.names import Wanted, parse_time
-from ..._plan.plan import Plan
+from ..._plan.run_inputs import RunInputs
 from ..._plan.validation import snapshot_given
 
 
-def check_items(plan: Plan) -> str:
+def check_items(inputs: RunInputs) -> str:
     """Refuse a recovery of invalid items, or with two choices of its snapshot."""
-    variables = plan.variables
+    variables = inputs.variables
     try:
         Wanted.parse(variables.value("holdfast_items"), variables.text("holdfast_items_to"))
         before = parse_time(variables.text("holdfast_items_before"))
     except RaftError as exc:
         return str(exc)
-    is_named = os.path.isfile(snapshot_given(plan)) or variables.text("holdfast_drill_from").endswith(".snap")
+    is_named = os.path.isfile(snapshot_given(inputs)) or variables.text("holdfast_drill_from").endswith(".snap")
     return "Either name a snapshot, or set holdfast_items_before" if before and is_named else ""

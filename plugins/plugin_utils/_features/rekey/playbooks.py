@@ -8,11 +8,11 @@ from __future__ import annotations
 
 from ....module_utils._base import overrides
 from ..._plan import changes, validation, written_paths
-from ..._plan.plan import Plan
 from ..._plan.playbook import Playbook
+from ..._plan.run_inputs import RunInputs
 from . import rules, steps
 
-REKEY = Playbook[Plan](
+REKEY = Playbook[RunInputs](
     "rekey",
     variables=(
         "holdfast_allow_ephemeral",

@@ -11,14 +11,14 @@ import typing as t
 
 from ....module_utils._base.text import playbook_arguments
 from ..._plan import command_line
-from ..._plan.plan import Plan
+from ..._plan.run_inputs import RunInputs
 
 
-def describe(plan: Plan, passed_over: t.Mapping[str, str], playbook: str, **variables: str) -> list[str]:
+def describe(inputs: RunInputs, passed_over: t.Mapping[str, str], playbook: str, **variables: str) -> list[str]:
     """Add to each note the command that takes its snapshot, which is a name at the target or a controller's path."""
     warnings = []
     for snapshot, note in passed_over.items():
         source = {"snapshot_file" if os.path.isabs(snapshot) else "restore_from": snapshot}
-        command = command_line.for_this_inventory(playbook_arguments(playbook, **variables, **source), plan.variables)
+        command = command_line.for_this_inventory(playbook_arguments(playbook, **variables, **source), inputs.variables)
         warnings.append(f"{note}. If clients have used the other side: {command}")
     return warnings

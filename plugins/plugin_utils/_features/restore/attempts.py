@@ -15,9 +15,9 @@ from ....module_utils._cluster.snapshot.saving import backup_path
 from ..._plan import restore_record
 from ..._plan.inventory.values import flag
 from ..._plan.modules import RunModule
-from ..._plan.plan import Plan
 from ..._plan.restore_record import Attempt, backup_of
 from ..._plan.result import ModuleResult, PlanResult
+from ..._plan.run_inputs import RunInputs
 from ..snapshot import histories
 from ..status import closing
 from . import alternatives
@@ -26,86 +26,88 @@ from .standbys import without_lost_servers
 LIFETIME_S = 86400  # A later restore is no repetition, because clients have used the cluster since.
 
 
-def begin_restore(plan: Plan, _run_module: RunModule, earlier: PlanResult) -> ModuleResult:
+def begin_restore(inputs: RunInputs, _run_module: RunModule, earlier: PlanResult) -> ModuleResult:
     """Choose the backup's name, and note it unless an earlier attempt at this restore has saved a backup."""
     cluster_id = earlier["source"]["cluster_id"]
-    directory = plan.paths.snapshots
-    backup_name = os.path.basename(backup_path(directory, "dump" if plan.in_database else "snap"))
+    directory = inputs.paths.snapshots
+    backup_name = os.path.basename(backup_path(directory, "dump" if inputs.in_database else "snap"))
     lineage = history.parse(earlier["source"]["lineage"])
-    first = _unfinished(plan, earlier)
+    first = _unfinished(inputs, earlier)
     attempt = first or Attempt(_snapshot(earlier), backup_name, cluster_id, list(lineage))
 
-    saves_backup = (earlier["backup"] or plan.in_database) and not plan.check_mode
-    was_unfinished = restore_record.is_unfinished(plan)
+    saves_backup = (earlier["backup"] or inputs.in_database) and not inputs.check_mode
+    was_unfinished = restore_record.is_unfinished(inputs)
     summary = ""
     record_warnings = []
-    if plan.variables.flag("_hf_nested"):  # A rebuild replaces the cluster, and has its own record.
-        restore_record.remove(plan)
+    if inputs.variables.flag("_hf_nested"):  # A rebuild replaces the cluster, and has its own record.
+        restore_record.remove(inputs)
         first = None
     elif first:
-        restore_record.set_warning(plan, True)
-        summary = f"an earlier run of this restore has not finished. The state before it is in {backup_of(plan, first)}"
+        restore_record.set_warning(inputs, True)
+        summary = (
+            f"an earlier run of this restore has not finished. The state before it is in {backup_of(inputs, first)}"
+        )
     else:
         if was_unfinished or not saves_backup:
             attempt = dataclasses.replace(attempt, needs_warning=True)
-        record_warnings = restore_record.write(plan, attempt)
+        record_warnings = restore_record.write(inputs, attempt)
         if saves_backup and os.access(directory, os.W_OK):
-            backup = backup_of(plan, attempt)
+            backup = backup_of(inputs, attempt)
             summary = f"if the snapshot passes its checks, any present data is first saved as {backup}"
-    passed_over = plan.registered(plan.play_hosts[0]).result("_hf_fetched").get("passed_over", {})
-    warnings = alternatives.describe(plan, passed_over, "restore")
+    passed_over = inputs.registered(inputs.play_hosts[0]).result("_hf_fetched").get("passed_over", {})
+    warnings = alternatives.describe(inputs, passed_over, "restore")
     return {
         "warnings": [*warnings, *record_warnings],
         "choice_warnings": warnings,
         "backup_name": backup_name,
-        "first_backup": backup_of(plan, first) if first else "",
+        "first_backup": backup_of(inputs, first) if first else "",
         "was_unfinished": was_unfinished,
         "summary": summary,
         "history": {"cluster_id": attempt.cluster_id, "lineage": attempt.lineage},
     }
 
 
-def forget_attempt(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> ModuleResult:
+def forget_attempt(inputs: RunInputs, _run_module: RunModule, _earlier: PlanResult) -> ModuleResult:
     """Forget this run's attempt, whose backup is named in `result`, because it has failed before any change."""
-    attempt = restore_record.read(plan)
-    was_unfinished = flag(plan.result.get("was_unfinished"), False)
-    if attempt is None or attempt.backup_name != plan.result["backup_name"]:
-        restore_record.set_warning(plan, was_unfinished)
+    attempt = restore_record.read(inputs)
+    was_unfinished = flag(inputs.result.get("was_unfinished"), False)
+    if attempt is None or attempt.backup_name != inputs.result["backup_name"]:
+        restore_record.set_warning(inputs, was_unfinished)
     elif was_unfinished:  # It has replaced the record of another restore, whose warning must remain.
-        restore_record.write(plan, dataclasses.replace(attempt, backup_name=""))
+        restore_record.write(inputs, dataclasses.replace(attempt, backup_name=""))
     else:
-        restore_record.remove(plan)
+        restore_record.remove(inputs)
     return {}
 
 
-def first_backup(plan: Plan, earlier: PlanResult) -> str:
+def first_backup(inputs: RunInputs, earlier: PlanResult) -> str:
     """Return the path of the backup from before the first attempt at this restore, or an empty string."""
-    attempt = _unfinished(plan, earlier)
-    return backup_of(plan, attempt) if attempt else ""
+    attempt = _unfinished(inputs, earlier)
+    return backup_of(inputs, attempt) if attempt else ""
 
 
-def keep_history(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> ModuleResult:
+def keep_history(inputs: RunInputs, run_module: RunModule, _earlier: PlanResult) -> ModuleResult:
     """Give the restored data the history in `result`, which the cluster had before.
 
     Another cluster's data is a copy of that cluster, as after a rebuild, and gets a new `history`.
     """
-    old_id = plan.result["cluster_id"]
-    if plan.check_mode or plan.in_database or not old_id:
+    old_id = inputs.result["cluster_id"]
+    if inputs.check_mode or inputs.in_database or not old_id:
         return {"history": ""}
-    new_id = histories.running_cluster_id(without_lost_servers(plan, run_module))
+    new_id = histories.running_cluster_id(without_lost_servers(inputs, run_module))
     if new_id and new_id != old_id:
-        history_id = plan.variables.text("_hf_history") or history.new_id(time.time())
-        return {**histories.start(plan, run_module, history_id), "history": history_id}
-    if new_id and plan.result["lineage"]:
+        history_id = inputs.variables.text("_hf_history") or history.new_id(time.time())
+        return {**histories.start(inputs, run_module, history_id), "history": history_id}
+    if new_id and inputs.result["lineage"]:
         # If the token may not do this, the jobs do it: they remember the history too.
-        run_module("snapshot_history", tolerate=True, remembered=plan.result["lineage"])
+        run_module("snapshot_history", tolerate=True, remembered=inputs.result["lineage"])
     return {"history": ""}
 
 
-def check_result(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
+def check_result(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
     """Run the closing check. Once that has passed, a later restore of the same snapshot is no repetition."""
-    result = closing.check_result(plan, run_module, earlier)
-    return {**result, "warnings": [*result.get("warnings", ()), *restore_record.remove(plan)]}
+    result = closing.check_result(inputs, run_module, earlier)
+    return {**result, "warnings": [*result.get("warnings", ()), *restore_record.remove(inputs)]}
 
 
 def _snapshot(earlier: PlanResult) -> str:
@@ -113,9 +115,9 @@ def _snapshot(earlier: PlanResult) -> str:
     return earlier["source"]["snapshot"] or earlier["restored_file"]
 
 
-def _unfinished(plan: Plan, earlier: PlanResult) -> Attempt | None:
+def _unfinished(inputs: RunInputs, earlier: PlanResult) -> Attempt | None:
     """Return the unfinished attempt at this restore, if it has saved its backup. Until then, it changed nothing."""
-    attempt = restore_record.read(plan)
-    if attempt and attempt.snapshot == _snapshot(earlier) and restore_record.age(plan, attempt) < LIFETIME_S:
+    attempt = restore_record.read(inputs)
+    if attempt and attempt.snapshot == _snapshot(earlier) and restore_record.age(inputs, attempt) < LIFETIME_S:
         return attempt
     return None

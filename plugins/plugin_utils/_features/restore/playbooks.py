@@ -8,11 +8,11 @@ from __future__ import annotations
 
 from ....module_utils._base import overrides
 from ..._plan import changes, validation, written_paths, zones
-from ..._plan.plan import Plan
 from ..._plan.playbook import Playbook
+from ..._plan.run_inputs import RunInputs
 from . import attempts, rules, steps
 
-RESTORE = Playbook[Plan](
+RESTORE = Playbook[RunInputs](
     "restore",
     variables=(
         "holdfast_allow_ephemeral",

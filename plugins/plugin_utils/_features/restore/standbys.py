@@ -23,8 +23,8 @@ from ....module_utils._features.status.evidence import Evidence, ServerFacts
 from ....module_utils._features.status.startup import restart_obstacles
 from ..._plan import changes, command_line
 from ..._plan.modules import RunModule, raft_info
-from ..._plan.plan import Plan
 from ..._plan.result import ModuleResult, PlanResult, kept
+from ..._plan.run_inputs import RunInputs
 from ..status.evidence import gather
 
 
@@ -46,22 +46,22 @@ def keeps_cluster_keys(nodes: t.Sequence[NodeStatus]) -> bool:
     return bool(seal_types - {SHAMIR})
 
 
-def without_lost_servers(plan: Plan, run_module: RunModule) -> RunModule:
+def without_lost_servers(inputs: RunInputs, run_module: RunModule) -> RunModule:
     """Return a runner that does not ask the servers that the restore has lost. Each timeout would delay the reload."""
-    lost_urls = changes.lost_in_restore(plan)
-    urls = [url for url in plan.api()["url"] if url not in lost_urls]
+    lost_urls = changes.lost_in_restore(inputs)
+    urls = [url for url in inputs.api()["url"] if url not in lost_urls]
     return functools.partial(run_module, url=urls) if lost_urls and urls else run_module
 
 
-def warn_of_standbys(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
+def warn_of_standbys(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
     """Warn before the upload of the standbys that the run can neither reseal nor restart."""
-    stale = plan.result.get("stale", {})
-    key_error = plan.result.get("key_error", "")
+    stale = inputs.result.get("stale", {})
+    key_error = inputs.result.get("key_error", "")
     if earlier["other_shares"]:  # raft_snapshot proves these keys before it sends anything.
-        names = [*plan.result.get("resealed", ()), *stale]
+        names = [*inputs.result.get("resealed", ()), *stale]
         stale = dict.fromkeys(names, "a snapshot with other keys may need a restart")
         key_error = ""
-    _hosts, obstacles, _remedy, serve_old_state = _choose_restarts(plan, run_module, earlier, stale, key_error)
+    _hosts, obstacles, _remedy, serve_old_state = _choose_restarts(inputs, run_module, earlier, stale, key_error)
     if not obstacles or not serve_old_state:
         return {}
     warning = (
@@ -71,11 +71,11 @@ def warn_of_standbys(plan: Plan, run_module: RunModule, earlier: PlanResult) -> 
     return {"warnings": [warning]}
 
 
-def plan_standby_restarts(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
+def plan_standby_restarts(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -> PlanResult:
     """Choose the standbys to restart, and describe those that keep the old state."""
-    stale = plan.result.get("stale", {})
+    stale = inputs.result.get("stale", {})
     hosts, obstacles, remedy, serve_old_state = _choose_restarts(
-        plan, run_module, earlier, stale, plan.result.get("key_error", "")
+        inputs, run_module, earlier, stale, inputs.result.get("key_error", "")
     )
     entries: PlanResult = {"restarting_standbys": hosts, "standby_error": "", "standby_remedy": remedy}
     if obstacles and not serve_old_state:
@@ -89,17 +89,17 @@ def plan_standby_restarts(plan: Plan, run_module: RunModule, earlier: PlanResult
 
 
 def _choose_restarts(
-    plan: Plan, run_module: RunModule, earlier: PlanResult, stale: Standbys, key_error: str
+    inputs: RunInputs, run_module: RunModule, earlier: PlanResult, stale: Standbys, key_error: str
 ) -> Restarts:
     """Return the restarts that make the `stale` standbys load the restored data."""
     if not stale and not earlier["restarts_all"]:
         return Restarts([], {}, "")
-    evidence = _inspect(plan, run_module, earlier)
+    evidence = _inspect(inputs, run_module, earlier)
     servers = {server.node.url: server for server in evidence.servers}
     stale_hosts = [servers[name].name for name in stale if name in servers]
     remedy = "Restart and unseal them, one at a time"
     if len(stale_hosts) == len(stale):
-        remedy = f"With the keys and access to the hosts, run: {_rolling_restart_command(plan, stale_hosts)}"
+        remedy = f"With the keys and access to the hosts, run: {_rolling_restart_command(inputs, stale_hosts)}"
     if earlier["restarts_all"]:
         unsealed = [server for server in evidence.servers if server.unsealed]
         unsealed.sort(key=lambda server: server.node.is_leader)
@@ -115,7 +115,7 @@ def _choose_restarts(
             obstacles[name] = f"{reseal_error}, and it is not in the inventory"
         elif reseal_error == BEHIND:
             obstacles[server.name] = f"{BEHIND}, and must catch up first: the playbook status shows the cause"
-        elif error := _restart_error(plan, evidence, server, key_error):
+        elif error := _restart_error(inputs, evidence, server, key_error):
             obstacles[server.name] = ", and ".join(dict.fromkeys([reseal_error, error]))
         else:
             hosts.append(server.name)
@@ -126,26 +126,26 @@ def _choose_restarts(
     return Restarts(hosts, obstacles, remedy, serve_old_state)
 
 
-def _inspect(plan: Plan, run_module: RunModule, earlier: PlanResult) -> Evidence:
+def _inspect(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -> Evidence:
     """Return the state of the servers, with the reports that their hosts have just given."""
     token = {name: earlier["api"][name] for name in ("token_file", "token_command")}
     info = raft_info(
-        run_module, probe=False, status_timeout=OUTAGE_S, token=plan.variables.text("holdfast_token") or None, **token
+        run_module, probe=False, status_timeout=OUTAGE_S, token=inputs.variables.text("holdfast_token") or None, **token
     )
-    return gather(plan, info, earlier, with_reports=True)
+    return gather(inputs, info, earlier, with_reports=True)
 
 
-def _restart_error(plan: Plan, evidence: Evidence, server: ServerFacts, key_error: str) -> str:
+def _restart_error(inputs: RunInputs, evidence: Evidence, server: ServerFacts, key_error: str) -> str:
     """Return why a server is not known to come back from a restart, or ""."""
     if not server.node.reachable:
         return "it could not be checked after a restart"
     if takes_shares(server.node) and key_error:
         return key_error
-    if server.name not in plan.play_hosts:
+    if server.name not in inputs.play_hosts:
         return "its host is not part of this run"
-    if plan.foreign(installs=False):
+    if inputs.foreign(installs=False):
         return "holdfast_service does not name its unit"
-    report = plan.registered(server.name).host_info
+    report = inputs.registered(server.name).host_info
     if report.get("error"):
         return f"its host cannot be inspected: {report['error']}"
     is_other_server = server.member is not None and report.get("node_id") not in ("", server.member.node_id)
@@ -158,11 +158,11 @@ def _restart_error(plan: Plan, evidence: Evidence, server: ServerFacts, key_erro
     return f"it might not come back from a restart: {'; '.join(causes)}" if causes else ""
 
 
-def _rolling_restart_command(plan: Plan, hosts: t.Sequence[str]) -> str:
+def _rolling_restart_command(inputs: RunInputs, hosts: t.Sequence[str]) -> str:
     """Return the command that restarts only these hosts. For the leader, the token would need more permissions."""
     words = f"rolling_restart --limit {shlex.quote(','.join(hosts))}"
-    if plan.foreign(installs=False):
+    if inputs.foreign(installs=False):
         words += " -e holdfast_service=openbao"
-    if plan.leave_sealed:
+    if inputs.leave_sealed:
         words += " -e holdfast_leave_sealed=true"
-    return command_line.for_this_inventory(words, plan.variables)
+    return command_line.for_this_inventory(words, inputs.variables)

@@ -25,8 +25,8 @@ from ....module_utils._cluster.snapshot.stalls import OUTAGE_S
 from ..._plan import command_line
 from ..._plan.inventory.registered import Registered
 from ..._plan.modules import RunModule, cluster_id_of, raft_info
-from ..._plan.plan import Plan
 from ..._plan.result import ModuleResult, Options, PlanResult, SnapshotSource
+from ..._plan.run_inputs import RunInputs
 from ..._plan.validation import snapshot_given
 from ..servers import failure
 from ..snapshot import histories
@@ -35,23 +35,23 @@ from . import attempts
 from .standbys import keeps_cluster_keys, without_lost_servers
 
 
-def plan_start(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
+def plan_start(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -> PlanResult:
     """Plan the restore, and notice an interrupted one that has changed the keys but not the token."""
-    restore_plan = restore(plan, run_module, earlier)
+    restore_plan = restore(inputs, run_module, earlier)
     if restore_plan["resumed"] or not restore_plan["replaces_keys"]:
         return restore_plan
     api = restore_plan["api"]
-    if not _rejects_keys(plan, run_module, api["shares_file"], restore_plan["restore_token"]):
+    if not _rejects_keys(inputs, run_module, api["shares_file"], restore_plan["restore_token"]):
         return restore_plan
     warning = (
         f"the cluster rejects the keys in {api['shares_file']}, as it does after an interrupted restore. To undo such "
-        f"a restore, use the file that it saved in {plan.paths.snapshots}, not the one that this run saves. If the "
+        f"a restore, use the file that it saved in {inputs.paths.snapshots}, not the one that this run saves. If the "
         "snapshot is from before a rekey, run the playbook rekey afterwards to retire its keys again"
     )
     return {**restore_plan, "resumed": True, "warnings": [warning]}
 
 
-def restore(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
+def restore(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -> PlanResult:
     """Plan a snapshot restore, including which token to use.
 
     This runs both before and after the restore; `earlier` is the previous plan.
@@ -59,14 +59,14 @@ def restore(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResul
     The given token may belong to another cluster, or the restored data may not contain it. In that case the root token
     that is stored with the unseal keys is tried.
     """
-    variables = plan.variables
-    keys = plan.paths.keys
+    variables = inputs.variables
+    keys = inputs.paths.keys
     # The CA or the token may be missing. The tasks that need them report that.
     info = raft_info(run_module, probe=False, status_timeout=OUTAGE_S, tolerate=True)
     uses_root_token = False
     # Never bypass a policy that denies access.
     if keys.has_separate_token and info.get("leader") and not info.get("token_known", True):
-        root_token = _token_options(plan.api(root_token=True))
+        root_token = _token_options(inputs.api(root_token=True))
         root_info = raft_info(run_module, probe=False, status_timeout=OUTAGE_S, tolerate=True, token="", **root_token)
         if root_info.get("members"):
             uses_root_token = True
@@ -74,15 +74,15 @@ def restore(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResul
     has_token = bool(info.get("members"))
     leader = info.get("leader") or ""
     snapshot_keys = variables.path("holdfast_restore_shares_file")
-    api = plan.api(uses_root_token)
+    api = inputs.api(uses_root_token)
     resumed = bool(snapshot_keys) and not has_token
     backup = variables.flag("holdfast_backup", True)
-    can_save = not plan.check_mode or os.path.isdir(plan.paths.snapshots)
-    directories = [plan.paths.snapshots] if backup or plan.in_database else []
+    can_save = not inputs.check_mode or os.path.isdir(inputs.paths.snapshots)
+    directories = [inputs.paths.snapshots] if backup or inputs.in_database else []
     if snapshot_keys:
-        directories += [plan.paths.old_keys, os.path.dirname(keys.shares_file)]
+        directories += [inputs.paths.old_keys, os.path.dirname(keys.shares_file)]
     token = {"token_file": snapshot_keys, "token_command": []} if resumed else _token_options(api)
-    source = earlier["source"] if "source" in earlier else _source(plan, run_module, info, token)
+    source = earlier["source"] if "source" in earlier else _source(inputs, run_module, info, token)
     replaces_keys = False
     if snapshot_keys and os.path.isfile(keys.shares_file):
         replaces_keys = not same_content(snapshot_keys, keys.shares_file)
@@ -90,27 +90,27 @@ def restore(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResul
         "api": api,
         "source": source,
         "roles_before": earlier["roles_before"] if "roles_before" in earlier else _replaced_roles(info),
-        "checks_standbys": bool(leader) and _is_openbao(info) and not plan.in_database,
+        "checks_standbys": bool(leader) and _is_openbao(info) and not inputs.in_database,
         "restarts_all": variables.flag("holdfast_take_over") and keeps_cluster_keys(info.get("nodes", ())),
         "kept_token": uses_root_token,
         "has_token": has_token,
         "own_token": has_token and keys.has_separate_token and not uses_root_token,
         "replaced_token": uses_root_token and bool(earlier.get("own_token")),
         "lost_token": bool(earlier.get("has_token")) and bool(leader) and not has_token,
-        "restored_file": snapshot_given(plan) or variables.path("holdfast_result_snapshot"),
-        "snapshots": plan.paths.snapshots,
+        "restored_file": snapshot_given(inputs) or variables.path("holdfast_result_snapshot"),
+        "snapshots": inputs.paths.snapshots,
         "other_shares": snapshot_keys,
         "replaces_keys": replaces_keys,
         # An interrupted restore has already taken effect, so the cluster has the snapshot's keys and tokens.
         "resumed": resumed,
         "restore_token": token,
         "unsealing": bool(snapshot_keys) and bool(info.get("sealed")) and not leader,
-        "forced": bool(snapshot_keys) or overrides.MISSING_KEYS.name in plan.override_names,
-        "allows_newer_token": bool(snapshot_keys) or overrides.NEWER_TOKEN.name in plan.override_names,
+        "forced": bool(snapshot_keys) or overrides.MISSING_KEYS.name in inputs.override_names,
+        "allows_newer_token": bool(snapshot_keys) or overrides.NEWER_TOKEN.name in inputs.override_names,
         "directories": [path for path in dict.fromkeys(directories) if path],
         "can_save": can_save,
         "backup": backup and can_save,
-        "dump_backup_dir": plan.paths.snapshots if can_save else "",
+        "dump_backup_dir": inputs.paths.snapshots if can_save else "",
         "dump_api": _dump_options(api, snapshot_keys),
     }
 
@@ -138,7 +138,7 @@ def _dump_options(api: Options, snapshot_keys: str) -> Options:
     return {"ca_cert": ca_cert, "shares_file": api["shares_file"], "shares_command": api["shares_command"]}
 
 
-def _source(plan: Plan, run_module: RunModule, info: ClusterInfo, token: Options) -> SnapshotSource:
+def _source(inputs: RunInputs, run_module: RunModule, info: ClusterInfo, token: Options) -> SnapshotSource:
     """Return which stored snapshot to fetch, and on which host.
 
     A standby is preferred, because the download needs disk space.
@@ -146,46 +146,46 @@ def _source(plan: Plan, run_module: RunModule, info: ClusterInfo, token: Options
     The cluster counts as rebuilt only if it provably rejects the keys that were given for the snapshot. After a restore
     it accepts them, so a repeated run never turns to the snapshots of the empty cluster.
     """
-    snapshot = plan.variables.text("holdfast_restore_from")
-    snapshot_keys = plan.variables.path("holdfast_restore_shares_file")
+    snapshot = inputs.variables.text("holdfast_restore_from")
+    snapshot_keys = inputs.variables.path("holdfast_restore_shares_file")
     nodes = [node for node in info.get("nodes", ()) if node["reachable"]]
     nodes.sort(key=lambda node: node["is_leader"])
     hosts = []
     for node in nodes:
-        for host, member in plan.members.items():
-            if member.url == node["url"] and host in plan.play_hosts:
+        for host, member in inputs.members.items():
+            if member.url == node["url"] and host in inputs.play_hosts:
                 hosts.append(host)
     rebuilt = False
     if snapshot == LATEST and snapshot_keys:
-        rebuilt = _rejects_keys(plan, run_module, snapshot_keys, token)
+        rebuilt = _rejects_keys(inputs, run_module, snapshot_keys, token)
     leader_first = nodes[::-1]
-    lineage = None if plan.old_group else histories.current(plan, run_module, leader_first).known
+    lineage = None if inputs.old_group else histories.current(inputs, run_module, leader_first).known
     return {
         "snapshot": snapshot,
-        "host": [*hosts, *plan.play_hosts][0],
+        "host": [*hosts, *inputs.play_hosts][0],
         "cluster_id": cluster_id_of(leader_first),
         "lineage": history.to_option(lineage),
         "rebuilt": rebuilt,
     }
 
 
-def _rejects_keys(plan: Plan, run_module: RunModule, shares_file: str, token: Options) -> bool:
+def _rejects_keys(inputs: RunInputs, run_module: RunModule, shares_file: str, token: Options) -> bool:
     """Return whether the keys in this file are provably not the cluster's."""
-    keys = {"shares_file": shares_file, "seal_key_file": plan.seal_key if os.path.isfile(plan.seal_key) else None}
+    keys = {"shares_file": shares_file, "seal_key_file": inputs.seal_key if os.path.isfile(inputs.seal_key) else None}
     proofs = run_module(
-        "raft_keys_info", tolerate=True, token=plan.variables.text("holdfast_token") or None, **token, **keys
+        "raft_keys_info", tolerate=True, token=inputs.variables.text("holdfast_token") or None, **token, **keys
     )
     return not proofs.get("failed") and proofs["shares"]["status"] == "wrong"
 
 
-def report_restore(plan: Plan, _run_module: RunModule, earlier: PlanResult) -> ModuleResult:
+def report_restore(inputs: RunInputs, _run_module: RunModule, earlier: PlanResult) -> ModuleResult:
     """Return a restore's backup file, and the file in which to save the replaced unseal keys.
 
     This contacts no server, because nothing may fail between the restore and the storing of the valid keys.
     """
-    result = plan.result
+    result = inputs.result
     own_backup = result.get("backup_file") or ""
-    first_backup = attempts.first_backup(plan, earlier)
+    first_backup = attempts.first_backup(inputs, earlier)
     backup_file = first_backup or own_backup
     is_repeated = first_backup not in ("", own_backup)
     summary = describe_backups(first_backup, own_backup)
@@ -193,72 +193,72 @@ def report_restore(plan: Plan, _run_module: RunModule, earlier: PlanResult) -> M
         summary += f"\nto undo the restore: {undo_command}"
     # The backup of a resumed restore already holds the snapshot's data, so the replaced keys do not open it.
     stem = time.strftime(f"{BEFORE_RESTORE}-{TIME_FORMAT}", time.gmtime())
-    if is_repeated and _may_save_keys(plan, os.path.basename(first_backup)):
+    if is_repeated and _may_save_keys(inputs, os.path.basename(first_backup)):
         stem = os.path.basename(first_backup)
     elif own_backup and not earlier["resumed"]:
         stem = os.path.basename(own_backup)
     return {
         "backup_file": backup_file,
         "summary": summary,
-        "old_keys_file": _old_keys_file(plan, stem),
-        "retired_keys": bool(result.get("retired_keys")) and not plan.check_mode,
-        "unused_database": plan.in_database and result.get("unsealed") == [] and not plan.check_mode,
+        "old_keys_file": _old_keys_file(inputs, stem),
+        "retired_keys": bool(result.get("retired_keys")) and not inputs.check_mode,
+        "unused_database": inputs.in_database and result.get("unsealed") == [] and not inputs.check_mode,
     }
 
 
-def _old_keys_file(plan: Plan, stem: str) -> str:
-    return f"{plan.paths.old_keys}/{stem}.keys.json"
+def _old_keys_file(inputs: RunInputs, stem: str) -> str:
+    return f"{inputs.paths.old_keys}/{stem}.keys.json"
 
 
-def _may_save_keys(plan: Plan, stem: str) -> bool:
+def _may_save_keys(inputs: RunInputs, stem: str) -> bool:
     """Return whether saving the stored keys under this name would replace no other keys."""
-    path = _old_keys_file(plan, stem)
+    path = _old_keys_file(inputs, stem)
     try:
-        return not os.path.lexists(path) or filecmp.cmp(path, plan.paths.keys.shares_file, shallow=False)
+        return not os.path.lexists(path) or filecmp.cmp(path, inputs.paths.keys.shares_file, shallow=False)
     except OSError:
         return False
 
 
-def plan_report(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
+def plan_report(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -> PlanResult:
     """Plan the tasks after a restore, and warn if the snapshot's own cluster still runs on retired hosts.
 
     Two leaders stop a run only before it has changed anything.
     """
-    warnings = leaders.rival_warnings(plan, run_module, [*plan.wanted, *plan.leavers])
-    restore_plan = restore(plan, without_lost_servers(plan, run_module), earlier)
-    has_stale_standbys = bool(plan.result.get("stale_standbys"))
-    reloads = (has_stale_standbys or restore_plan["restarts_all"]) and not plan.check_mode
+    warnings = leaders.rival_warnings(inputs, run_module, [*inputs.wanted, *inputs.leavers])
+    restore_plan = restore(inputs, without_lost_servers(inputs, run_module), earlier)
+    has_stale_standbys = bool(inputs.result.get("stale_standbys"))
+    reloads = (has_stale_standbys or restore_plan["restarts_all"]) and not inputs.check_mode
     return {
         **restore_plan,
         "warnings": warnings,
         "has_stale_standbys": has_stale_standbys,
-        "reloading": plan.wanted if reloads else [],
+        "reloading": inputs.wanted if reloads else [],
     }
 
 
-def plan_repair(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
+def plan_repair(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -> PlanResult:
     """Plan the repair of the followers that the restore in `result` has left behind.
 
     Raise RaftError if the operator has to do it.
     """
-    host_of = {member.url: host for host, member in plan.members.items()}
-    reopened = [host_of.get(url, "") for url in plan.result.get("restart", ())]
-    emptied = [host_of.get(url, "") for url in plan.result.get("rejoin", ())]
-    reports = {host: plan.registered(host).host_info for host in plan.play_hosts}
+    host_of = {member.url: host for host, member in inputs.members.items()}
+    reopened = [host_of.get(url, "") for url in inputs.result.get("restart", ())]
+    emptied = [host_of.get(url, "") for url in inputs.result.get("rejoin", ())]
+    reports = {host: inputs.registered(host).host_info for host in inputs.play_hosts}
     usable = [host for host, report in reports.items() if report.get("pid") and report.get("has_data")]
-    error = f"{plan.result['msg']}. The snapshot's keys are valid, and are now stored as the cluster's"
+    error = f"{inputs.result['msg']}. The snapshot's keys are valid, and are now stored as the cluster's"
     if not reopened and not emptied:
-        raise RaftError(failure.with_logs(plan, error, plan.play_hosts))
+        raise RaftError(failure.with_logs(inputs, error, inputs.play_hosts))
     if not set(reopened + emptied) <= set(usable):
         raise RaftError(
             f"{error}. The playbook does this by itself if it can log in to those hosts, and finds their servers"
         )
-    restore_plan = restore(plan, run_module, earlier)
-    ids = node_ids(plan, lambda registered: registered.host_info)
+    restore_plan = restore(inputs, run_module, earlier)
+    ids = node_ids(inputs, lambda registered: registered.host_info)
     member_urls = [url for url in restore_plan["api"]["url"] if host_of[url] not in emptied]
     return {
         **restore_plan,
-        **rejoin(plan, ids, emptied, plan.result["leader"], restore_plan["api"]),
+        **rejoin(inputs, ids, emptied, inputs.result["leader"], restore_plan["api"]),
         "api": {**restore_plan["api"], "url": member_urls},
         "rejoining": reopened + emptied,
         "reopened": reopened,
@@ -268,17 +268,18 @@ def plan_repair(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanR
     }
 
 
-def node_ids(plan: Plan, result_of: t.Callable[[Registered], t.Mapping[str, t.Any]]) -> dict[str, str]:
+def node_ids(inputs: RunInputs, result_of: t.Callable[[Registered], t.Mapping[str, t.Any]]) -> dict[str, str]:
     """Return the node ID of each host's server, from a registered result or else from the inventory."""
     return {
-        host: result_of(plan.registered(host)).get("node_id") or member.node_id for host, member in plan.members.items()
+        host: result_of(inputs.registered(host)).get("node_id") or member.node_id
+        for host, member in inputs.members.items()
     }
 
 
-def rejoin(plan: Plan, ids: dict[str, str], hosts: list[str], leader: str, api: Options) -> PlanResult:
+def rejoin(inputs: RunInputs, ids: dict[str, str], hosts: list[str], leader: str, api: Options) -> PlanResult:
     """Return the entries with which steps/rejoin.yml empties `hosts`, and joins them to the address `leader`."""
     return {
-        **plan.named(ids),
+        **inputs.named(ids),
         "api": api,
         "rejoining": hosts,
         "emptied": hosts,
@@ -287,8 +288,8 @@ def rejoin(plan: Plan, ids: dict[str, str], hosts: list[str], leader: str, api: 
         "joining": hosts,
         "first": leader,
         "join_keys": {name: api[name] for name in ("shares_file", "shares_command")},
-        "voters": [ids[host] for host in hosts if not plan.members[host].non_voter],
-        "non_voters": [ids[host] for host in hosts if plan.members[host].non_voter],
+        "voters": [ids[host] for host in hosts if not inputs.members[host].non_voter],
+        "non_voters": [ids[host] for host in hosts if inputs.members[host].non_voter],
     }
 
 

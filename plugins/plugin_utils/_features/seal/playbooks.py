@@ -7,12 +7,12 @@
 from __future__ import annotations
 
 from ..._plan import changes, validation
-from ..._plan.plan import Plan
 from ..._plan.playbook import Home, Lock, Playbook, Repair
+from ..._plan.run_inputs import RunInputs
 from ..status import closing
 from . import steps
 
-SEAL = Playbook[Plan](
+SEAL = Playbook[RunInputs](
     "seal",
     lock=Lock.NEVER,
     home=Home.ANY,
@@ -21,7 +21,7 @@ SEAL = Playbook[Plan](
     sends_secrets=False,
     needs_one_leader=False,
 )
-UNSEAL = Playbook[Plan](
+UNSEAL = Playbook[RunInputs](
     "unseal",
     lock=Lock.NEVER,
     home=Home.OWN_OR_EMPTY,

@@ -8,40 +8,40 @@ from __future__ import annotations
 
 from ..._plan import changes
 from ..._plan.modules import RunModule
-from ..._plan.plan import Plan
 from ..._plan.playbook import Change
 from ..._plan.result import ModuleResult, PlanResult
+from ..._plan.run_inputs import RunInputs
 from ..status import closing, leaders, show
 
 
-def without_lost_site(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> PlanResult:
+def without_lost_site(inputs: RunInputs, _run_module: RunModule, _earlier: PlanResult) -> PlanResult:
     """Keep the playbook unseal from the hosts in holdfast_remove, if there is an active zone."""
-    if not plan.active_zone:
+    if not inputs.active_zone:
         return {}
-    return {"play_urls": [member.url for host, member in plan.members.items() if host in plan.play_hosts]}
+    return {"play_urls": [member.url for host, member in inputs.members.items() if host in inputs.play_hosts]}
 
 
-def check_unseal(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
+def check_unseal(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
     """Run the closing check, and add the servers that needed no key to its report."""
-    hosts = [host for host in plan.play_hosts if "before" in earlier and host in earlier["before"]["unsealed"]]
+    hosts = [host for host in inputs.play_hosts if "before" in earlier and host in earlier["before"]["unsealed"]]
     notes = [f"already unsealed: {', '.join(hosts)}"] if hosts else []
-    return closing.check_result(plan, run_module, earlier, notes)
+    return closing.check_result(inputs, run_module, earlier, notes)
 
 
-def report_seal(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> ModuleResult:
+def report_seal(inputs: RunInputs, run_module: RunModule, _earlier: PlanResult) -> ModuleResult:
     """Return which servers raft_seal has sealed according to `result`, and the state of all the others."""
     sealed = []
     hosts_by_state: dict[str, list[str]] = {"already sealed": [], "still unsealed": [], "no response": []}
-    for host, node in leaders.read_nodes(plan, run_module, plan.groups[plan.group]).items():
-        if node.url in plan.result["sealed"]:
+    for host, node in leaders.read_nodes(inputs, run_module, inputs.groups[inputs.group]).items():
+        if node.url in inputs.result["sealed"]:
             sealed.append(host)
         elif not node.reachable:
             hosts_by_state["no response"].append(host)
         else:
             hosts_by_state["already sealed" if node.sealed else "still unsealed"].append(host)
 
-    lines = changes.describe(plan, [Change(f"sealed {', '.join(sealed)}")] if sealed else [])
+    lines = changes.describe(inputs, [Change(f"sealed {', '.join(sealed)}")] if sealed else [])
     lines += [f"{state}: {', '.join(hosts)}" for state, hosts in hosts_by_state.items() if hosts]
-    if not (plan.check_mode or hosts_by_state["still unsealed"] or hosts_by_state["no response"]):
-        lines.append(f"cluster {plan.name} is sealed")
+    if not (inputs.check_mode or hosts_by_state["still unsealed"] or hosts_by_state["no response"]):
+        lines.append(f"cluster {inputs.name} is sealed")
     return {"summary": show.as_message(lines)}

@@ -20,73 +20,73 @@ from ..._plan.inventory.hosts import preflight_host
 from ..._plan.inventory.unmanaged import unit_error
 from ..._plan.lock import holder
 from ..._plan.modules import RunModule, raft_preflight
-from ..._plan.plan import REBOOT_LOCK_S, RESTART_LOCK_S, Plan
 from ..._plan.result import ModuleResult, Options, PlanResult
+from ..._plan.run_inputs import REBOOT_LOCK_S, RESTART_LOCK_S, RunInputs
 from ..configure.rules import check_new_mounts
 from ..status import leaders
 from . import election, firewall, ports, replacement, restarts, seal_check, standby_setting, switchover, version_change
 from .options import ca_key, new_cluster, pki_options, preflight_hosts, preflight_options, server_versions
 
 
-def build(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResult:
+def build(inputs: RunInputs, run_module: RunModule, _earlier: PlanResult) -> PlanResult:
     """Plan build, grow, upgrade or rotate_certificates. Raise RaftError if the run could not be finished."""
-    may_restart = plan.variables.flag("holdfast_restart", True)
-    _check_data_directories(plan, may_restart)
-    _check_addresses(plan, issues=True)
-    pki = pki_options(plan) if plan.paths.certificates.issued_by_us else {}
-    hosts = preflight_hosts(plan)
+    may_restart = inputs.variables.flag("holdfast_restart", True)
+    _check_data_directories(inputs, may_restart)
+    _check_addresses(inputs, issues=True)
+    pki = pki_options(inputs) if inputs.paths.certificates.issued_by_us else {}
+    hosts = preflight_hosts(inputs)
     for entry in hosts:
-        entry["new_defaults"] = bool(plan.registered(entry["host"]).inspection.get("new_defaults"))
-    with replacement.explained(plan, run_module, symptom="holds unseal keys already"):
+        entry["new_defaults"] = bool(inputs.registered(entry["host"]).inspection.get("new_defaults"))
+    with replacement.explained(inputs, run_module, symptom="holds unseal keys already"):
         preflight = raft_preflight(
             run_module,
             hosts=hosts,
             restart=may_restart,
             pki=pki or None,
-            ca_key=ca_key(plan),
-            audit=bool(plan.variables.value("holdfast_audit")),
-            **preflight_options(plan),
-            **_closed_ports(plan, hosts),
+            ca_key=ca_key(inputs),
+            audit=bool(inputs.variables.value("holdfast_audit")),
+            **preflight_options(inputs),
+            **_closed_ports(inputs, hosts),
         )
-    leaders.check_former_members(plan, preflight)
-    switchover_plan = switchover.plan_switchover(plan, run_module, preflight)
-    seal_key_due = _seal_key_due(plan, preflight)
+    leaders.check_former_members(inputs, preflight)
+    switchover_plan = switchover.plan_switchover(inputs, run_module, preflight)
+    seal_key_due = _seal_key_due(inputs, preflight)
     # These restart immediately, because the new configuration may have the seal key that they lack.
-    stuck = [] if plan.leave_sealed else preflight["stuck"]
+    stuck = [] if inputs.leave_sealed else preflight["stuck"]
     if preflight["certificates_due"] or seal_key_due:
-        installing = list(plan.wanted)
+        installing = list(inputs.wanted)
     else:
-        installing = [host for host in plan.wanted if not _is_up_to_date(plan, host)]
+        installing = [host for host in inputs.wanted if not _is_up_to_date(inputs, host)]
     restarting = [host for host in preflight["restarting"] if host not in stuck]
     fresh = [*preflight["fresh"], *stuck]
-    stopped = [host for host in plan.play_hosts if not plan.registered(host).inspection.get("running")]
+    stopped = [host for host in inputs.play_hosts if not inputs.registered(host).inspection.get("running")]
     return {
-        **_restart_entries(plan, preflight),
-        **seal_check.plan_test(plan, preflight),
-        **standby_setting.plan_value(plan, run_module, preflight["initialized"]),
-        **version_change.plan_safeguards(plan, run_module, preflight, [*stopped, *fresh], restarting),
-        **restarts.hand_over(plan, restarting),
+        **_restart_entries(inputs, preflight),
+        **seal_check.plan_test(inputs, preflight),
+        **standby_setting.plan_value(inputs, run_module, preflight["initialized"]),
+        **version_change.plan_safeguards(inputs, run_module, preflight, [*stopped, *fresh], restarting),
+        **restarts.hand_over(inputs, restarting),
         "fresh": fresh,
         "restarting": restarting,
-        **_membership(plan, preflight),
+        **_membership(inputs, preflight),
         **switchover_plan,
-        **_network(plan, preflight, switches_over=bool(switchover_plan["switchover"])),
+        **_network(inputs, preflight, switches_over=bool(switchover_plan["switchover"])),
         "installing": installing,
         # Otherwise the summary would show the servers as they were before the run.
         "settled": preflight["settled"] and not installing,
         "pki": pki,
         "certificates_due": preflight["certificates_due"],
         "seal_key_due": seal_key_due,
-        "audited": _needs_audit_api(plan, preflight["initialized"]),
-        "serves": _will_serve(plan, preflight),
-        "configures": _configures(plan, preflight),
-        **election.plan_election(plan, preflight),
+        "audited": _needs_audit_api(inputs, preflight["initialized"]),
+        "serves": _will_serve(inputs, preflight),
+        "configures": _configures(inputs, preflight),
+        **election.plan_election(inputs, preflight),
     }
 
 
-def grow(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
+def grow(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -> PlanResult:
     """Plan a build that never initializes a cluster."""
-    build_plan = build(plan, run_module, earlier)
+    build_plan = build(inputs, run_module, earlier)
     if not build_plan["initialized"]:
         raise RaftError(
             "No server of the inventory is initialised; build the cluster first, with the playbook holdfast.raft.build."
@@ -94,17 +94,17 @@ def grow(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
     return build_plan
 
 
-def _check_data_directories(plan: Plan, may_restart: bool) -> None:
+def _check_data_directories(inputs: RunInputs, may_restart: bool) -> None:
     """Raise RaftError if a server would start with a new, empty data directory, and could not get the data back.
 
     A stopped server, or one with retry_join, joins again if a quorum keeps its data. Without stored keys, the run
     builds a new cluster from stopped servers.
     """
-    inspections = {host: plan.registered(host).inspection for host in plan.play_hosts}
+    inspections = {host: inputs.registered(host).inspection for host in inputs.play_hosts}
     changed = [host for host, inspection in inspections.items() if inspection.get("data_dir_error")]
     stopped = [host for host in changed if not inspections[host]["running"]]
     restarting = [host for host in changed if host not in stopped and may_restart]
-    voters = {host for host, member in plan.members.items() if not member.non_voter}
+    voters = {host for host, member in inputs.members.items() if not member.non_voter}
 
     refused = []
     for host in restarting:
@@ -112,7 +112,7 @@ def _check_data_directories(plan: Plan, may_restart: bool) -> None:
         if not (inspections[host].get("joins_by_itself") and others_have_quorum):
             refused.append(host)
     loses_quorum = len(voters.intersection(stopped)) >= len(voters) / 2
-    has_keys = plan.paths.keys.shares_command or os.path.isfile(plan.paths.keys.shares_file)
+    has_keys = inputs.paths.keys.shares_command or os.path.isfile(inputs.paths.keys.shares_file)
     if loses_quorum and has_keys:
         refused += stopped
     if refused:
@@ -120,207 +120,209 @@ def _check_data_directories(plan: Plan, may_restart: bool) -> None:
         raise RaftError(f"{refused[0]}: {inspections[refused[0]]['data_dir_error']}.{others} Nothing was changed")
 
 
-def _check_addresses(plan: Plan, issues: bool) -> None:
+def _check_addresses(inputs: RunInputs, issues: bool) -> None:
     """Raise RaftError if the hosts' inspection shows that clients could not use a server after the run."""
-    if error := addresses.check_loopback(plan) or addresses.check_certificates(plan, issues):
+    if error := addresses.check_loopback(inputs) or addresses.check_certificates(inputs, issues):
         raise RaftError(error)
 
 
-def _closed_ports(plan: Plan, hosts: list[Options]) -> Options:
+def _closed_ports(inputs: RunInputs, hosts: list[Options]) -> Options:
     """Return the raft_preflight options for hosts whose firewall may keep the controller out."""
     play_hosts = [host["host"] for host in hosts if host["present"]]
     is_new_cluster = len(play_hosts) == len(hosts) and not any(host["state"] for host in hosts)
     return {
-        "opening": firewall.managed(plan, play_hosts, is_new_cluster),
-        "port_advice": firewall.api_advice(plan, play_hosts),
+        "opening": firewall.managed(inputs, play_hosts, is_new_cluster),
+        "port_advice": firewall.api_advice(inputs, play_hosts),
     }
 
 
-def _network(plan: Plan, preflight: Preflight, switches_over: bool) -> PlanResult:
+def _network(inputs: RunInputs, preflight: Preflight, switches_over: bool) -> PlanResult:
     """Return the plan entries for the firewall rules and the port check."""
-    play_hosts = [host for host in plan.wanted if host in plan.play_hosts]
-    opening = firewall.managed(plan, play_hosts, new=not preflight["initialized"])
+    play_hosts = [host for host in inputs.wanted if host in inputs.play_hosts]
+    opening = firewall.managed(inputs, play_hosts, new=not preflight["initialized"])
     if switches_over:  # The new voters have not needed each other so far.
-        joining = [host for host in play_hosts if not plan.members[host].non_voter]
+        joining = [host for host in play_hosts if not inputs.members[host].non_voter]
     elif preflight["initialized"]:
         joining = preflight["joining"]
     else:
-        joining = _voters_first(plan, play_hosts)[1:]
-    checks = ports.checks(plan, play_hosts, joining)
+        joining = _voters_first(inputs, play_hosts)[1:]
+    checks = ports.checks(inputs, play_hosts, joining)
     members = []
     if "info" in preflight:
         members = [member["node_id"] for member in preflight["info"].get("members", ())]
 
     # Lost members of holdfast stop once they reach the cluster. Those of OpenBao and Vault would take it back.
-    lost = leaders.lost_members(plan, preflight)
+    lost = leaders.lost_members(inputs, preflight)
     kept_out = []
-    if server_versions(plan) != [HOLDFAST.name]:
-        for host, member in plan.members.items():
-            may_be_lost = plan.active_zone and member.node_id not in preflight["roles"]
+    if server_versions(inputs) != [HOLDFAST.name]:
+        for host, member in inputs.members.items():
+            may_be_lost = inputs.active_zone and member.node_id not in preflight["roles"]
             if host not in play_hosts and (may_be_lost or member.node_id in lost):
                 kept_out.append(host)
     elif members:
         members += sorted(lost)
     return {
-        "firewall": firewall.rules(plan, opening, members, kept_out),
+        "firewall": firewall.rules(inputs, opening, members, kept_out),
         "port_checks": checks,
         "connecting": [host for host in play_hosts if host in opening or host in checks],
         # A server that this run leaves out or does not restart may still use its old address.
-        "pruning": opening if play_hosts == plan.wanted and not preflight["waiting"] else [],
-        "warnings": [*preflight.get("warnings", ()), *firewall.warnings(plan, play_hosts, opening)],
+        "pruning": opening if play_hosts == inputs.wanted and not preflight["waiting"] else [],
+        "warnings": [*preflight.get("warnings", ()), *firewall.warnings(inputs, play_hosts, opening)],
     }
 
 
-def _voters_first(plan: Plan, hosts: t.Iterable[str]) -> list[str]:
+def _voters_first(inputs: RunInputs, hosts: t.Iterable[str]) -> list[str]:
     """Return the hosts with the voters first, because the first server of a new cluster must vote."""
-    return sorted(hosts, key=lambda host: plan.members[host].non_voter)
+    return sorted(hosts, key=lambda host: inputs.members[host].non_voter)
 
 
-def _is_up_to_date(plan: Plan, host: str) -> bool:
+def _is_up_to_date(inputs: RunInputs, host: str) -> bool:
     """Return whether the inspection found the host's server running, with nothing to change."""
-    inspection = plan.registered(host).inspection
+    inspection = inputs.registered(host).inspection
     return bool(inspection.get("running")) and not (inspection.get("planned") or inspection.get("restart"))
 
 
-def _will_serve(plan: Plan, preflight: Preflight) -> bool:
+def _will_serve(inputs: RunInputs, preflight: Preflight) -> bool:
     """Return whether the cluster serves requests at the end of the run.
 
     Check mode and key holders can leave it sealed.
     """
-    if not plan.leave_sealed and not plan.check_mode:
+    if not inputs.leave_sealed and not inputs.check_mode:
         return True
-    member_count = len(plan.members) - len(preflight["joining"])
+    member_count = len(inputs.members) - len(preflight["joining"])
     sealed_count = len(preflight["unsealing"])
     return preflight["initialized"] and sealed_count < member_count / 2
 
 
-def _configures(plan: Plan, preflight: Preflight) -> bool:
+def _configures(inputs: RunInputs, preflight: Preflight) -> bool:
     """Return whether the run applies holdfast_config. Raise RaftError if it has no token for that, or would be refused.
 
     The playbooks that share the plays of build never configure, so their tokens need no permission for it.
     """
-    if not plan.applies_config or not plan.has_config:
+    if not inputs.applies_config or not inputs.has_config:
         return False
-    if not preflight["initialized"] and (error := check_new_mounts(plan)):
+    if not preflight["initialized"] and (error := check_new_mounts(inputs)):
         raise RaftError(error)
     if preflight["initialized"] and not preflight["token"]:
         raise RaftError(
             "holdfast_config needs a token that may read the membership and write the declared paths, and this "
             "controller has none. Nothing was changed; set holdfast_token_file"
         )
-    return _will_serve(plan, preflight)
+    return _will_serve(inputs, preflight)
 
 
-def _needs_audit_api(plan: Plan, initialized: bool) -> bool:
+def _needs_audit_api(inputs: RunInputs, initialized: bool) -> bool:
     """Return whether audit devices must be enabled through the API, because the servers cannot declare them."""
-    if not plan.variables.value("holdfast_audit"):
+    if not inputs.variables.value("holdfast_audit"):
         return False
-    products = [KINDS[server.partition(" ")[0]] for server in server_versions(plan)]
+    products = [KINDS[server.partition(" ")[0]] for server in server_versions(inputs)]
     if all(product.declares_audit for product in products):
         return False
-    return initialized or not (plan.leave_sealed or plan.check_mode)
+    return initialized or not (inputs.leave_sealed or inputs.check_mode)
 
 
-def _seal_key_due(plan: Plan, preflight: Preflight) -> bool:
+def _seal_key_due(inputs: RunInputs, preflight: Preflight) -> bool:
     """Return whether the playbook has to generate the static seal key, because its file is not on the controller.
 
     Raise RaftError if the servers may already use a static seal key.
     """
-    if not plan.seal_key or os.path.isfile(plan.seal_key):
+    if not inputs.seal_key or os.path.isfile(inputs.seal_key):
         return False
     if preflight["automatic"] and preflight["seal_type"] in ("", "static"):
         raise RaftError(
-            f"{plan.seal_key} is not on this controller, and the servers unseal themselves with the key in it. Nothing "
-            "was changed. Copy it from the controller that built the cluster, or copy current_key from a server's "
-            "configuration into it. If they still use unseal keys, start them first"
+            f"{inputs.seal_key} is not on this controller, and the servers unseal themselves with the key in it. "
+            "Nothing was changed. Copy it from the controller that built the cluster, or copy current_key from a "
+            "server's configuration into it. If they still use unseal keys, start them first"
         )
     return True
 
 
-def rolling_restart(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResult:
+def rolling_restart(inputs: RunInputs, run_module: RunModule, _earlier: PlanResult) -> PlanResult:
     """Plan a restart of every server. Raise RaftError if the cluster is not ready for it."""
-    service = plan.service
-    reboots = plan.reboots
+    service = inputs.service
+    reboots = inputs.reboots
     if service:
-        for host in plan.play_hosts:
-            if error := unit_error(plan.registered(host).unit, plan.service_of(host), reboots):
+        for host in inputs.play_hosts:
+            if error := unit_error(inputs.registered(host).unit, inputs.service_of(host), reboots):
                 raise RaftError(f"{host}: {error}. Nothing was changed")
-    hosts = [{**host, "restart": True} for host in preflight_hosts(plan)]
+    hosts = [{**host, "restart": True} for host in preflight_hosts(inputs)]
     installs = not (service or reboots)
     if installs:
-        _check_data_directories(plan, may_restart=True)
-        _check_addresses(plan, issues=False)
-    audit = installs and bool(plan.variables.value("holdfast_audit"))
+        _check_data_directories(inputs, may_restart=True)
+        _check_addresses(inputs, issues=False)
+    audit = installs and bool(inputs.variables.value("holdfast_audit"))
     preflight = raft_preflight(
-        run_module, **preflight_options(plan), hosts=hosts, restart=True, installs=installs, audit=audit
+        run_module, **preflight_options(inputs), hosts=hosts, restart=True, installs=installs, audit=audit
     )
     if not service:
-        leaders.check_former_members(plan, preflight)
+        leaders.check_former_members(inputs, preflight)
     sealed_hosts = preflight["unsealing"]
-    if sealed_hosts and service and not plan.leave_sealed:
-        units = ", ".join(dict.fromkeys(map(plan.service_of, sealed_hosts)))
+    if sealed_hosts and service and not inputs.leave_sealed:
+        units = ", ".join(dict.fromkeys(map(inputs.service_of, sealed_hosts)))
         raise RaftError(
             f"{', '.join(sealed_hosts)}: sealed or stopped. Nothing was restarted; start {units} there and unseal the "
             "server first."
         )
     if installs:
-        _seal_key_due(plan, preflight)
+        _seal_key_due(inputs, preflight)
     if preflight["joining"]:
         remedy = "let them join" if service else "use the playbook build"
         raise RaftError(f"{', '.join(preflight['joining'])}: not members yet. Nothing was restarted; {remedy} first.")
     updating = preflight["restarting"] if installs else []
     # A managed server that does not come back from a reboot is installed again.
-    reinstallable = [host for host in preflight["restarting"] if plan.registered(host).inspection.get("storage")]
+    reinstallable = [host for host in preflight["restarting"] if inputs.registered(host).inspection.get("storage")]
     return {
-        **_restart_entries(plan, preflight),
-        **seal_check.plan_test(plan, preflight),
-        **standby_setting.plan_value(plan, run_module, preflight["initialized"]),
-        **version_change.plan_safeguards(plan, run_module, preflight, [], updating or reinstallable),
-        **restarts.hand_over(plan, updating),
-        **version_change.plan_program_checks(plan, preflight["restarting"] if service else []),
+        **_restart_entries(inputs, preflight),
+        **seal_check.plan_test(inputs, preflight),
+        **standby_setting.plan_value(inputs, run_module, preflight["initialized"]),
+        **version_change.plan_safeguards(inputs, run_module, preflight, [], updating or reinstallable),
+        **restarts.hand_over(inputs, updating),
+        **version_change.plan_program_checks(inputs, preflight["restarting"] if service else []),
         "restart_tasks": "restart_service" if service else "restart",
     }
 
 
-def check_product(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> ModuleResult:
+def check_product(inputs: RunInputs, run_module: RunModule, _earlier: PlanResult) -> ModuleResult:
     """Raise RaftError if another product responds at an inventory address."""
-    if not plan.release:  # With a release file, the build inspects the hosts first.
-        hosts = [preflight_host(member, plan.hostvars[host], present=False) for host, member in plan.members.items()]
+    if not inputs.release:  # With a release file, the build inspects the hosts first.
+        hosts = [
+            preflight_host(member, inputs.hostvars[host], present=False) for host, member in inputs.members.items()
+        ]
         raft_preflight(run_module, hosts=hosts, shares_file="", shares_command=[])  # No unseal keys are needed yet.
     return {}
 
 
-def check_recovery(plan: Plan, run_module: RunModule, hosts: list[Options], keyless: bool) -> PlanResult:
+def check_recovery(inputs: RunInputs, run_module: RunModule, hosts: list[Options], keyless: bool) -> PlanResult:
     """Plan the certificates after quorum loss. Raise RaftError unless this controller can bring `hosts` back.
 
     `keyless` is true if the run needs no unseal keys.
     """
-    _check_addresses(plan, issues=True)
-    pki = pki_options(plan) if not plan.service and plan.paths.certificates.issued_by_us else {}
+    _check_addresses(inputs, issues=True)
+    pki = pki_options(inputs) if not inputs.service and inputs.paths.certificates.issued_by_us else {}
     options = {
-        **preflight_options(plan),
+        **preflight_options(inputs),
         "leave_sealed": keyless,
-        "installs": not plan.service,
+        "installs": not inputs.service,
         "pki": pki or None,
-        "ca_key": ca_key(plan),
+        "ca_key": ca_key(inputs),
     }
-    options.update(_closed_ports(plan, hosts))
+    options.update(_closed_ports(inputs, hosts))
     preflight = raft_preflight(run_module, **options, hosts=hosts, recovery=True)
-    if plan.active_zone and (error := zones.product_error(plan, preflight["product"], preflight["versions"])):
+    if inputs.active_zone and (error := zones.product_error(inputs, preflight["product"], preflight["versions"])):
         raise RaftError(error)
     return {
-        **standby_setting.plan_value(plan, run_module, initialized=True),
+        **standby_setting.plan_value(inputs, run_module, initialized=True),
         "pki": pki,
         "certificates_due": preflight["certificates_due"],
     }
 
 
-def _restart_entries(plan: Plan, preflight: Preflight) -> PlanResult:
+def _restart_entries(inputs: RunInputs, preflight: Preflight) -> PlanResult:
     """Return the plan entries that are needed to restart servers and to show the summary.
 
     Servers that this collection did not install are matched to members by address, whatever their node IDs are.
     """
-    seconds = REBOOT_LOCK_S if plan.reboots else RESTART_LOCK_S
+    seconds = REBOOT_LOCK_S if inputs.reboots else RESTART_LOCK_S
     entries: PlanResult = {
         "initialized": preflight["initialized"],
         "settled": preflight["settled"],
@@ -328,14 +330,14 @@ def _restart_entries(plan: Plan, preflight: Preflight) -> PlanResult:
         "restarting": preflight["restarting"],
         "waiting": preflight["waiting"],
         "fresh": preflight["fresh"],
-        **plan.named(preflight["called"]),
-        "api": plan.api(root_token=not preflight["initialized"]),
+        **inputs.named(preflight["called"]),
+        "api": inputs.api(root_token=not preflight["initialized"]),
         "turn": {
-            "holder": holder(plan.paths.home),
-            "description": _describe_run(plan),
+            "holder": holder(inputs.paths.home),
+            "description": _describe_run(inputs),
             "seconds": seconds,
             # Another run's lock expires by then.
-            "timeout": max(plan.wait_timeout, seconds + 10),
+            "timeout": max(inputs.wait_timeout, seconds + 10),
         },
     }
     if "info" in preflight:
@@ -345,36 +347,36 @@ def _restart_entries(plan: Plan, preflight: Preflight) -> PlanResult:
     return entries
 
 
-def _describe_run(plan: Plan) -> str:
+def _describe_run(inputs: RunInputs) -> str:
     """Return the name under which other operators see this run when it holds the restart lock."""
-    if job := plan.variables.text("awx_job_id"):
+    if job := inputs.variables.text("awx_job_id"):
         return f"job {job} of AWX"
-    return f"a playbook of {plan.variables.text('_hf_user', 'somebody')} on {os.uname().nodename}"
+    return f"a playbook of {inputs.variables.text('_hf_user', 'somebody')} on {os.uname().nodename}"
 
 
-def _membership(plan: Plan, preflight: Preflight) -> PlanResult:
+def _membership(inputs: RunInputs, preflight: Preflight) -> PlanResult:
     """Return the plan entries for initializing, unsealing and joining servers.
 
     If the unseal keys are missing, none of these steps is planned: raft_preflight has already refused the run if any
     server needed them.
     """
-    play_members = {host: member for host, member in plan.members.items() if host in plan.play_hosts}
+    play_members = {host: member for host, member in inputs.members.items() if host in inputs.play_hosts}
     responding_urls = preflight["asked"]
     is_new_cluster = not preflight["initialized"]
-    has_keys = preflight["shares"] or plan.leave_sealed or is_new_cluster
+    has_keys = preflight["shares"] or inputs.leave_sealed or is_new_cluster
     has_token = preflight["token"] or is_new_cluster
 
     unsettled = []
     first_url = ""
     if responding_urls and has_keys and not preflight["settled"]:
         unsettled = list(play_members)
-        urls = [plan.members[host].url for host in _voters_first(plan, play_members)]
+        urls = [inputs.members[host].url for host in _voters_first(inputs, play_members)]
         first_url = next((url for url in urls if url in responding_urls), "")
 
     predicted = []
     unseal_ignores = ["uninitialized"]
-    if plan.check_mode:  # A server that is not running yet cannot be contacted.
-        predicted = [host for host in play_members if not plan.registered(host).inspection.get("running")]
+    if inputs.check_mode:  # A server that is not running yet cannot be contacted.
+        predicted = [host for host in play_members if not inputs.registered(host).inspection.get("running")]
         unseal_ignores.append("unreachable")
 
     joining = []
@@ -384,9 +386,9 @@ def _membership(plan: Plan, preflight: Preflight) -> PlanResult:
         for host, member in play_members.items():
             is_new_member = host in preflight["joining"]
             responds = member.url in responding_urls and host not in predicted
-            if responds and (is_new_member or not plan.leave_sealed):
+            if responds and (is_new_member or not inputs.leave_sealed):
                 joining.append(host)
-            waits_for_key_holders = plan.leave_sealed and (is_new_member or host in preflight["unsealing"])
+            waits_for_key_holders = inputs.leave_sealed and (is_new_member or host in preflight["unsealing"])
             if waits_for_key_holders:
                 continue
             if member.non_voter:
@@ -395,7 +397,7 @@ def _membership(plan: Plan, preflight: Preflight) -> PlanResult:
                 voters.append(member.node_id)
 
     new_members = preflight["joining"] if has_token else []
-    if is_new_cluster and not plan.leave_sealed:
+    if is_new_cluster and not inputs.leave_sealed:
         new_members = [host for host, member in play_members.items() if member.url != first_url]
 
     return {
@@ -405,42 +407,42 @@ def _membership(plan: Plan, preflight: Preflight) -> PlanResult:
         "asked": responding_urls,
         "first": first_url,
         "joining": joining,
-        "joins_at_once": _joins_at_once(plan, plan.api()),
+        "joins_at_once": _joins_at_once(inputs, inputs.api()),
         "voters": voters,
         "non_voters": non_voters,
-        "new_cluster": new_cluster(plan),
-        "join_keys": join_keys(plan, keyless=plan.leave_sealed),
+        "new_cluster": new_cluster(inputs),
+        "join_keys": join_keys(inputs, keyless=inputs.leave_sealed),
         "unseal_ignores": unseal_ignores,
     }
 
 
-def join_keys(plan: Plan, keyless: bool) -> Options:
+def join_keys(inputs: RunInputs, keyless: bool) -> Options:
     """Return raft_join's options for the unseal keys. With `keyless`, it unseals no server."""
     if keyless:
         return {"shares_file": "", "shares_command": []}
-    api = plan.api()
+    api = inputs.api()
     return {"shares_file": api["shares_file"], "shares_command": api["shares_command"]}
 
 
-def _joins_at_once(plan: Plan, api: Options) -> bool:
+def _joins_at_once(inputs: RunInputs, api: Options) -> bool:
     """Return whether servers may join in parallel.
 
     Only holdfast is known to queue joins. A command that supplies keys or the token may ask its user, so it runs for
     one server at a time.
     """
-    return server_versions(plan) == [HOLDFAST.name] and not (api["shares_command"] or api["token_command"])
+    return server_versions(inputs) == [HOLDFAST.name] and not (api["shares_command"] or api["token_command"])
 
 
-def instruct_key_holders(plan: Plan, _run_module: RunModule, earlier: PlanResult) -> ModuleResult:
+def instruct_key_holders(inputs: RunInputs, _run_module: RunModule, earlier: PlanResult) -> ModuleResult:
     """Tell the operator how the key holders unseal a cluster that raft_bootstrap has just initialized."""
-    files = ", ".join(plan.result.get("share_files") or ())
+    files = ", ".join(inputs.result.get("share_files") or ())
     if files:
         hand_out = f"Give each key holder their encrypted share: {files}."
     else:
-        hand_out = f"Give each key holder one of the unseal keys in {plan.paths.keys.place}, and delete them there."
+        hand_out = f"Give each key holder one of the unseal keys in {inputs.paths.keys.place}, and delete them there."
     return {
         "summary": (
-            f"The cluster {plan.name} is initialised, and {earlier['first']} is sealed: 0 of "
+            f"The cluster {inputs.name} is initialised, and {earlier['first']} is sealed: 0 of "
             f"{earlier['new_cluster']['secret_threshold']} shares. {hand_out} Each of them runs the playbook "
             "holdfast.raft.unseal with that key (holdfast_shares_file) and holdfast_partial=true. Then run this "
             "playbook again, and once more after they have unsealed the servers that join."

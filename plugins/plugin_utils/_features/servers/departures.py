@@ -21,24 +21,24 @@ from ....module_utils._cluster.raft.removed import READING, SEALED, UNKNOWN, UNS
 from ..._plan import command_line
 from ..._plan.inventory.hosts import api_address
 from ..._plan.modules import RunModule, cluster_id_of
-from ..._plan.plan import RETIRED, Plan
 from ..._plan.result import Departure, Departures, ModuleResult, PlanResult, kept
+from ..._plan.run_inputs import RETIRED, RunInputs
 from ..status import leaders
 
 
-def find(plan: Plan, run_module: RunModule, info: ClusterInfo, removals: removal.RemovalPlan) -> Departures:
+def find(inputs: RunInputs, run_module: RunModule, info: ClusterInfo, removals: removal.RemovalPlan) -> Departures:
     """Ask each leaving member at its own API, and list them with the hosts that have left earlier."""
     hosts = {node_id: host for host, node_id in removals.called.items()}
     members = {}
-    staying_urls = {member.url for member in plan.members.values()}
+    staying_urls = {member.url for member in inputs.members.values()}
     for member in info["members"]:
         if member["node_id"] in removals.leave:
             members[hosts.get(member["node_id"], member["node_id"])] = member
         else:
             staying_urls.add(member["api_address"].rstrip("/"))
     candidates = {}
-    for name in [*members, *(host for host in plan.leavers if host not in plan.wanted)]:
-        candidates[name] = [url for url in _addresses(plan, name, members.get(name)) if url not in staying_urls]
+    for name in [*members, *(host for host in inputs.leavers if host not in inputs.wanted)]:
+        candidates[name] = [url for url in _addresses(inputs, name, members.get(name)) if url not in staying_urls]
 
     nodes = {node["url"]: node for node in info["nodes"]}
     if unasked_urls := {url for name in members for url in candidates[name]} - set(nodes):
@@ -58,14 +58,14 @@ def find(plan: Plan, run_module: RunModule, info: ClusterInfo, removals: removal
     }
 
 
-def _addresses(plan: Plan, name: str, member: MemberStatus | None) -> list[str]:
+def _addresses(inputs: RunInputs, name: str, member: MemberStatus | None) -> list[str]:
     """Return a server's possible addresses. A host outside the group may have lost the variable with its own."""
     urls = []
     if member and member["api_address"]:
         urls.append(member["api_address"].rstrip("/"))
-    if name in plan.groups["all"]:
+    if name in inputs.groups["all"]:
         with contextlib.suppress(AnsibleError):  # The host of another group may take its address from a fact.
-            urls.insert(0, api_address(name, plan.hostvars[name]))
+            urls.insert(0, api_address(name, inputs.hostvars[name]))
     return urls
 
 
@@ -79,25 +79,25 @@ def _is_hidden(member: MemberStatus, node: NodeStatus | None) -> bool:
     return bool(member["healthy"]) and not has_answer
 
 
-def warn_of_logins(plan: Plan, _run_module: RunModule, earlier: PlanResult) -> ModuleResult:
+def warn_of_logins(inputs: RunInputs, _run_module: RunModule, earlier: PlanResult) -> ModuleResult:
     """Warn before the removal of each host that the run cannot log in to."""
     warnings = []
     for server in earlier["departures"]["servers"]:
         host = server["name"]
         if host not in earlier["wiped"]:
             continue
-        login = plan.registered(host).login
+        login = inputs.registered(host).login
         if login.get("unreachable") or login.get("failed"):
             error = " ".join(str(login.get("msg") or "no reason was given").split()).rstrip(".")
             effect = "Its server runs, and is removed but not stopped" if server["is_alive"] else "It stays as it is"
-            warnings.append(f"The login to {host} has failed: {error}. {effect}{_variables_hint(plan, host)}")
+            warnings.append(f"The login to {host} has failed: {error}. {effect}{_variables_hint(inputs, host)}")
     return {"warnings": warnings}
 
 
-def plan_report(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
+def plan_report(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
     """Seal the removed servers that still answer reads, and decide whether the removal is complete."""
     departures = earlier["departures"]
-    outcomes = _seal(plan, run_module, earlier)
+    outcomes = _seal(inputs, run_module, earlier)
     errors = []
     warnings = []
     sealed = []
@@ -105,7 +105,7 @@ def plan_report(plan: Plan, run_module: RunModule, earlier: PlanResult) -> Modul
         outcome = outcomes.get(server["url"], Outcome(UNKNOWN, "it has no API address of its own"))
         if outcome.changed:
             sealed.append(server["name"])
-        for note in _judge(plan, earlier, server, outcome):
+        for note in _judge(inputs, earlier, server, outcome):
             if note.is_error:
                 errors.append(note.text)
             else:
@@ -114,7 +114,7 @@ def plan_report(plan: Plan, run_module: RunModule, earlier: PlanResult) -> Modul
     return {**kept(earlier), **entries, "changed": bool(sealed)}
 
 
-def _seal(plan: Plan, run_module: RunModule, earlier: PlanResult) -> dict[str, Outcome]:
+def _seal(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -> dict[str, Outcome]:
     """Return the outcome at each address of a removed server."""
     departures = earlier["departures"]
     urls = list(dict.fromkeys(server["url"] for server in departures["servers"] if server["url"]))
@@ -122,7 +122,7 @@ def _seal(plan: Plan, run_module: RunModule, earlier: PlanResult) -> dict[str, O
         return {}
     result = run_module(
         "removed_servers",
-        url=[member.url for member in plan.members.values() if member.url in earlier["asked"]],
+        url=[member.url for member in inputs.members.values() if member.url in earlier["asked"]],
         removed_urls=urls,
         cluster_id=departures["cluster_id"],
         known_urls=[*departures["member_urls"], *urls],
@@ -136,18 +136,18 @@ class _Note(t.NamedTuple):
     is_error: bool = False
 
 
-def _judge(plan: Plan, earlier: PlanResult, server: Departure, outcome: Outcome) -> t.Iterator[_Note]:
+def _judge(inputs: RunInputs, earlier: PlanResult, server: Departure, outcome: Outcome) -> t.Iterator[_Note]:
     """Yield what the operator has to know about one server's host, and then about its API."""
     name = server["name"]
-    should_stop = name in earlier["wiped"] and bool(plan.registered(name).login)
-    host_note = _judge_host(plan, earlier, server, outcome) if name in earlier["wiped"] else None
+    should_stop = name in earlier["wiped"] and bool(inputs.registered(name).login)
+    host_note = _judge_host(inputs, earlier, server, outcome) if name in earlier["wiped"] else None
     if host_note:
         yield host_note
     is_stopped = should_stop and not host_note
     product = KINDS[earlier["departures"]["product"]]
-    advice = _stop_advice(plan, name, product.word)
+    advice = _stop_advice(inputs, name, product.word)
     subject = f"{name} has left the cluster, but its server at {server['url']}"
-    if plan.check_mode:
+    if inputs.check_mode:
         if outcome.state in (READING, UNSEALED) and not is_stopped and not product.leaves_sealed:
             failure = ", and fails if it stays unsealed" if should_stop else ""
             yield _Note(f"{name} would keep running. A real run tries to seal it if it answers reads{failure}")
@@ -162,53 +162,53 @@ def _judge(plan: Plan, earlier: PlanResult, server: Departure, outcome: Outcome)
         yield _Note(f"{name} ran before its removal, and may still serve: {outcome.reason}. {advice}")
 
 
-def _judge_host(plan: Plan, earlier: PlanResult, server: Departure, outcome: Outcome) -> _Note | None:
+def _judge_host(inputs: RunInputs, earlier: PlanResult, server: Departure, outcome: Outcome) -> _Note | None:
     """Return the reason why a host was not wiped, or its unmanaged service not stopped. Return None if it was."""
     host = server["name"]
-    registered = plan.registered(host)
-    again = command_line.for_this_inventory(playbook_arguments("shrink", remove=host), plan.variables)
+    registered = inputs.registered(host)
+    again = command_line.for_this_inventory(playbook_arguments("shrink", remove=host), inputs.variables)
     if not registered.login:
         return _Note(f"--limit leaves out {host}, so its server and its data stay. To finish: {again}")
-    result = registered.result("_hf_disabled" if plan.service else "_holdfast_node_seen")
+    result = registered.result("_hf_disabled" if inputs.service else "_holdfast_node_seen")
     if registered.login.get("unreachable") or result.get("unreachable"):
         return _Note(earlier["left_behind"][host])
     if registered.wipe_failure:
         error = str(registered.wipe_failure["msg"]).rstrip(".")
-        return _Note(f"This run has failed on {host}: {error}{_variables_hint(plan, host)}. To finish: {again}", True)
-    if plan.service:
+        return _Note(f"This run has failed on {host}: {error}{_variables_hint(inputs, host)}. To finish: {again}", True)
+    if inputs.service:
         return None
     if result.get("kept"):  # A retired host may belong to another cluster.
         return _Note(f"{host} was not wiped: {result['kept']}", is_error=server["is_alive"])
     was_found = result.get("storage") or "stop" in result.get("done", ())
     if was_found or not (server["is_member"] or outcome.state in (SEALED, UNSEALED, READING)):
         return None
-    cause = f"{host} was not wiped, because no server was found where its variables say{_variables_hint(plan, host)}"
+    cause = f"{host} was not wiped, because no server was found where its variables say{_variables_hint(inputs, host)}"
     return _Note(f"{cause}. With the right variables, finish with: {again}", is_error=server["is_alive"])
 
 
-def _variables_hint(plan: Plan, host: str) -> str:
+def _variables_hint(inputs: RunInputs, host: str) -> str:
     """Return advice for a host that may have left its variables behind in the cluster's group, or an empty string."""
-    if host in plan.groups[plan.group]:
+    if host in inputs.groups[inputs.group]:
         return ""
     return (
-        f". A host in {RETIRED} does not get the variables of the group {plan.group} by itself. "
+        f". A host in {RETIRED} does not get the variables of the group {inputs.group} by itself. "
         f"If {host} lacks them, move it back and name it in holdfast_remove"
     )
 
 
-def wipe_advice(plan: Plan) -> str:
+def wipe_advice(inputs: RunInputs) -> str:
     """Return the way to stop and wipe a removed server that works with every inventory."""
-    return f"list its host in the group {plan.group}, and run shrink with that host in holdfast_remove"
+    return f"list its host in the group {inputs.group}, and run shrink with that host in holdfast_remove"
 
 
-def _stop_advice(plan: Plan, name: str, default_unit: str) -> str:
+def _stop_advice(inputs: RunInputs, name: str, default_unit: str) -> str:
     """Return a sentence with the command that stops a server for good. The cluster's variables fill in for its own."""
-    if not plan.has_systemd and not plan.service:
-        return f"Stop its process, or {wipe_advice(plan)}"
-    own_values = plan.hostvars[name] if name in plan.leavers else {}
+    if not inputs.has_systemd and not inputs.service:
+        return f"Stop its process, or {wipe_advice(inputs)}"
+    own_values = inputs.hostvars[name] if name in inputs.leavers else {}
 
     def text(variable: str) -> str:
-        return str(own_values.get(variable) or plan.variables.text(variable))
+        return str(own_values.get(variable) or inputs.variables.text(variable))
 
     if text("holdfast_node_instance") not in ("", "default"):
         default_unit += f"-{text('holdfast_node_instance')}"

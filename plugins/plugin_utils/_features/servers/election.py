@@ -11,8 +11,8 @@ from ....module_utils._base.waiter import Waiter
 from ....module_utils._features.servers.preflight import ELECTION_WAIT_S
 from ..._plan import command_line
 from ..._plan.modules import RunModule
-from ..._plan.plan import Plan
 from ..._plan.result import ModuleResult, PlanResult
+from ..._plan.run_inputs import RunInputs
 from ..status import leaders
 from ..status.show import POLL_INTERVAL_S
 
@@ -27,33 +27,33 @@ WITHOUT_LEADER: PlanResult = {
 }
 
 
-def plan_election(plan: Plan, preflight: Preflight) -> PlanResult:
+def plan_election(inputs: RunInputs, preflight: Preflight) -> PlanResult:
     """Return the plan entries that say whether the run can count on a leader."""
     is_repair = preflight["initialized"] and not preflight["has_leader"] and not preflight["joining"]
-    if not is_repair or _is_quorum(plan, set(plan.play_hosts)):
-        return {"may_lack_quorum": False, "activates_first": not plan.leave_sealed}
-    if plan.check_mode:  # The run unseals no server, so there is no election.
+    if not is_repair or _is_quorum(inputs, set(inputs.play_hosts)):
+        return {"may_lack_quorum": False, "activates_first": not inputs.leave_sealed}
+    if inputs.check_mode:  # The run unseals no server, so there is no election.
         return {**WITHOUT_LEADER, "may_lack_quorum": False, "activates_first": False}
     return {"may_lack_quorum": True, "activates_first": False}
 
 
-def check_election(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> ModuleResult:
+def check_election(inputs: RunInputs, run_module: RunModule, _earlier: PlanResult) -> ModuleResult:
     """Return the plan `entries` that leave out the work for a leader, unless the cluster gets one.
 
     The cluster may have other voters than the inventory, so even a minority gets the time for one election.
     """
-    for _round in Waiter(min(ELECTION_WAIT_S, plan.wait_timeout)).rounds(POLL_INTERVAL_S):
-        nodes = leaders.read_nodes(plan, run_module, plan.wanted)
+    for _round in Waiter(min(ELECTION_WAIT_S, inputs.wait_timeout)).rounds(POLL_INTERVAL_S):
+        nodes = leaders.read_nodes(inputs, run_module, inputs.wanted)
         unsealed_hosts = {host for host, node in nodes.items() if not node.sealed}
-        if _is_quorum(plan, unsealed_hosts) or any(node.is_leader for node in nodes.values()):
+        if _is_quorum(inputs, unsealed_hosts) or any(node.is_leader for node in nodes.values()):
             return {"entries": {}}
     warning = (
         "Too few servers are unsealed to elect a leader, so this run applies no roles, configuration or snapshot "
-        f"schedule. To start the others and finish: {command_line.for_this_inventory('build', plan.variables)}"
+        f"schedule. To start the others and finish: {command_line.for_this_inventory('build', inputs.variables)}"
     )
     return {"entries": WITHOUT_LEADER, "warnings": [warning]}
 
 
-def _is_quorum(plan: Plan, hosts: set[str]) -> bool:
-    voters = {host for host, member in plan.members.items() if not member.non_voter}
+def _is_quorum(inputs: RunInputs, hosts: set[str]) -> bool:
+    voters = {host for host, member in inputs.members.items() if not member.non_voter}
     return len(voters & hosts) > len(voters) / 2

@@ -14,8 +14,8 @@ from ....module_utils._features.status.rules import diagnose
 from ....module_utils._host.log import UNKNOWN_KEY
 from ..._actions import lost_host
 from ..._plan.modules import RunModule
-from ..._plan.plan import Plan
 from ..._plan.result import ModuleResult, PlanResult
+from ..._plan.run_inputs import RunInputs
 from ..status.evidence import gather
 from ..status.show import read_cluster
 from . import rollback
@@ -24,56 +24,56 @@ from . import rollback
 UNEXPLAINED = re.compile(r"timed out|no leader|no server is active|answered 5\d\d|has not responded|log of that server")
 
 
-def find_logs(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> ModuleResult:
+def find_logs(inputs: RunInputs, _run_module: RunModule, _earlier: PlanResult) -> ModuleResult:
     """Return the error (`fault`), and the hosts whose logs may explain it.
 
     Without `result`, it is the error of the rescued task.
     """
-    results = [plan.result, *(plan.registered(host).failure for host in plan.initial_hosts)]
+    results = [inputs.result, *(inputs.registered(host).failure for host in inputs.initial_hosts)]
     messages = [str(result["msg"]) for result in results if result.get("msg")]
     error = messages[0] if messages else "The task above has failed"
-    reads_logs = UNEXPLAINED.search(error) and plan.variables.flag("holdfast_status_hosts", True)
-    return {"fault": error, "inspecting": list(plan.initial_hosts) if reads_logs else []}
+    reads_logs = UNEXPLAINED.search(error) and inputs.variables.flag("holdfast_status_hosts", True)
+    return {"fault": error, "inspecting": list(inputs.initial_hosts) if reads_logs else []}
 
 
-def fail(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
+def fail(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
     """Raise RaftError with the error that `find_logs` has returned, and with the errors in the logs.
 
     The controller first gets back the certificates of the servers that the change has not reached.
     """
-    message = with_logs(plan, plan.result["fault"], plan.result["inspecting"])
-    notes = rollback.restore_certificates(plan)
-    lockouts = _describe_lockouts(plan, run_module, earlier)
-    raise RaftError(". ".join([message, *notes, *lockouts, *_describe_lost_hosts(plan)]))
+    message = with_logs(inputs, inputs.result["fault"], inputs.result["inspecting"])
+    notes = rollback.restore_certificates(inputs)
+    lockouts = _describe_lockouts(inputs, run_module, earlier)
+    raise RaftError(". ".join([message, *notes, *lockouts, *_describe_lost_hosts(inputs)]))
 
 
-def _describe_lost_hosts(plan: Plan) -> list[str]:
+def _describe_lost_hosts(inputs: RunInputs) -> list[str]:
     """Return the remedy for the hosts that were lost while the run used only their servers' API."""
-    hosts = ",".join(host for host in plan.result["inspecting"] if plan.registered(host).host_info.get("is_lost"))
-    if not hosts or plan.playbook.name not in lost_host.PLAYBOOKS:
+    hosts = ",".join(host for host in inputs.result["inspecting"] if inputs.registered(host).host_info.get("is_lost"))
+    if not hosts or inputs.playbook.name not in lost_host.PLAYBOOKS:
         return []
-    return [f"The login to {hosts} fails too", lost_host.remedy(hosts, plan.variables)]
+    return [f"The login to {hosts} fails too", lost_host.remedy(hosts, inputs.variables)]
 
 
-def _describe_lockouts(plan: Plan, run_module: RunModule, earlier: PlanResult) -> list[str]:
+def _describe_lockouts(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -> list[str]:
     """Return the cause and the remedy for each member that the logs show to be locked out."""
-    logs = [plan.registered(host).host_info.get("log") or () for host in plan.result["inspecting"]]
+    logs = [inputs.registered(host).host_info.get("log") or () for host in inputs.result["inspecting"]]
     if not any(UNKNOWN_KEY in line for log in logs for line in log):
         return []
     try:
-        info = read_cluster(plan, run_module, read_metrics=False)
+        info = read_cluster(inputs, run_module, read_metrics=False)
     except RaftError:
         return []  # This must not replace the run's own error.
-    findings = diagnose(gather(plan, info, earlier, with_reports=True))
+    findings = diagnose(gather(inputs, info, earlier, with_reports=True))
     lockouts = [finding for finding in findings if finding.rule == "locked_out"]
     return [f"{finding.cause}. {finding.remedy}. The playbook status prints the commands" for finding in lockouts]
 
 
-def with_logs(plan: Plan, message: str, inspected: t.Iterable[str]) -> str:
+def with_logs(inputs: RunInputs, message: str, inspected: t.Iterable[str]) -> str:
     """Add the errors that raft_host_info has found in the logs of the hosts `inspected` to a message."""
     hosts_by_error: dict[str, list[str]] = {}
     for host in inspected:
-        for error in plan.registered(host).host_info.get("errors") or ():
+        for error in inputs.registered(host).host_info.get("errors") or ():
             hosts_by_error.setdefault(error, []).append(host)
     quotes = [f"The log of {', '.join(names)} says: {error}" for error, names in hosts_by_error.items()]
     return ". ".join([message.rstrip("."), *quotes]) if quotes else message

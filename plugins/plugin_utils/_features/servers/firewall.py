@@ -14,41 +14,43 @@ from ....module_utils._host.network.backend import Rule
 from ....module_utils._host.network.routes import is_loopback
 from ....module_utils._host.network.rules import FIREWALLS
 from ..._plan.inventory.values import flag
-from ..._plan.plan import Plan
 from ..._plan.result import FirewallPlan
+from ..._plan.run_inputs import RunInputs
 
 SETTING = "holdfast_firewall"
 
 
-def applies(plan: Plan) -> bool:
+def applies(inputs: RunInputs) -> bool:
     """Return whether the cluster has managed servers that use the network.
 
     A local cluster has only loopback addresses.
     """
-    hosts = (endpoint(url)[0] for member in plan.members.values() for url in (member.url, member.cluster_addr))
-    return not plan.service and not all(map(is_loopback, hosts))
+    hosts = (endpoint(url)[0] for member in inputs.members.values() for url in (member.url, member.cluster_addr))
+    return not inputs.service and not all(map(is_loopback, hosts))
 
 
-def facts(plan: Plan, host: str) -> NetworkFacts:
+def facts(inputs: RunInputs, host: str) -> NetworkFacts:
     """Return the inspection's facts about a host's network, or nothing if it is not in the run."""
-    return plan.registered(host).inspection.get("network") or {}
+    return inputs.registered(host).inspection.get("network") or {}
 
 
-def managed(plan: Plan, hosts: t.Sequence[str], new: bool) -> list[str]:
+def managed(inputs: RunInputs, hosts: t.Sequence[str], new: bool) -> list[str]:
     """Return those of `hosts` that get rules.
 
     By default, a `new` cluster gets them, and so does one that already has some.
     """
-    default = new or any(facts(plan, host).get("managed") for host in hosts)
-    return [host for host in _filtering(plan, hosts) if facts(plan, host)["root"] and _setting(plan, host, default)]
+    default = new or any(facts(inputs, host).get("managed") for host in hosts)
+    return [
+        host for host in _filtering(inputs, hosts) if facts(inputs, host)["root"] and _setting(inputs, host, default)
+    ]
 
 
-def warnings(plan: Plan, hosts: t.Sequence[str], opening: t.Collection[str]) -> list[str]:
+def warnings(inputs: RunInputs, hosts: t.Sequence[str], opening: t.Collection[str]) -> list[str]:
     """Warn about active firewalls that get no rules, unless the operator has turned the rules off."""
     groups: dict[tuple[str, bool], list[str]] = {}
-    for host in _filtering(plan, hosts):
-        if host not in opening and _setting(plan, host, True):
-            groups.setdefault((facts(plan, host)["firewalls"][0], facts(plan, host)["root"]), []).append(host)
+    for host in _filtering(inputs, hosts):
+        if host not in opening and _setting(inputs, host, True):
+            groups.setdefault((facts(inputs, host)["firewalls"][0], facts(inputs, host)["root"]), []).append(host)
     messages = []
     for (name, has_root), host_names in groups.items():
         reason = "" if has_root else " without root"
@@ -60,7 +62,9 @@ def warnings(plan: Plan, hosts: t.Sequence[str], opening: t.Collection[str]) -> 
     return messages
 
 
-def rules(plan: Plan, hosts: t.Sequence[str], keep: t.Iterable[str], without: t.Collection[str] = ()) -> FirewallPlan:
+def rules(
+    inputs: RunInputs, hosts: t.Sequence[str], keep: t.Iterable[str], without: t.Collection[str] = ()
+) -> FirewallPlan:
     """Plan the rules on `hosts` for the inventory's members. The hosts in `without` get no new access.
 
     `keep` has the node IDs of the actual members, if they are known.
@@ -69,27 +73,27 @@ def rules(plan: Plan, hosts: t.Sequence[str], keep: t.Iterable[str], without: t.
     if not hosts:
         return firewall
     for host in hosts:
-        firewall["node_ids"][host] = plan.members[host].node_id
-        firewall["ports"][host] = [endpoint(address)[1] for address in facts(plan, host)["listen"]]
-    for host, member in plan.members.items():
+        firewall["node_ids"][host] = inputs.members[host].node_id
+        firewall["ports"][host] = [endpoint(address)[1] for address in facts(inputs, host)["listen"]]
+    for host, member in inputs.members.items():
         if host in without:
             continue
-        addresses = {endpoint(member.url)[0], endpoint(member.cluster_addr)[0], facts(plan, host).get("source", "")}
+        addresses = {endpoint(member.url)[0], endpoint(member.cluster_addr)[0], facts(inputs, host).get("source", "")}
         firewall["members"][member.node_id] = sorted(addresses - {""})
     return firewall
 
 
-def removal(plan: Plan, hosts: t.Iterable[str], keep: t.Iterable[str] = ()) -> FirewallPlan:
+def removal(inputs: RunInputs, hosts: t.Iterable[str], keep: t.Iterable[str] = ()) -> FirewallPlan:
     """Plan the removal of rules from `hosts`, which were not inspected. Each host knows whether it has any."""
-    is_managed = applies(plan) and not plan.foreign(installs=True)
-    servers = plan.servers(host for host in hosts if is_managed and _setting(plan, host, True))
+    is_managed = applies(inputs) and not inputs.foreign(installs=True)
+    servers = inputs.servers(host for host in hosts if is_managed and _setting(inputs, host, True))
     node_ids = {host: member.node_id for host, member in servers.items()}
     return {"node_ids": node_ids, "ports": {}, "members": {}, "keep": list(keep)}
 
 
-def advice(plan: Plan, host: str, rule: Rule) -> str:
+def advice(inputs: RunInputs, host: str, rule: Rule) -> str:
     """Tell the operator how to add a rule to a host's active firewall. Return "" if it has none."""
-    network = facts(plan, host)
+    network = facts(inputs, host)
     commands = " && ".join(FIREWALLS[name].advice(rule) for name in network.get("firewalls", ()))
     if not commands:
         return ""
@@ -98,26 +102,26 @@ def advice(plan: Plan, host: str, rule: Rule) -> str:
     return f"Run as root on {host}: {commands}"
 
 
-def api_advice(plan: Plan, hosts: t.Sequence[str]) -> dict[str, str]:
+def api_advice(inputs: RunInputs, hosts: t.Sequence[str]) -> dict[str, str]:
     """Map each host with an active firewall to the advice for opening its API port."""
     advice_by_host = {}
-    for host in _filtering(plan, hosts):
-        _address, api_port = endpoint(facts(plan, host)["listen"][0])
-        advice_by_host[host] = advice(plan, host, Rule(api_port))
+    for host in _filtering(inputs, hosts):
+        _address, api_port = endpoint(facts(inputs, host)["listen"][0])
+        advice_by_host[host] = advice(inputs, host, Rule(api_port))
     return advice_by_host
 
 
-def _filtering(plan: Plan, hosts: t.Sequence[str]) -> list[str]:
-    if not applies(plan):
+def _filtering(inputs: RunInputs, hosts: t.Sequence[str]) -> list[str]:
+    if not applies(inputs):
         return []
-    return [host for host in hosts if facts(plan, host).get("firewalls")]
+    return [host for host in hosts if facts(inputs, host).get("firewalls")]
 
 
-def _setting(plan: Plan, host: str, default: bool) -> bool:
+def _setting(inputs: RunInputs, host: str, default: bool) -> bool:
     """Return holdfast_firewall for a host.
 
     The run's variables include those of its first host, which must not apply to the others.
     """
-    if plan.hostvars[plan.play_hosts[0]].get(SETTING) is None:
-        default = plan.variables.flag("holdfast_firewall", default)
-    return flag(plan.hostvars[host].get(SETTING), default)
+    if inputs.hostvars[inputs.play_hosts[0]].get(SETTING) is None:
+        default = inputs.variables.flag("holdfast_firewall", default)
+    return flag(inputs.hostvars[host].get(SETTING), default)

@@ -10,78 +10,79 @@ import json
 
 from ....module_utils._base import overrides
 from ..._plan.inventory.hosts import preflight_host
-from ..._plan.plan import Plan
 from ..._plan.result import Options
+from ..._plan.run_inputs import RunInputs
 
 # Variables of the holdfast_pki role that the playbooks also read.
 PKI = ("ca_common_name", "ca_valid_days", "valid_days", "renew_before_days")
 
 
-def preflight_hosts(plan: Plan) -> list[Options]:
+def preflight_hosts(inputs: RunInputs) -> list[Options]:
     return [
-        preflight_host(member, plan.hostvars[host], host in plan.play_hosts) for host, member in plan.members.items()
+        preflight_host(member, inputs.hostvars[host], host in inputs.play_hosts)
+        for host, member in inputs.members.items()
     ]
 
 
-def preflight_options(plan: Plan) -> Options:
+def preflight_options(inputs: RunInputs) -> Options:
     """Return the raft_preflight options that builds and rolling restarts share."""
-    variables = plan.variables
-    paths = plan.paths
-    audit = plan.variables.value("holdfast_audit")
+    variables = inputs.variables
+    paths = inputs.paths
+    audit = inputs.variables.value("holdfast_audit")
     audit_devices = None
-    restores_old_units = plan.playbook.name == "adopt" and variables.flag("holdfast_undo_adoption")
-    if audit and server_versions(plan) and not plan.reboots and not restores_old_units:
+    restores_old_units = inputs.playbook.name == "adopt" and variables.flag("holdfast_undo_adoption")
+    if audit and server_versions(inputs) and not inputs.reboots and not restores_old_units:
         audit_devices = json.dumps(audit, default=str)
-    allows_older = overrides.OLDER_CERTIFICATES.name in plan.override_names
+    allows_older = overrides.OLDER_CERTIFICATES.name in inputs.override_names
     return {
-        "servers": server_versions(plan),
+        "servers": server_versions(inputs),
         "audit_devices": audit_devices,
         "ca_cert": paths.certificates.ca,
-        "ca_common_name": ca_name(plan),
+        "ca_common_name": ca_name(inputs),
         "new_ca": variables.flag("holdfast_pki_new_ca"),
         "certificate_dir": paths.certificates.directory,
-        "own_certificates": plan.own_certificates,
+        "own_certificates": inputs.own_certificates,
         # With the collection's own CA, the better remedy is to issue new keys for all hosts.
         "older_certificates": allows_older and not paths.certificates.own_ca,
-        "override": plan.override_names,
-        "leave_sealed": plan.leave_sealed,
-        "ha_storage": plan.in_database,
-        **new_cluster(plan),
+        "override": inputs.override_names,
+        "leave_sealed": inputs.leave_sealed,
+        "ha_storage": inputs.in_database,
+        **new_cluster(inputs),
     }
 
 
-def server_versions(plan: Plan) -> list[str]:
+def server_versions(inputs: RunInputs) -> list[str]:
     """Return the products and versions that the hosts will run, such as `Vault 2.0.1`."""
-    servers = [plan.registered(host).inspection.get("server") for host in plan.play_hosts]
+    servers = [inputs.registered(host).inspection.get("server") for host in inputs.play_hosts]
     return sorted(set(filter(None, servers)))
 
 
-def new_cluster(plan: Plan) -> Options:
+def new_cluster(inputs: RunInputs) -> Options:
     """Return the initialization options of a new cluster, for raft_preflight and raft_bootstrap."""
     return {
-        "secret_shares": plan.variables.number("holdfast_secret_shares", 5),
-        "secret_threshold": plan.variables.number("holdfast_secret_threshold", 3),
-        "pgp_key_files": plan.pgp_keys or None,
-        "share_dir": plan.paths.shares if plan.pgp_keys else None,
-        "allow_ephemeral": plan.variables.flag("holdfast_allow_ephemeral"),
+        "secret_shares": inputs.variables.number("holdfast_secret_shares", 5),
+        "secret_threshold": inputs.variables.number("holdfast_secret_threshold", 3),
+        "pgp_key_files": inputs.pgp_keys or None,
+        "share_dir": inputs.paths.shares if inputs.pgp_keys else None,
+        "allow_ephemeral": inputs.variables.flag("holdfast_allow_ephemeral"),
     }
 
 
-def ca_name(plan: Plan) -> str:
-    return plan.variables.text("holdfast_pki_ca_common_name", "holdfast API CA")
+def ca_name(inputs: RunInputs) -> str:
+    return inputs.variables.text("holdfast_pki_ca_common_name", "holdfast API CA")
 
 
-def ca_key(plan: Plan) -> str:
-    certificates = plan.paths.certificates
+def ca_key(inputs: RunInputs) -> str:
+    certificates = inputs.paths.certificates
     return f"{certificates.directory}/ca.key" if certificates.own_ca else ""
 
 
-def pki_options(plan: Plan) -> Options:
+def pki_options(inputs: RunInputs) -> Options:
     """Return the options for the holdfast_pki module."""
-    variables = plan.variables
+    variables = inputs.variables
     options: Options = {
-        "path": plan.paths.certificates.directory,
-        "servers": [vars(member) for host, member in plan.members.items() if host in plan.play_hosts],
+        "path": inputs.paths.certificates.directory,
+        "servers": [vars(member) for host, member in inputs.members.items() if host in inputs.play_hosts],
         "allow_ephemeral": variables.flag("holdfast_allow_ephemeral"),
     }
     settings = {name: variables.value(f"holdfast_pki_{name}") for name in PKI}
@@ -89,17 +90,17 @@ def pki_options(plan: Plan) -> Options:
     for name, value in settings.items():
         if value is not None:
             options[name] = value
-    if plan.rotation == "certificates":
+    if inputs.rotation == "certificates":
         options["new_keys"] = True
-        options["older_than"] = rotated_after(plan)
-    elif plan.rotation:
-        options["ca_rotation"] = plan.rotation.removeprefix("ca_")
+        options["older_than"] = rotated_after(inputs)
+    elif inputs.rotation:
+        options["ca_rotation"] = inputs.rotation.removeprefix("ca_")
     return options
 
 
-def rotated_after(plan: Plan) -> int:
+def rotated_after(inputs: RunInputs) -> int:
     """Return the age in days from which rotate_certificates replaces a certificate.
 
     With one day, a second run right after the first changes nothing.
     """
-    return 0 if plan.use_override(overrides.YOUNG_CERTIFICATES) else 1
+    return 0 if inputs.use_override(overrides.YOUNG_CERTIFICATES) else 1

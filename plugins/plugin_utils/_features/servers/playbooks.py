@@ -9,8 +9,8 @@ from __future__ import annotations
 from ....module_utils._base import overrides
 from ..._plan import addresses, changes, validation, zones
 from ..._plan.inventory.variables import RELEASE_VARIABLES, role_variables
-from ..._plan.plan import Plan
 from ..._plan.playbook import Playbook, Repair
+from ..._plan.run_inputs import RunInputs
 from ..._plan.validation import SCHEDULE_RULES
 from ..configure.playbooks import CONFIG_VARIABLES
 from ..configure.rules import check_config
@@ -64,7 +64,7 @@ SERVER_RULES = (
     rules.check_seal_key_storage,
 )
 BUILD_RULES = (validation.check_in_service, validation.check_managed_servers, *SERVER_RULES, *SCHEDULE_RULES)
-BUILD = Playbook[Plan](
+BUILD = Playbook[RunInputs](
     "build",
     variables=(*BUILD_VARIABLES, *CONFIG_VARIABLES, "holdfast_remove"),
     overrides=(*RESTART_CHECKS, overrides.CLOSED_PORTS),
@@ -84,7 +84,7 @@ BUILD = Playbook[Plan](
     changes=changes.of_build,
     repairs=Repair.SERVERS,
 )
-GROW = Playbook[Plan](
+GROW = Playbook[RunInputs](
     "grow",
     variables=BUILD_VARIABLES,
     includes=(BUILD,),
@@ -98,7 +98,7 @@ GROW = Playbook[Plan](
     changes=changes.of_build,
     repairs=Repair.SERVERS,
 )
-ROLLING_RESTART = Playbook[Plan](
+ROLLING_RESTART = Playbook[RunInputs](
     "rolling_restart",
     variables=(
         *SERVER_VARIABLES,
@@ -120,7 +120,7 @@ ROLLING_RESTART = Playbook[Plan](
     changes=changes.of_restarts,
     repairs=Repair.SERVERS,
 )
-SHRINK = Playbook[Plan](
+SHRINK = Playbook[RunInputs](
     "shrink",
     variables=(
         *role_variables(),

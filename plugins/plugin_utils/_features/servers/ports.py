@@ -20,8 +20,8 @@ from ....module_utils._host.network.routes import is_loopback
 from ....module_utils._host.network.rules import FIREWALLS
 from ....module_utils._http.client import Settings
 from ..._plan.modules import RunModule
-from ..._plan.plan import Plan
 from ..._plan.result import ModuleResult, PlanResult, PortCheck
+from ..._plan.run_inputs import RunInputs
 from . import firewall
 
 API, CLUSTER = 0, 1  # the positions in a server's pair of addresses
@@ -37,50 +37,50 @@ class Failure(t.NamedTuple):
     source: str
 
 
-def checks(plan: Plan, hosts: t.Sequence[str], joining: t.Collection[str]) -> dict[str, PortCheck]:
+def checks(inputs: RunInputs, hosts: t.Sequence[str], joining: t.Collection[str]) -> dict[str, PortCheck]:
     """Plan the connections that each of `hosts` tries: those from and to the servers that join."""
-    if not joining or not firewall.applies(plan):
+    if not joining or not firewall.applies(inputs):
         return {}
     port_checks: dict[str, PortCheck] = {}
     for host in hosts:
-        if network := firewall.facts(plan, host):
+        if network := firewall.facts(inputs, host):
             port_checks[host] = {
                 "listen": network["listen"],
                 # A sealed server binds its cluster port when it is unsealed, so that port must stay free.
-                "stands_in": not _is_running(plan, host),
+                "stands_in": not _is_running(inputs, host),
                 "joins": host in joining,
-                "targets": _targets(plan, host, joining),
+                "targets": _targets(inputs, host, joining),
             }
     return port_checks
 
 
-def _targets(plan: Plan, origin: str, joining: t.Collection[str]) -> list[str]:
+def _targets(inputs: RunInputs, origin: str, joining: t.Collection[str]) -> list[str]:
     urls: list[str] = []
-    for target in plan.members:
+    for target in inputs.members:
         if target != origin and (origin in joining or target in joining):
-            urls += _urls(plan, target)
+            urls += _urls(inputs, target)
     return [url for url in urls if not is_loopback(endpoint(url)[0])]
 
 
-def check_ports(plan: Plan, _run_module: RunModule, earlier: PlanResult) -> ModuleResult:
+def check_ports(inputs: RunInputs, _run_module: RunModule, earlier: PlanResult) -> ModuleResult:
     """Raise RaftError if a port is closed that the run needs. Return warnings about the other closed ports."""
     checked = earlier["port_checks"]
     opened = earlier["firewall"]["node_ids"]
-    predicted = [host for host in opened if plan.check_mode and plan.registered(host).firewall.get("changed")]
+    predicted = [host for host in opened if inputs.check_mode and inputs.registered(host).firewall.get("changed")]
     closed = []
-    for failure in _failures(plan, checked):
-        if failure.target not in predicted and _is_closed(plan, checked, failure):
+    for failure in _failures(inputs, checked):
+        if failure.target not in predicted and _is_closed(inputs, checked, failure):
             closed.append(failure)
-    messages = [_describe(plan, failure, failure.target in opened) for failure in closed]
-    is_needed = any(_is_needed(plan, checked, failure) for failure in closed)
-    if is_needed and not plan.use_override(overrides.CLOSED_PORTS):
+    messages = [_describe(inputs, failure, failure.target in opened) for failure in closed]
+    is_needed = any(_is_needed(inputs, checked, failure) for failure in closed)
+    if is_needed and not inputs.use_override(overrides.CLOSED_PORTS):
         advice = (
             "No server was changed. Run the playbook again when these ports are open. If only this check cannot "
             f"connect, set {overrides.CLOSED_PORTS.setting}"
         )
         raise RaftError("\n".join([*messages, advice]))
     # raft_preflight could not try these hosts from the controller, because they had no rules yet.
-    waiting = [plan.members[host] for host in opened if host not in predicted and not _is_running(plan, host)]
+    waiting = [inputs.members[host] for host in opened if host not in predicted and not _is_running(inputs, host)]
     if waiting:
         hosts = [Host(member.host, member.node_id, member.url) for member in waiting]
         check_reachable(
@@ -89,46 +89,46 @@ def check_ports(plan: Plan, _run_module: RunModule, earlier: PlanResult) -> Modu
     return {"warnings": messages}
 
 
-def _failures(plan: Plan, checked: t.Iterable[str]) -> t.Iterator[Failure]:
-    owners = {url: (host, kind) for host in plan.members for kind, url in enumerate(_urls(plan, host))}
+def _failures(inputs: RunInputs, checked: t.Iterable[str]) -> t.Iterator[Failure]:
+    owners = {url: (host, kind) for host in inputs.members for kind, url in enumerate(_urls(inputs, host))}
     for origin in checked:
-        for url, failure in plan.registered(origin).connections.get("failures", {}).items():
+        for url, failure in inputs.registered(origin).connections.get("failures", {}).items():
             yield Failure(origin, *owners[url], failure["reason"], failure["source"])
 
 
-def _is_closed(plan: Plan, checked: t.Mapping[str, PortCheck], failure: Failure) -> bool:
+def _is_closed(inputs: RunInputs, checked: t.Mapping[str, PortCheck], failure: Failure) -> bool:
     """Return whether the network has caused a failure, and not a server that is down or sealed."""
     if failure.target not in checked:
-        is_up = plan.members[failure.target].url not in plan.registered(failure.origin).connections["failures"]
+        is_up = inputs.members[failure.target].url not in inputs.registered(failure.origin).connections["failures"]
         return is_up and failure.reason != REFUSED
     address = checked[failure.target]["listen"][failure.kind]
-    target = plan.registered(failure.target)
+    target = inputs.registered(failure.target)
     listened = address in target.connections.get("listening", ()) and address in target.listener.get("listening", ())
     return listened or failure.reason != REFUSED
 
 
-def _is_needed(plan: Plan, checked: t.Mapping[str, PortCheck], failure: Failure) -> bool:
+def _is_needed(inputs: RunInputs, checked: t.Mapping[str, PortCheck], failure: Failure) -> bool:
     """Return whether the cluster needs a connection.
 
     A server joins through a member's API, and any voter may have to lead.
     """
     if failure.kind == API:
         return not (failure.target in checked and checked[failure.target]["joins"])
-    if plan.active_zone:  # Any zone may become the active one.
+    if inputs.active_zone:  # Any zone may become the active one.
         return True
-    return not (plan.members[failure.origin].non_voter and plan.members[failure.target].non_voter)
+    return not (inputs.members[failure.origin].non_voter and inputs.members[failure.target].non_voter)
 
 
-def _describe(plan: Plan, failure: Failure, opened: bool) -> str:
+def _describe(inputs: RunInputs, failure: Failure, opened: bool) -> str:
     origin, target, kind, reason, source = failure
-    address, port = endpoint(_urls(plan, target)[kind])
+    address, port = endpoint(_urls(inputs, target)[kind])
     problem = f"{origin} cannot reach {target} on port {port} ({address}: {reason})."
     if reason == UNRESOLVED:
         return f"{problem} Add the name to DNS or to /etc/hosts on {origin}"
     if not source:
         return f"{problem} Give {origin} a route to that address"
-    facts = firewall.facts(plan, target)
-    zone = plan.registered(target).listener.get("zones", {}).get(source, "")
+    facts = firewall.facts(inputs, target)
+    zone = inputs.registered(target).listener.get("zones", {}).get(source, "")
     listen_port = endpoint(facts["listen"][kind])[1] if facts else port
     allowed_source = source if kind == CLUSTER else ""
     rule = Rule(listen_port, allowed_source, zone)
@@ -149,12 +149,12 @@ def _describe(plan: Plan, failure: Failure, opened: bool) -> str:
             f"the network. If the inventory lacks {source}, run as root on {target}: "
             f"{FIREWALLS[facts['firewalls'][0]].advice(rule)}"
         )
-    return f"{problem} {firewall.advice(plan, target, rule)}"
+    return f"{problem} {firewall.advice(inputs, target, rule)}"
 
 
-def _urls(plan: Plan, host: str) -> tuple[str, str]:
-    return plan.members[host].url, plan.members[host].cluster_addr
+def _urls(inputs: RunInputs, host: str) -> tuple[str, str]:
+    return inputs.members[host].url, inputs.members[host].cluster_addr
 
 
-def _is_running(plan: Plan, host: str) -> bool:
-    return bool(plan.registered(host).inspection.get("running"))
+def _is_running(inputs: RunInputs, host: str) -> bool:
+    return bool(inputs.registered(host).inspection.get("running"))

@@ -12,38 +12,38 @@ import typing as t
 from ....module_utils._base.errors import RaftError
 from ..._plan import command_line
 from ..._plan.modules import RunModule
-from ..._plan.plan import Plan
+from ..._plan.run_inputs import RunInputs
 from ..status import leaders
 
 
-def error(plan: Plan, old_hosts: t.Iterable[str]) -> RaftError:
+def error(inputs: RunInputs, old_hosts: t.Iterable[str]) -> RaftError:
     """Return the error for a cluster that runs only on hosts that leave."""
     return RaftError(
         f"The cluster runs on {', '.join(old_hosts)}, and no host that stays responds as a member. Nothing was "
-        f"changed. {_advice(plan)}"
+        f"changed. {_advice(inputs)}"
     )
 
 
-def _advice(plan: Plan) -> str:
+def _advice(inputs: RunInputs) -> str:
     return (
         f"To replace all hosts, grow first, then retire the old ones. List both old and new hosts in the group "
-        f"{plan.group}, and run: {command_line.for_this_inventory('grow', plan.variables)}"
+        f"{inputs.group}, and run: {command_line.for_this_inventory('grow', inputs.variables)}"
     )
 
 
 @contextlib.contextmanager
-def explained(plan: Plan, run_module: RunModule, symptom: str = "") -> t.Iterator[None]:
+def explained(inputs: RunInputs, run_module: RunModule, symptom: str = "") -> t.Iterator[None]:
     """Explain an error that contains `symptom`, if hosts leave and none of the others has a cluster."""
     try:
         yield
     except RaftError as exc:
-        if not plan.leavers or symptom not in str(exc):
+        if not inputs.leavers or symptom not in str(exc):
             raise
-        nodes = leaders.read_nodes(plan, run_module, [*plan.wanted, *plan.leavers])
+        nodes = leaders.read_nodes(inputs, run_module, [*inputs.wanted, *inputs.leavers])
         initialized_hosts = [host for host, node in nodes.items() if node.initialized]
-        if set(initialized_hosts) & set(plan.wanted):
+        if set(initialized_hosts) & set(inputs.wanted):
             raise
         if any(node.is_leader for node in nodes.values()):
-            raise error(plan, initialized_hosts) from None
+            raise error(inputs, initialized_hosts) from None
         # A retired host may have lost the variable with its address.
-        raise RaftError(f"{str(exc).rstrip('.')}. {_advice(plan)}") from None
+        raise RaftError(f"{str(exc).rstrip('.')}. {_advice(inputs)}") from None

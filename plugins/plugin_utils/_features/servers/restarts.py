@@ -15,25 +15,25 @@ import typing as t
 from ....module_utils._base.errors import RaftError
 from ....module_utils._base.results import ClusterInfo
 from ..._plan.modules import RunModule, raft_info
-from ..._plan.plan import Plan
 from ..._plan.result import ModuleResult, PlanResult, kept
+from ..._plan.run_inputs import RunInputs
 
 
-def hand_over(plan: Plan, restarting: t.Sequence[str]) -> PlanResult:
+def hand_over(inputs: RunInputs, restarting: t.Sequence[str]) -> PlanResult:
     """Plan that a server with the new configuration leads before the last one restarts, and the rollback if none can.
 
     A change of the version or the seal cannot be undone that way, and holdfast_node reports no `change` for it.
     """
-    undoable = _undoable(plan, restarting)
-    can_lead = any(not plan.members[host].non_voter for host in undoable)
+    undoable = _undoable(inputs, restarting)
+    can_lead = any(not inputs.members[host].non_voter for host in undoable)
     return {"handing_over": [restarting[-1]] if can_lead else [], "undoable": undoable}
 
 
-def _undoable(plan: Plan, restarting: t.Sequence[str]) -> list[str]:
+def _undoable(inputs: RunInputs, restarting: t.Sequence[str]) -> list[str]:
     """Return the servers that get the change of the last server before it."""
-    inspections = {host: plan.registered(host).inspection for host in plan.wanted if host in plan.play_hosts}
+    inspections = {host: inputs.registered(host).inspection for host in inputs.wanted if host in inputs.play_hosts}
     changing = [host for host in restarting if inspections[host].get("restart")]
-    if plan.check_mode or not changing or changing[-1] != restarting[-1]:
+    if inputs.check_mode or not changing or changing[-1] != restarting[-1]:
         return []
     if not all(inspections[host].get("change") for host in changing):
         return []
@@ -50,7 +50,7 @@ def dead_mounts(info: ClusterInfo) -> list[str]:
     return [mount["path"] for mount in info["observed"]["dead_mounts"]]
 
 
-def check_mounts(_plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
+def check_mounts(_inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
     """Raise RaftError if a mount served requests when the plan was made, and no longer does."""
     failed = [path for path in dead_mounts(raft_info(run_module)) if path not in earlier["dead_mounts"]]
     if failed:
@@ -58,18 +58,18 @@ def check_mounts(_plan: Plan, run_module: RunModule, earlier: PlanResult) -> Mod
     return {}
 
 
-def plan_rollback(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
+def plan_rollback(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -> PlanResult:
     """Plan the rollback after the failed handover in `result`.
 
     Raise RaftError if the configuration is not the cause.
     """
-    error = str(plan.result["msg"])
-    stepping_down = plan.result["stepping_down"]
+    error = str(inputs.result["msg"])
+    stepping_down = inputs.result["stepping_down"]
     info = raft_info(run_module, probe=False)
     serves = info["members"] or info["observed"]["membership_status"] == http.HTTPStatus.FORBIDDEN
     # A server that fails as the leader may give leadership back.
     came_back = stepping_down and "timed out" in error and not (info["sealed"] or info["not_answering"])
-    if serves and not came_back and not plan.result.get("checking_mounts"):
+    if serves and not came_back and not inputs.result.get("checking_mounts"):
         raise RaftError(error)
     message = (
         f"With the new configuration, no server is active or serves requests as the leader. So it was rolled back on "
@@ -78,12 +78,12 @@ def plan_rollback(plan: Plan, run_module: RunModule, earlier: PlanResult) -> Pla
     return {**kept(earlier), "undoing": earlier["undoable"], "fault": message}
 
 
-def plan_rollback_unless_denied(plan: Plan, run_module: RunModule, earlier: PlanResult) -> PlanResult:
+def plan_rollback_unless_denied(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -> PlanResult:
     """Plan the rollback, but go on without the handover if the token may not ask the leader to step down."""
-    if plan.result["stepping_down"] and plan.result["denied"]:
+    if inputs.result["stepping_down"] and inputs.result["denied"]:
         return {
             **kept(earlier),
             "undoing": [],
             "warnings": ["the token may not use sys/step-down, so no other server has led before"],
         }
-    return plan_rollback(plan, run_module, earlier)
+    return plan_rollback(inputs, run_module, earlier)

@@ -15,18 +15,18 @@ from ....module_utils._base.errors import RaftError
 from ....module_utils._host.pki import certificate, x509
 from ..._plan import addresses
 from ..._plan.modules import RunModule, raft_info
-from ..._plan.plan import Plan
 from ..._plan.result import ModuleResult, PlanResult
+from ..._plan.run_inputs import RunInputs
 
 
-def locate(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
+def locate(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
     """Return the addresses of the server that was rolled back on the `host` in `result`.
 
     The inventory's API address is preferred while it works, because a server may advertise its load balancer.
     """
-    host = plan.result["host"]
+    host = inputs.result["host"]
     member = earlier["members"][host]
-    inspection = plan.registered(host).inspection
+    inspection = inputs.registered(host).inspection
     address = member["url"]
     configured = url(inspection.get("api_addr") or address)
     # The unseal keys go there, so the address must be verified by TLS.
@@ -41,30 +41,30 @@ def locate(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResu
     }
 
 
-def restore_certificates(plan: Plan) -> list[str]:
+def restore_certificates(inputs: RunInputs) -> list[str]:
     """Store the certificates again that hosts have kept or got back in a failed build. Return the errors."""
-    if plan.check_mode or not plan.playbook.builds:
+    if inputs.check_mode or not inputs.playbook.builds:
         return []
     errors = []
-    for host in plan.initial_hosts:
-        inspection = plan.registered(host).inspection
+    for host in inputs.initial_hosts:
+        inspection = inputs.registered(host).inspection
         has_the_change = inspection.get("restart") is False  # The result of a rollback lacks this key.
-        if has_the_change or not inspection.get("certificate") or not addresses.issues_certificate(plan, host):
+        if has_the_change or not inspection.get("certificate") or not addresses.issues_certificate(inputs, host):
             continue
         try:
-            _restore_certificate(plan, host, f"{inspection['certificate']}\n".encode())
+            _restore_certificate(inputs, host, f"{inspection['certificate']}\n".encode())
         except (RaftError, OSError) as exc:
             errors.append(f"The certificate of {host} on this controller was not restored ({exc}): run build again")
     return errors
 
 
-def _restore_certificate(plan: Plan, host: str, installed: bytes) -> None:
+def _restore_certificate(inputs: RunInputs, host: str, installed: bytes) -> None:
     """Replace a stored certificate that lacks a name of the `installed` one, if that suits the stored key and CA."""
     chain = certificate.certificates_in(installed)
-    stored_names = addresses.stored_names(plan, host)
+    stored_names = addresses.stored_names(inputs, host)
     if not chain or not stored_names or all(covers(stored_names, name) for name in x509.host_names(chain[0])):
         return
-    key = secret_files.read(f"{plan.paths.certificates.directory}/{host}.key")
-    ca = secret_files.read(plan.paths.certificates.ca)
+    key = secret_files.read(f"{inputs.paths.certificates.directory}/{host}.key")
+    ca = secret_files.read(inputs.paths.certificates.ca)
     if not certificate.validation_errors(installed, key, ca, datetime.datetime.now(datetime.timezone.utc)):
-        write_credential(addresses.certificate_file(plan, host), installed, 0o644)
+        write_credential(addresses.certificate_file(inputs, host), installed, 0o644)

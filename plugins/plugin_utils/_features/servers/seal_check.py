@@ -14,20 +14,20 @@ from ....module_utils._base.products import HOLDFAST
 from ....module_utils._base.results import HostInfo, Preflight
 from ....module_utils._host.seal.key_service import KEY_SERVICES
 from ..._plan.modules import RunModule
-from ..._plan.plan import Plan
 from ..._plan.result import ModuleResult, PlanResult
+from ..._plan.run_inputs import RunInputs
 
 
-def plan_test(plan: Plan, preflight: Preflight) -> PlanResult:
+def plan_test(inputs: RunInputs, preflight: Preflight) -> PlanResult:
     """Choose the hosts that try their seal. Raise RaftError if the API has shown that a restart would fail."""
     unsealed = [host for host in preflight["restarting"] if host not in preflight["unsealing"]]
-    hosts = [host for host in unsealed if not _gets_new_seal(plan, host)]
+    hosts = [host for host in unsealed if not _gets_new_seal(inputs, host)]
     errors = {host: error for host, error in preflight["seal_errors"].items() if host in hosts}
     has_key_service = preflight["seal_type"] in KEY_SERVICES
     is_holdfast = preflight["product"] == HOLDFAST.name
     has_untested_file = preflight["seal_type"] == "static" and not is_holdfast
     testing_hosts = hosts if has_key_service or has_untested_file else []
-    if (errors or testing_hosts) and plan.use_override(overrides.SEAL_TEST):
+    if (errors or testing_hosts) and inputs.use_override(overrides.SEAL_TEST):
         return {}
     # The host may have new credentials. But only holdfast itself can tell whether its root key is decrypted.
     if is_holdfast or not has_key_service:
@@ -35,17 +35,17 @@ def plan_test(plan: Plan, preflight: Preflight) -> PlanResult:
     return {"testing_seal": testing_hosts, "seal_errors": errors}
 
 
-def _gets_new_seal(plan: Plan, host: str) -> bool:
+def _gets_new_seal(inputs: RunInputs, host: str) -> bool:
     """Return whether the restart changes the seal's settings, which may be the repair."""
-    seal = plan.registered(host).inspection.get("seal", {})
-    return bool(seal.get("changes")) and not plan.reboots
+    seal = inputs.registered(host).inspection.get("seal", {})
+    return bool(seal.get("changes")) and not inputs.reboots
 
 
-def check_seals(plan: Plan, _run_module: RunModule, earlier: PlanResult) -> ModuleResult:
+def check_seals(inputs: RunInputs, _run_module: RunModule, earlier: PlanResult) -> ModuleResult:
     """Raise RaftError unless the seal works on each tested host. Where it could not be tried, the API decides."""
     errors = {}
     for host in earlier["testing_seal"]:
-        report = plan.registered(host).host_info
+        report = inputs.registered(host).host_info
         error = report.get("seal_error")
         if error is None:
             error = earlier["seal_errors"].get(host) or _other_error(report)

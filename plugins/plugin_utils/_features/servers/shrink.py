@@ -14,8 +14,8 @@ from ....module_utils._cluster.models import ClusterView, Node, Server
 from ....module_utils._cluster.raft import removal
 from ..._plan.inventory.values import Variables
 from ..._plan.modules import RunModule, raft_info
-from ..._plan.plan import Plan
 from ..._plan.result import PlanResult
+from ..._plan.run_inputs import RunInputs
 from ..status import leaders
 from ..status.evidence import from_mapping
 from . import departures, firewall, replacement
@@ -23,25 +23,25 @@ from . import departures, firewall, replacement
 Members = t.Iterable[t.Mapping[str, t.Any]]
 
 
-def all_hosts(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> PlanResult:
+def all_hosts(inputs: RunInputs, _run_module: RunModule, _earlier: PlanResult) -> PlanResult:
     """List the hosts of the group, and the removed and retired hosts."""
-    return {"all_hosts": list(dict.fromkeys([*plan.groups[plan.group], *plan.leavers]))}
+    return {"all_hosts": list(dict.fromkeys([*inputs.groups[inputs.group], *inputs.leavers]))}
 
 
-def shrink(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResult:
+def shrink(inputs: RunInputs, run_module: RunModule, _earlier: PlanResult) -> PlanResult:
     """Plan the removal. Raise RaftError if it might remove a different member than intended."""
-    leavers = plan.servers(host for host in plan.leavers if host not in plan.wanted)
-    urls = [member.url for member in plan.servers(plan.groups[plan.group]).values()]
-    rivals = leaders.rivals(plan, run_module, [*plan.wanted, *leavers])
+    leavers = inputs.servers(host for host in inputs.leavers if host not in inputs.wanted)
+    urls = [member.url for member in inputs.servers(inputs.groups[inputs.group]).values()]
+    rivals = leaders.rivals(inputs, run_module, [*inputs.wanted, *leavers])
     if rivals:
-        urls = [plan.members[host].url for host in rivals if host in plan.wanted]
+        urls = [inputs.members[host].url for host in rivals if host in inputs.wanted]
         if len(urls) != 1:
             raise leaders.two_leaders_error(rivals)
-    with replacement.explained(plan, run_module):
+    with replacement.explained(inputs, run_module):
         info = raft_info(run_module, probe=False, url=urls)
         if not info["members"]:
             raise RaftError(f"The membership cannot be read: {info['membership_error']}")
-    removals = leaving(info, map(vars, plan.members.values()), map(vars, leavers.values()), only=bool(plan.removed))
+    removals = leaving(info, map(vars, inputs.members.values()), map(vars, leavers.values()), only=bool(inputs.removed))
     if rivals and removals.leave:  # The old side still lists the recovered servers, but not the other way round.
         raise leaders.two_leaders_error(rivals)
     if removals.problem:
@@ -50,59 +50,59 @@ def shrink(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResul
             "cluster"
         )
     if not removals.stay:
-        raise replacement.error(plan, removals.leave)
-    if len(removals.stay) < 2 and len(info["members"]) > 2 and plan.variables.text("holdfast_confirm") != plan.name:
+        raise replacement.error(inputs, removals.leave)
+    if len(removals.stay) < 2 and len(info["members"]) > 2 and inputs.variables.text("holdfast_confirm") != inputs.name:
         raise RaftError(
-            f"Of the {len(info['members'])} members of the cluster {plan.name} only {''.join(removals.stay)} would be "
-            "left, so that one lost disk would cost all data. Nothing was changed; to confirm, set "
-            f"holdfast_confirm={plan.name}"
+            f"Of the {len(info['members'])} members of the cluster {inputs.name} only {''.join(removals.stay)} would "
+            "be left, so that one lost disk would cost all data. Nothing was changed; to confirm, set "
+            f"holdfast_confirm={inputs.name}"
         )
-    wipes = plan.variables.flag("holdfast_wipe", True)
+    wipes = inputs.variables.flag("holdfast_wipe", True)
     wiped = list(leavers) if wipes else []
-    warnings = _not_wiped(plan, info, removals, wiped)
+    warnings = _not_wiped(inputs, info, removals, wiped)
     staying = [member["node_id"] for member in info["members"] if member["node_id"] not in removals.leave]
     # A wanted server may be in the middle of its join.
-    staying += [member.node_id for member in plan.members.values()]
-    rules = firewall.removal(plan, [*plan.wanted, *leavers], staying)
+    staying += [member.node_id for member in inputs.members.values()]
+    rules = firewall.removal(inputs, [*inputs.wanted, *leavers], staying)
     return {
         "asked": urls,
         "firewall": rules,
-        "pruning": [host for host in plan.wanted if host in rules["node_ids"]],
-        "removed": plan.removed,
+        "pruning": [host for host in inputs.wanted if host in rules["node_ids"]],
+        "removed": inputs.removed,
         "leaving": list(removals.leave),
         "leaving_hosts": [host for host, node_id in removals.called.items() if node_id in removals.leave],
         "wiped": wiped,
-        "departures": departures.find(plan, run_module, info, removals),
-        "left_behind": {host: left_behind(host, plan) for host in leavers},
+        "departures": departures.find(inputs, run_module, info, removals),
+        "left_behind": {host: left_behind(host, inputs) for host in leavers},
         "removal_warnings": [f"WARNING: {warning}" for warning in warnings],
-        "still_listed": _still_listed(plan),
+        "still_listed": _still_listed(inputs),
     }
 
 
-def _still_listed(plan: Plan) -> str:
+def _still_listed(inputs: RunInputs) -> str:
     """Return a warning if removed hosts are still in the group, or an empty string."""
-    hosts = ", ".join(host for host in plan.removed if host in plan.groups[plan.group])
+    hosts = ", ".join(host for host in inputs.removed if host in inputs.groups[inputs.group])
     if not hosts:
         return ""
-    otherwise = "the playbook status reports it as a problem" if plan.service else "the next build lets it join again"
-    return f"{hosts}: still in the inventory group {plan.group}. Take it out of the group, or {otherwise}."
+    otherwise = "the playbook status reports it as a problem" if inputs.service else "the next build lets it join again"
+    return f"{hosts}: still in the inventory group {inputs.group}. Take it out of the group, or {otherwise}."
 
 
-def _not_wiped(plan: Plan, info: ClusterInfo, removals: removal.RemovalPlan, wiped: list[str]) -> list[str]:
+def _not_wiped(inputs: RunInputs, info: ClusterInfo, removals: removal.RemovalPlan, wiped: list[str]) -> list[str]:
     """Return a warning for each removed member whose server this run does not stop or wipe."""
     hosts = {node_id: host for host, node_id in removals.called.items()}
     addresses = {member["node_id"]: member["address"] for member in info["members"]}
-    if plan.service:
+    if inputs.service:
         consequence = "its service was not stopped"
     else:
         consequence = "it was not stopped or wiped, and still has its data and any seal key"
     warnings = []
     for node_id in removals.leave:
         if node_id not in hosts:
-            place = f"in the group {plan.group}" if node_id in plan.groups["all"] else "in the inventory"
+            place = f"in the group {inputs.group}" if node_id in inputs.groups["all"] else "in the inventory"
             warnings.append(
                 f"{node_id} ({addresses[node_id]}) leaves the cluster but is not {place}, so {consequence}. "
-                f"To finish, {departures.wipe_advice(plan)}"
+                f"To finish, {departures.wipe_advice(inputs)}"
             )
         elif hosts[node_id] not in wiped:
             warnings.append(
@@ -130,17 +130,17 @@ def _removal_hosts(members: Members) -> list[removal.Host]:
     return hosts
 
 
-def left_behind(host: str, plan: Plan) -> str:
+def left_behind(host: str, inputs: RunInputs) -> str:
     """Return the warning for a removed host that is unreachable: what remains on it, and how to remove that later."""
-    values: Variables = plan.hostvars[host]
-    cause = f"{host} is no longer a member of the cluster {plan.name}, but the login has failed, so"
-    if service := plan.service_of(host):
+    values: Variables = inputs.hostvars[host]
+    cause = f"{host} is no longer a member of the cluster {inputs.name}, but the login has failed, so"
+    if service := inputs.service_of(host):
         return (
             f"{cause} its service {service} was not stopped. If the host is not lost, run there: "
             f"systemctl disable --now {service}"
         )
     remedy = f"Once the login works, run this playbook again with holdfast_remove={host}: that wipes it."
-    if plan.release:
+    if inputs.release:
         return (
             f"{cause} nothing was removed from it: its data, configuration, TLS key and service are still there. "
             f"{remedy}"

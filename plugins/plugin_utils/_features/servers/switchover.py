@@ -16,48 +16,50 @@ from ....module_utils._cluster.raft.membership import AUTOPILOT_LAG_S
 from ....module_utils._features.status.evidence import Evidence
 from ..._plan import zones
 from ..._plan.modules import RunModule, raft_info
-from ..._plan.plan import Plan
 from ..._plan.result import ModuleResult, PlanResult
+from ..._plan.run_inputs import RunInputs
 from ..status.evidence import gather
 
 POLL_INTERVAL_S = 1.0
 
 
-def plan_switchover(plan: Plan, run_module: RunModule, preflight: Preflight) -> PlanResult:
+def plan_switchover(inputs: RunInputs, run_module: RunModule, preflight: Preflight) -> PlanResult:
     """Describe the switchover that the inventory asks for, if any. Raise RaftError if it must not begin."""
-    if error := zones.product_error(plan, preflight["product"], preflight["versions"]):
+    if error := zones.product_error(inputs, preflight["product"], preflight["versions"]):
         raise RaftError(error)
     is_unknown = preflight["initialized"] and preflight["token"] and not preflight["roles"]
     return {
-        "switchover": _checked(plan, run_module, preflight["roles"], "Nothing was changed"),
-        "checks_switchover": bool(plan.active_zone) and is_unknown and not plan.check_mode,
+        "switchover": _checked(inputs, run_module, preflight["roles"], "Nothing was changed"),
+        "checks_switchover": bool(inputs.active_zone) and is_unknown and not inputs.check_mode,
     }
 
 
-def check_after_unseal(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
+def check_after_unseal(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
     """Make the same checks for a cluster that had no leader when the run began."""
     if earlier["voters"] or earlier["non_voters"]:
         roles = run_module("raft_peer", node_ids=[])["members"]
-        _checked(plan, run_module, roles, "The servers are unsealed, and their roles are unchanged")
+        _checked(inputs, run_module, roles, "The servers are unsealed, and their roles are unchanged")
     return {}
 
 
-def _checked(plan: Plan, run_module: RunModule, roles: t.Mapping[str, str], outcome: str) -> str:
-    losing = [host for host, member in plan.members.items() if member.non_voter and roles.get(member.node_id) == VOTER]
-    if not plan.active_zone or not losing:
+def _checked(inputs: RunInputs, run_module: RunModule, roles: t.Mapping[str, str], outcome: str) -> str:
+    losing = [
+        host for host, member in inputs.members.items() if member.non_voter and roles.get(member.node_id) == VOTER
+    ]
+    if not inputs.active_zone or not losing:
         return ""
-    change = f"the votes of {', '.join(losing)} move to the zone {plan.active_zone}"
+    change = f"the votes of {', '.join(losing)} move to the zone {inputs.active_zone}"
     refusal = f"With this inventory, {change}. {outcome}"
-    current_zone = f"holdfast_active_zone={plan.zones[losing[0]]}"
+    current_zone = f"holdfast_active_zone={inputs.zones[losing[0]]}"
 
-    if not plan.confirms(plan.name) or not plan.playbook.creates_cluster:
+    if not inputs.confirms(inputs.name) or not inputs.playbook.creates_cluster:
         raise RaftError(
             f"{refusal}. If the inventory is outdated, set {current_zone} there. To switch over, run the playbook "
-            f"build with holdfast_confirm={plan.name}"
+            f"build with holdfast_confirm={inputs.name}"
         )
-    if left_out := [host for host in plan.wanted if host not in plan.play_hosts]:
+    if left_out := [host for host in inputs.wanted if host not in inputs.play_hosts]:
         raise RaftError(f"{refusal}, because the play leaves out {', '.join(left_out)}. Run it without --limit")
-    if reasons := _lasting_obstacles(plan, run_module):
+    if reasons := _lasting_obstacles(inputs, run_module):
         raise RaftError(
             f"{refusal}, because a switchover needs every member: {'; '.join(reasons)}. Repair that with "
             f"{current_zone} first; the playbook status has the remedies"
@@ -65,10 +67,10 @@ def _checked(plan: Plan, run_module: RunModule, roles: t.Mapping[str, str], outc
     return f"switchover: {change}"
 
 
-def _lasting_obstacles(plan: Plan, run_module: RunModule) -> list[str]:
+def _lasting_obstacles(inputs: RunInputs, run_module: RunModule) -> list[str]:
     """Return the obstacles that remain once autopilot has had time to catch up with an election."""
     for _round in Waiter(AUTOPILOT_LAG_S).rounds(POLL_INTERVAL_S):
-        evidence = gather(plan, raft_info(run_module, read_metrics=False), plan.described())
+        evidence = gather(inputs, raft_info(run_module, read_metrics=False), inputs.described())
         reasons = obstacles(evidence)
         may_pass = all(server.unsealed and server.member for server in evidence.servers)
         if not reasons or not may_pass:

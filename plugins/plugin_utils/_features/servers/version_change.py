@@ -21,8 +21,8 @@ from ....module_utils._cluster.behaviour.model import Server
 from ....module_utils._cluster.contents.version_changes import differing_rows
 from ..._plan import installed
 from ..._plan.modules import RunModule
-from ..._plan.plan import Plan
 from ..._plan.result import ModuleResult, PlanResult
+from ..._plan.run_inputs import RunInputs
 from ..snapshot import steps
 
 
@@ -43,11 +43,11 @@ class VersionChange(t.NamedTuple):
         return f"{', '.join(old)} -> {', '.join(new)}"
 
 
-def detect(plan: Plan, starting: t.Iterable[str], running_versions: t.Iterable[str] = ()) -> VersionChange:
+def detect(inputs: RunInputs, starting: t.Iterable[str], running_versions: t.Iterable[str] = ()) -> VersionChange:
     """Compare the cluster's version with the one that the servers of the hosts `starting` will run."""
     old_builds = {}
-    for host in plan.play_hosts:
-        inspection = plan.registered(host).inspection
+    for host in inputs.play_hosts:
+        inspection = inputs.registered(host).inspection
         if inspection.get("has_data") and inspection.get("previous_version"):
             old_builds[host] = _build(inspection["previous_version"])
     # With --limit, only the API tells the version of the other members.
@@ -55,7 +55,7 @@ def detect(plan: Plan, starting: t.Iterable[str], running_versions: t.Iterable[s
 
     new_builds = {}
     for host in starting:
-        build = _build(plan.registered(host).inspection.get("version", ""))
+        build = _build(inputs.registered(host).inspection.get("version", ""))
         if not build or not cluster_builds:
             continue
         if host in old_builds:
@@ -67,28 +67,28 @@ def detect(plan: Plan, starting: t.Iterable[str], running_versions: t.Iterable[s
 
 
 def plan_safeguards(
-    plan: Plan, run_module: RunModule, preflight: Preflight, starting: list[str], restarting: list[str]
+    inputs: RunInputs, run_module: RunModule, preflight: Preflight, starting: list[str], restarting: list[str]
 ) -> PlanResult:
     """Plan the snapshot and the checks, if the version changes.
 
     The hosts `starting` start their servers at once. The hosts `restarting` follow when the cluster has a leader.
     """
-    change = detect(plan, [*starting, *restarting], preflight["versions"])
+    change = detect(inputs, [*starting, *restarting], preflight["versions"])
     if not change.hosts or not preflight["initialized"]:
         return {}
-    unseals_first = plan.playbook.builds and set(change.hosts) <= set(restarting)
-    checks = _plan_checks(plan, change, preflight, unseals_first)
-    if plan.playbook.upgrades:  # It has saved a snapshot already.
+    unseals_first = inputs.playbook.builds and set(change.hosts) <= set(restarting)
+    checks = _plan_checks(inputs, change, preflight, unseals_first)
+    if inputs.playbook.upgrades:  # It has saved a snapshot already.
         return checks
-    path = steps.rollback_path(plan, run_module)
-    can_save_now = preflight["has_leader"] or plan.in_database
+    path = steps.rollback_path(inputs, run_module)
+    can_save_now = preflight["has_leader"] or inputs.in_database
     obstacle = ""
-    if installed.write_error(plan, [path]):
-        obstacle = f"{plan.paths.snapshots} is inside an installed collection. Set holdfast_snapshot_dir"
+    if installed.write_error(inputs, [path]):
+        obstacle = f"{inputs.paths.snapshots} is inside an installed collection. Set holdfast_snapshot_dir"
     elif not can_save_now and not unseals_first:
         obstacle = "no leader responds"
 
-    safeguards = plan_report(plan, change, preflight["versions"])
+    safeguards = plan_report(inputs, change, preflight["versions"])
     safeguards["rollback_snapshot"] = {"path": path, "versions": change.describe(), "obstacle": obstacle}
     if can_save_now or obstacle:
         safeguards["saving_first"] = change.hosts[:1]
@@ -97,57 +97,59 @@ def plan_safeguards(
     return {**safeguards, **checks}
 
 
-def _plan_checks(plan: Plan, change: VersionChange, preflight: Preflight, unseals_first: bool) -> PlanResult:
+def _plan_checks(inputs: RunInputs, change: VersionChange, preflight: Preflight, unseals_first: bool) -> PlanResult:
     """Plan the checks of the types and the differences. On a sealed cluster, they follow the unsealing if they can."""
-    stays_sealed = plan.check_mode or plan.leave_sealed
+    stays_sealed = inputs.check_mode or inputs.leave_sealed
     after_unseal = not preflight["has_leader"] and unseals_first and not stays_sealed
-    checks = _plan_type_check(plan, change, preflight, after_unseal)
-    checks.update(_plan_difference_check(plan, change, preflight, after_unseal))
+    checks = _plan_type_check(inputs, change, preflight, after_unseal)
+    checks.update(_plan_difference_check(inputs, change, preflight, after_unseal))
     if checks and after_unseal:
         checks["checking_version_after_unseal"] = checks.get("checking_after_unseal") or change.hosts[:1]
     return checks
 
 
-def _plan_type_check(plan: Plan, change: VersionChange, preflight: Preflight, after_unseal: bool) -> PlanResult:
+def _plan_type_check(inputs: RunInputs, change: VersionChange, preflight: Preflight, after_unseal: bool) -> PlanResult:
     """Plan where and when the new version is asked for the types of the mounts and the seal."""
-    if plan.reboots or plan.use_override(overrides.MOUNT_TYPES):  # A reboot starts the old version.
+    if inputs.reboots or inputs.use_override(overrides.MOUNT_TYPES):  # A reboot starts the old version.
         return {}
     hosts = change.hosts
-    if plan.registered(hosts[0]).inspection["server"] == HOLDFAST.name and len(change.new_builds) == 1:
+    if inputs.registered(hosts[0]).inspection["server"] == HOLDFAST.name and len(change.new_builds) == 1:
         hosts = hosts[:1]  # It has no plugins that could differ between hosts.
     if after_unseal:
         return {"checking_after_unseal": hosts, "mounts_optional": False}
     return {"checking_types": hosts, "mounts_optional": not (preflight["has_leader"] and preflight["token"])}
 
 
-def differing_version(plan: Plan, change: VersionChange) -> str:
+def differing_version(inputs: RunInputs, change: VersionChange) -> str:
     """Return the new version if a row of the table of differences separates it from an old one, or else ""."""
     if not change.hosts:
         return ""
-    product = plan.registered(change.hosts[0]).inspection["server"].partition(" ")[0].lower()
+    product = inputs.registered(change.hosts[0]).inspection["server"].partition(" ")[0].lower()
     target = Server(product, max(_versions(change.new_builds), key=version_numbers))
     differs = any(differing_rows(Server(product, version), target) for version in _versions(change.old_builds))
     return target.version if differs else ""
 
 
-def _plan_difference_check(plan: Plan, change: VersionChange, preflight: Preflight, after_unseal: bool) -> PlanResult:
+def _plan_difference_check(
+    inputs: RunInputs, change: VersionChange, preflight: Preflight, after_unseal: bool
+) -> PlanResult:
     """Plan where and when the run looks for objects that the new version treats differently."""
-    version = differing_version(plan, change)
-    if plan.reboots or not version:
+    version = differing_version(inputs, change)
+    if inputs.reboots or not version:
         return {}
     has_access = preflight["has_leader"] and preflight["token"]
     return {
         "checking_differences": [] if after_unseal else change.hosts[:1],
         "differing_version": version,
         "differences_optional": not (has_access or after_unseal),
-        "accepts_differences": overrides.DIFFERENCES.name in plan.override_names,
+        "accepts_differences": overrides.DIFFERENCES.name in inputs.override_names,
     }
 
 
-def plan_program_checks(plan: Plan, hosts: list[str]) -> PlanResult:
+def plan_program_checks(inputs: RunInputs, hosts: list[str]) -> PlanResult:
     """Plan the checks of unmanaged servers, whose program may have been replaced."""
-    checks_types = bool(hosts) and not plan.use_override(overrides.MOUNT_TYPES)
-    accepts_differences = overrides.DIFFERENCES.name in plan.override_names
+    checks_types = bool(hosts) and not inputs.use_override(overrides.MOUNT_TYPES)
+    accepts_differences = overrides.DIFFERENCES.name in inputs.override_names
     return {
         "inspecting_programs": hosts if checks_types or not accepts_differences else [],
         "checking_programs": hosts if checks_types else [],
@@ -155,28 +157,28 @@ def plan_program_checks(plan: Plan, hosts: list[str]) -> PlanResult:
     }
 
 
-def plan_report(plan: Plan, change: VersionChange, running_versions: t.Sequence[str] = ()) -> PlanResult:
+def plan_report(inputs: RunInputs, change: VersionChange, running_versions: t.Sequence[str] = ()) -> PlanResult:
     """Plan the report of the old versions, and of the policies that a new version of holdfast would widen."""
     if not change.hosts:
         return {}
-    product = plan.registered(change.hosts[0]).inspection["server"]
+    product = inputs.registered(change.hosts[0]).inspection["server"]
     return {
         "versions": list(running_versions) or _versions(change.old_builds),
-        "checks_policies": product == HOLDFAST.name and not plan.check_mode,
+        "checks_policies": product == HOLDFAST.name and not inputs.check_mode,
     }
 
 
-def report_rollback_snapshot(plan: Plan, _run_module: RunModule, earlier: PlanResult) -> ModuleResult:
+def report_rollback_snapshot(inputs: RunInputs, _run_module: RunModule, earlier: PlanResult) -> ModuleResult:
     """Return a line that names both versions and the snapshot, with a warning if it was not saved."""
     rollback = earlier["rollback_snapshot"]
     # After a reboot, the inventory's version is installed only if the old one does not come back.
-    verb = "may change" if plan.reboots else "changes"
+    verb = "may change" if inputs.reboots else "changes"
     change = f"the version {verb} ({rollback['versions']})"
     error = rollback["obstacle"]
-    if not error and plan.check_mode:
+    if not error and inputs.check_mode:
         return {"line": f"{change}, so a snapshot would be saved first"}
     if not error and not os.path.isfile(rollback["path"]):
-        error = plan.result.get("msg") or "no file was written"
+        error = inputs.result.get("msg") or "no file was written"
     if not error:
         return {"line": f"{change}, and this snapshot was saved first: {rollback['path']}"}
     warning = (

@@ -16,8 +16,8 @@ from ....module_utils._cluster.backup import history, names, record
 from ....module_utils._cluster.backup.history import Lineage
 from ..._plan import members
 from ..._plan.modules import RunModule, cluster_id_of, raft_info
-from ..._plan.plan import Plan
 from ..._plan.result import ModuleResult
+from ..._plan.run_inputs import RunInputs
 
 
 class Current(t.NamedTuple):
@@ -41,9 +41,9 @@ class Current(t.NamedTuple):
         return self.is_known and not self.doubt
 
 
-def location(plan: Plan) -> tuple[str, str]:
+def location(inputs: RunInputs) -> tuple[str, str]:
     """Return the directory of the controller's snapshots, and the cluster's name in theirs. It may contain a slash."""
-    return os.path.split(f"{plan.paths.snapshots}/{plan.name}")
+    return os.path.split(f"{inputs.paths.snapshots}/{inputs.name}")
 
 
 def read_nodes(run_module: RunModule) -> list[NodeStatus]:
@@ -62,41 +62,41 @@ def recorded(run_module: RunModule) -> Lineage | None:
     return tuple(result["lineage"]) if result.get("has_record") else None
 
 
-def current(plan: Plan, run_module: RunModule, nodes: t.Sequence[NodeStatus]) -> Current:
+def current(inputs: RunInputs, run_module: RunModule, nodes: t.Sequence[NodeStatus]) -> Current:
     """Ask the cluster for its history, and remember the result, because a restore replaces the cluster's record."""
     cluster_id = cluster_id_of(nodes)
-    if plan.in_database or not cluster_id:
+    if inputs.in_database or not cluster_id:
         return Current(())
-    result = find(plan, nodes, recorded(run_module))
+    result = find(inputs, nodes, recorded(run_module))
     if result.is_certain:
-        memory = members.read_if_intact(plan.paths.mark)
+        memory = members.read_if_intact(inputs.paths.mark)
         # A snapshot of another cluster or side must not replace the record.
         if memory and memory.cluster_id in ("", cluster_id) and not _is_other_side(memory, nodes):
             with contextlib.suppress(OSError):
-                _remember(plan, memory._replace(cluster_id=cluster_id, lineage=result.lineage))
+                _remember(inputs, memory._replace(cluster_id=cluster_id, lineage=result.lineage))
     return result
 
 
-def find(plan: Plan, nodes: t.Sequence[NodeStatus], recorded_lineage: Lineage | None) -> Current:
+def find(inputs: RunInputs, nodes: t.Sequence[NodeStatus], recorded_lineage: Lineage | None) -> Current:
     """Return the history that follows from the cluster's record, cluster.json and the controller's snapshots."""
     cluster_id = cluster_id_of(nodes)
     doubt = ""
     try:
-        memory = members.read(plan.paths.mark)
+        memory = members.read(inputs.paths.mark)
     except (OSError, ValueError):
         memory = None
-        doubt = f"{plan.paths.mark} cannot be read. The playbook build writes it again"
+        doubt = f"{inputs.paths.mark} cannot be read. The playbook build writes it again"
     if memory and memory.cluster_id not in ("", cluster_id):
         memory = None
     is_other_side = memory is not None and _is_other_side(memory, nodes)
-    if recorded_lineage is None and plan.schedule_state != "present":
-        stored = _from_files(plan, nodes, memory, is_other_side)
+    if recorded_lineage is None and inputs.schedule_state != "present":
+        stored = _from_files(inputs, nodes, memory, is_other_side)
         if stored:
             return stored._replace(doubt=doubt or stored.doubt)
     if memory and memory.lineage is not None and not is_other_side:
         return Current(history.resolve(recorded_lineage or (), memory.lineage), is_known=True)
 
-    directory, cluster = location(plan)
+    directory, cluster = location(inputs)
     files = _listed(directory)
     derived = history.newest_descendant(recorded_lineage or (), history.derived_ancestors(files, cluster, cluster_id))
     if recorded_lineage is not None:
@@ -105,28 +105,28 @@ def find(plan: Plan, nodes: t.Sequence[NodeStatus], recorded_lineage: Lineage | 
     if memory and is_other_side:
         other_lineage = memory.lineage or derived
         if other_lineage:
-            doubt = f"the leader is none of the servers in {plan.paths.mark}, so it may be an old side"
+            doubt = f"the leader is none of the servers in {inputs.paths.mark}, so it may be an old side"
         return Current(other_lineage[:-1], doubt=doubt)
     return Current(derived, doubt=doubt)  # The snapshot job knows better.
 
 
 def _from_files(
-    plan: Plan, nodes: t.Sequence[NodeStatus], memory: members.Members | None, is_other_side: bool
+    inputs: RunInputs, nodes: t.Sequence[NodeStatus], memory: members.Members | None, is_other_side: bool
 ) -> Current | None:
     """Return the history of a cluster that has no record, or None if the cluster may be an old side.
 
     cluster.json may have missed a recovery or a rebuild, so a later history on the same servers overrides it.
     """
-    directory, cluster = location(plan)
+    directory, cluster = location(inputs)
     cluster_id = cluster_id_of(nodes)
-    servers = _active_servers(nodes) or _inventory_servers(plan)
+    servers = _active_servers(nodes) or _inventory_servers(inputs)
     snapshots = names.of_cluster(_listed(directory), cluster, cluster_id)
     remembered = memory.lineage if memory else None
     start_lineage = remembered or ()
-    possible = _possible_histories(plan, cluster_id, servers)
+    possible = _possible_histories(inputs, cluster_id, servers)
     confirmed = {}
     for history_id, ancestors in possible.items():
-        has_these_servers = servers <= _servers_of(plan, cluster_id, history_id)
+        has_these_servers = servers <= _servers_of(inputs, cluster_id, history_id)
         if has_these_servers and not _has_outlived(history.id_of(start_lineage), history_id, snapshots):
             confirmed[history_id] = ancestors
     lineage = history.newest_descendant(start_lineage, confirmed)
@@ -145,12 +145,12 @@ def _from_files(
     return Current((), is_known=memory is not None and has_original_snapshot)
 
 
-def _possible_histories(plan: Plan, cluster_id: str, servers: set[str]) -> dict[str, set[str]]:
+def _possible_histories(inputs: RunInputs, cluster_id: str, servers: set[str]) -> dict[str, set[str]]:
     """Return the ancestors of each history on the controller, unless its record names only other servers."""
-    directory, cluster = location(plan)
+    directory, cluster = location(inputs)
     possible = {}
     for history_id, ancestors in history.derived_ancestors(_listed(directory), cluster, cluster_id).items():
-        recorded_servers = _servers_of(plan, cluster_id, history_id)
+        recorded_servers = _servers_of(inputs, cluster_id, history_id)
         if not recorded_servers or recorded_servers & servers:
             possible[history_id] = ancestors
     return possible
@@ -163,9 +163,9 @@ def _has_outlived(ancestor: str, descendant: str, snapshots: t.Sequence[names.Sn
     return any(name.history == ancestor and name.time > last_use for name in snapshots)
 
 
-def _servers_of(plan: Plan, cluster_id: str, history_id: str) -> set[str]:
+def _servers_of(inputs: RunInputs, cluster_id: str, history_id: str) -> set[str]:
     """Return the servers in a history's record, or none if that cannot be read."""
-    directory, cluster = location(plan)
+    directory, cluster = location(inputs)
     (file,) = names.ancestor_records(cluster, cluster_id, (history_id,))
     try:
         with open(f"{directory}/{file}", encoding="utf-8") as stream:
@@ -174,8 +174,8 @@ def _servers_of(plan: Plan, cluster_id: str, history_id: str) -> set[str]:
         return set()
 
 
-def _inventory_servers(plan: Plan) -> set[str]:
-    return {url.rstrip("/") for url in plan.api()["url"]}
+def _inventory_servers(inputs: RunInputs) -> set[str]:
+    return {url.rstrip("/") for url in inputs.api()["url"]}
 
 
 def _active_servers(nodes: t.Sequence[NodeStatus]) -> set[str]:
@@ -191,26 +191,26 @@ def _is_other_side(memory: members.Members, nodes: t.Sequence[NodeStatus]) -> bo
     return bool(urls) and urls.isdisjoint(url.rstrip("/") for url in memory.servers)
 
 
-def note_origin(plan: Plan, snapshot_path: str) -> None:
+def note_origin(inputs: RunInputs, snapshot_path: str) -> None:
     """Record the history of a snapshot that was copied here, so that the next history descends from it."""
     name = names.SnapshotName.parse(os.path.basename(snapshot_path))
     if name and name.history:
         with contextlib.suppress(OSError):  # Recording the next history then fails too, with a warning.
-            record_ancestors(plan, name.cluster_id, (name.history,))
+            record_ancestors(inputs, name.cluster_id, (name.history,))
 
 
-def start(plan: Plan, run_module: RunModule, history_id: str, is_copy: bool = True) -> ModuleResult:
+def start(inputs: RunInputs, run_module: RunModule, history_id: str, is_copy: bool = True) -> ModuleResult:
     """Record a new history in the cluster and on the controller, unless an earlier run has. Return a step's result.
 
     A cluster that `is_copy` has its data from a snapshot, which may be of any history.
     """
-    if not history_id or plan.check_mode:
+    if not history_id or inputs.check_mode:
         return {}
     cluster_id = running_cluster_id(run_module)
     result = run_module("snapshot_history", tolerate=True, started=history_id)
     lineage = tuple(result.get("lineage", ()))
     if not result.get("has_record"):
-        lineage = (*sorted(_predecessors(plan, cluster_id, is_copy) - {history_id}), history_id)
+        lineage = (*sorted(_predecessors(inputs, cluster_id, is_copy) - {history_id}), history_id)
     warnings = []
     if result.get("failed"):
         warnings.append(
@@ -219,13 +219,13 @@ def start(plan: Plan, run_module: RunModule, history_id: str, is_copy: bool = Tr
         )
     failures = []
     try:
-        _remember(plan, members.Members(plan.name, cluster_id, plan.api()["url"], lineage))
+        _remember(inputs, members.Members(inputs.name, cluster_id, inputs.api()["url"], lineage))
     except OSError as exc:
-        failures.append(f"{plan.paths.mark}: {exc.strerror}")
+        failures.append(f"{inputs.paths.mark}: {exc.strerror}")
     try:
-        record_ancestors(plan, cluster_id, lineage, with_servers=True)
+        record_ancestors(inputs, cluster_id, lineage, with_servers=True)
     except OSError as exc:
-        failures.append(f"{plan.paths.snapshots}: {exc.strerror}")
+        failures.append(f"{inputs.paths.snapshots}: {exc.strerror}")
     if failures:
         warnings.append(
             f"the new history of the snapshots was not recorded in {', or in '.join(failures)}. The snapshots that "
@@ -234,38 +234,40 @@ def start(plan: Plan, run_module: RunModule, history_id: str, is_copy: bool = Tr
     return {"changed": bool(result.get("changed")), "warnings": warnings}
 
 
-def _predecessors(plan: Plan, cluster_id: str, is_copy: bool) -> set[str]:
+def _predecessors(inputs: RunInputs, cluster_id: str, is_copy: bool) -> set[str]:
     """Return the ancestors of a new history, for a cluster that has no record."""
-    memory = members.read_if_intact(plan.paths.mark)
+    memory = members.read_if_intact(inputs.paths.mark)
     remembered = memory.lineage if memory and memory.cluster_id == cluster_id else None
     if is_copy:
-        directory, cluster = location(plan)
+        directory, cluster = location(inputs)
         derived = history.newest_descendant((), history.derived_ancestors(_listed(directory), cluster, cluster_id))
         return {*(remembered or ()), *derived}
-    possible = _possible_histories(plan, cluster_id, _inventory_servers(plan))
+    possible = _possible_histories(inputs, cluster_id, _inventory_servers(inputs))
     if remembered is None:
         return set(history.newest_descendant((), possible))
-    missed = {history_id: possible[history_id] for history_id in possible if _servers_of(plan, cluster_id, history_id)}
+    missed = {
+        history_id: possible[history_id] for history_id in possible if _servers_of(inputs, cluster_id, history_id)
+    }
     return {*remembered, *history.newest_descendant(remembered, missed)}
 
 
-def _remember(plan: Plan, memory: members.Members) -> None:
+def _remember(inputs: RunInputs, memory: members.Members) -> None:
     """Write cluster.json, if the cluster has a lasting directory on this controller. Raises OSError."""
-    has_home = os.path.isdir(plan.paths.home) and not ephemeral.loss_error(plan.paths.home)
-    if has_home and memory.cluster_id and not plan.check_mode:
-        members.write(plan.paths.mark, memory)
+    has_home = os.path.isdir(inputs.paths.home) and not ephemeral.loss_error(inputs.paths.home)
+    if has_home and memory.cluster_id and not inputs.check_mode:
+        members.write(inputs.paths.mark, memory)
 
 
-def record_ancestors(plan: Plan, cluster_id: str, lineage: Lineage, with_servers: bool = False) -> None:
+def record_ancestors(inputs: RunInputs, cluster_id: str, lineage: Lineage, with_servers: bool = False) -> None:
     """Write the missing or outdated records of a history's ancestors beside the controller's snapshots.
 
     Other controllers trust the servers in them, so `with_servers` is not for a guessed history. Raises OSError.
     """
-    directory, cluster = location(plan)
-    if not cluster_id or not lineage or plan.check_mode or ephemeral.loss_error(directory):
+    directory, cluster = location(inputs)
+    if not cluster_id or not lineage or inputs.check_mode or ephemeral.loss_error(directory):
         return
-    servers = _inventory_servers(plan) if with_servers else set()
-    is_outdated = with_servers and servers != _servers_of(plan, cluster_id, history.id_of(lineage))
+    servers = _inventory_servers(inputs) if with_servers else set()
+    is_outdated = with_servers and servers != _servers_of(inputs, cluster_id, history.id_of(lineage))
     for file, text in names.ancestor_records(cluster, cluster_id, lineage, servers).items():
         if is_outdated or not os.path.exists(f"{directory}/{file}"):
             durable.make_directories(directory)
@@ -273,7 +275,7 @@ def record_ancestors(plan: Plan, cluster_id: str, lineage: Lineage, with_servers
 
 
 def stored_descendants(
-    plan: Plan, nodes: t.Sequence[NodeStatus], job_record: record.Record | None
+    inputs: RunInputs, nodes: t.Sequence[NodeStatus], job_record: record.Record | None
 ) -> tuple[dict[str, str], str]:
     """Return the histories that descend from the running cluster's, each with its files' place, and any doubt.
 
@@ -281,21 +283,21 @@ def stored_descendants(
     """
     has_record = job_record is not None and job_record.is_ours
     job_record = job_record or record.Record()
-    running = find(plan, nodes, history.parse(job_record.lineage) if has_record else None)
+    running = find(inputs, nodes, history.parse(job_record.lineage) if has_record else None)
     places = {}
     for history_id in history.parse(job_record.descendants):
         if history_id not in (running.known or ()):
             places[history_id] = job_record.target
-    directory, cluster = (plan.schedule.directory, plan.name) if plan.schedule else location(plan)
+    directory, cluster = (inputs.schedule.directory, inputs.name) if inputs.schedule else location(inputs)
     if running.is_known:
         ancestors = history.derived_ancestors(_listed(directory), cluster, cluster_id_of(nodes))
         places.update(dict.fromkeys(history.descendants(running.lineage, ancestors), directory))
     return places, running.doubt
 
 
-def descendant_warnings(plan: Plan, name: names.SnapshotName) -> list[str]:
+def descendant_warnings(inputs: RunInputs, name: names.SnapshotName) -> list[str]:
     """Warn if a new snapshot will rank below another history's. This controller may have missed the start of that."""
-    directory, cluster = location(plan)
+    directory, cluster = location(inputs)
     ancestors = history.derived_ancestors(_listed(directory), cluster, name.cluster_id)
     descendants = history.descendants(history.parse(name.history), ancestors)
     if not descendants:
@@ -303,7 +305,7 @@ def descendant_warnings(plan: Plan, name: names.SnapshotName) -> list[str]:
     return [
         f"{directory} has the later history {descendants[-1]}, whose snapshots a rebuild would prefer to this one. If "
         "another controller has recovered or rebuilt these servers, save a snapshot from there, or copy its "
-        f"cluster.json to {plan.paths.mark}. See Histories in docs/operate/scheduled-snapshots.md"
+        f"cluster.json to {inputs.paths.mark}. See Histories in docs/operate/scheduled-snapshots.md"
     ]
 
 

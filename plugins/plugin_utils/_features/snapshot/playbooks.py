@@ -8,12 +8,12 @@ from __future__ import annotations
 
 from ....module_utils._base import overrides
 from ..._plan import changes, written_paths
-from ..._plan.plan import Plan
 from ..._plan.playbook import Lock, Playbook, Repair
+from ..._plan.run_inputs import RunInputs
 from ..._plan.validation import SCHEDULE_RULES
 from . import rules, steps
 
-SNAPSHOT = Playbook[Plan](
+SNAPSHOT = Playbook[RunInputs](
     "snapshot",
     lock=Lock.IN_AWX,
     variables=(
@@ -29,7 +29,7 @@ SNAPSHOT = Playbook[Plan](
     written_paths=written_paths.of_snapshot,
     sends_secrets=False,
 )
-SNAPSHOT_SCHEDULE = Playbook[Plan](
+SNAPSHOT_SCHEDULE = Playbook[RunInputs](
     "snapshot_schedule",
     variables=("holdfast_snapshot_schedule",),
     rules=(rules.check_schedule_is_set, *SCHEDULE_RULES),

@@ -6,14 +6,14 @@
 
 from __future__ import annotations
 
-from ..._plan.plan import Plan
+from ..._plan.run_inputs import RunInputs
 
 
-def check_schedule_is_set(plan: Plan) -> str:
+def check_schedule_is_set(inputs: RunInputs) -> str:
     """Refuse snapshot_schedule without a schedule. It would report success for a misplaced variable."""
-    if plan.schedule_state:
+    if inputs.schedule_state:
         return ""
     return (
-        f"holdfast_snapshot_schedule is not set for the group {plan.group}. Set it, or set it to false to remove the "
+        f"holdfast_snapshot_schedule is not set for the group {inputs.group}. Set it, or set it to false to remove the "
         "timers"
     )

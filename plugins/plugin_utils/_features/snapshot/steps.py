@@ -17,25 +17,25 @@ from ....module_utils._cluster.backup import history
 from ....module_utils._cluster.backup.names import ID_LENGTH, SnapshotName
 from ....module_utils._cluster.snapshot.overwriting import is_among
 from ..._plan.modules import RunModule, cluster_id_of
-from ..._plan.plan import Plan
 from ..._plan.result import ModuleResult, PlanResult, Retention
+from ..._plan.run_inputs import RunInputs
 from ..._plan.validation import snapshot_given
 from . import histories
 
 
-def snapshot(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResult:
+def snapshot(inputs: RunInputs, run_module: RunModule, _earlier: PlanResult) -> PlanResult:
     """Choose the snapshot's file, and the older snapshots that count towards holdfast_snapshot_keep."""
-    named_path = snapshot_given(plan)
-    if is_among(named_path, _credential_files(plan)):
+    named_path = snapshot_given(inputs)
+    if is_among(named_path, _credential_files(inputs)):
         raise RaftError(
             f"{named_path} is a key, token or certificate file of this cluster, so nothing was saved. Name another "
             "file with holdfast_snapshot_file"
         )
-    keep = plan.variables.number("holdfast_snapshot_keep", 0)
-    directory, _cluster = histories.location(plan)
-    name, doubt = _new_name(plan, run_module, asks_cluster=bool(keep) or not named_path)
+    keep = inputs.variables.number("holdfast_snapshot_keep", 0)
+    directory, _cluster = histories.location(inputs)
+    name, doubt = _new_name(inputs, run_module, asks_cluster=bool(keep) or not named_path)
     path = named_path or f"{directory}/{name.file}"
-    warnings = [] if named_path else histories.descendant_warnings(plan, name)
+    warnings = [] if named_path else histories.descendant_warnings(inputs, name)
     if doubt and keep:
         warnings.append(f"No old snapshot is deleted, because the cluster's history is in doubt: {doubt}")
         keep = 0
@@ -43,47 +43,47 @@ def snapshot(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanRes
         "warnings": warnings,
         "snapshot_file": path,
         "directories": [os.path.dirname(path)],
-        "can_save": not plan.check_mode or os.path.isdir(os.path.dirname(path)),
+        "can_save": not inputs.check_mode or os.path.isdir(os.path.dirname(path)),
         "older": {"stem": f"{directory}/{name.stem}", "ending": name.ending, "keep": keep if name.cluster_id else 0},
     }
 
 
-def _credential_files(plan: Plan) -> list[str]:
+def _credential_files(inputs: RunInputs) -> list[str]:
     """Return the cluster's key, token and certificate files on the controller. The module knows only some of them."""
-    paths = plan.paths
+    paths = inputs.paths
     files = [paths.keys.shares_file, paths.keys.token_file, paths.certificates.ca]
-    files += [plan.seal_key, plan.previous_seal_key]
+    files += [inputs.seal_key, inputs.previous_seal_key]
     for ending in ("pem", "key"):
         files += glob.glob(f"{glob.escape(paths.certificates.directory)}/*.{ending}")
     return files
 
 
-def rollback_path(plan: Plan, run_module: RunModule, occasion: str = "upgrade") -> str:
+def rollback_path(inputs: RunInputs, run_module: RunModule, occasion: str = "upgrade") -> str:
     """Return a new path in holdfast_snapshot_dir, with a name that holdfast_snapshot_keep never deletes."""
-    directory, _cluster = histories.location(plan)
-    name, _doubt = _new_name(plan, run_module)
+    directory, _cluster = histories.location(inputs)
+    name, _doubt = _new_name(inputs, run_module)
     return f"{directory}/{dataclasses.replace(name, occasion=occasion).file}"
 
 
-def _new_name(plan: Plan, run_module: RunModule, asks_cluster: bool = True) -> tuple[SnapshotName, str]:
+def _new_name(inputs: RunInputs, run_module: RunModule, asks_cluster: bool = True) -> tuple[SnapshotName, str]:
     """Return the name for a snapshot that begins now, and any doubt about its history. Record that history beside it.
 
     The name has the cluster's ID, because a new cluster may reuse an old one's name.
     """
-    _directory, cluster = histories.location(plan)
+    _directory, cluster = histories.location(inputs)
     nodes = histories.read_nodes(run_module) if asks_cluster else []
     cluster_id = cluster_id_of(nodes)
-    current = histories.current(plan, run_module, nodes)
+    current = histories.current(inputs, run_module, nodes)
     with contextlib.suppress(OSError):  # The snapshot cannot be saved there either, and that is reported.
-        histories.record_ancestors(plan, cluster_id, current.lineage, with_servers=current.is_certain)
-    ending = "dump" if plan.in_database else "snap"
+        histories.record_ancestors(inputs, cluster_id, current.lineage, with_servers=current.is_certain)
+    ending = "dump" if inputs.in_database else "snap"
     history_id = history.id_of(current.lineage)
     return SnapshotName(int(time.time()), cluster, cluster_id[:ID_LENGTH], history_id, ending=ending), current.doubt
 
 
-def report_snapshot(plan: Plan, _run_module: RunModule, earlier: PlanResult) -> ModuleResult:
+def report_snapshot(inputs: RunInputs, _run_module: RunModule, earlier: PlanResult) -> ModuleResult:
     """Describe the saved snapshot (`summary`, empty in check mode), and list the older ones to delete (`surplus`)."""
-    saved = plan.result
+    saved = inputs.result
     summary = ""
     if "index" in saved:
         summary = f"saved {earlier['snapshot_file']}: index {saved['index']}, {saved['size']} bytes of state"

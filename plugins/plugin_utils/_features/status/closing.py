@@ -19,9 +19,9 @@ from ....module_utils._features.status.rules import diagnose
 from ..._plan import restore_record
 from ..._plan.changes import describe, of_run, summary_of, timeout_error
 from ..._plan.modules import ANONYMOUS, RunModule, raft_info
-from ..._plan.plan import Plan, old_plan
 from ..._plan.playbook import Change, Repair
 from ..._plan.result import ModuleResult, Options, PlanResult
+from ..._plan.run_inputs import RunInputs, old_inputs
 from . import verdict
 from .evidence import gather
 from .show import POLL_INTERVAL_S, STATUS_TIMEOUT_S, as_message, read_cluster
@@ -32,13 +32,13 @@ CUT_OFF = ("other_cluster", "removed", "not_joined", "old_address", "no_log")
 FAILED_STATUSES = (0, 500, 502, 503, 504)
 
 
-def plan_check(plan: Plan, nodes: t.Mapping[str, Node]) -> PlanResult:
+def plan_check(inputs: RunInputs, nodes: t.Mapping[str, Node]) -> PlanResult:
     """Return the plan entries for the closing check. `nodes` has each host's status before the first change."""
-    wanted = {host: node for host, node in nodes.items() if host in plan.wanted}
-    play_hosts = [host for host in plan.wanted if host in plan.play_hosts]
+    wanted = {host: node for host, node in nodes.items() if host in inputs.wanted}
+    play_hosts = [host for host in inputs.wanted if host in inputs.play_hosts]
     seal_types = {node.seal_type for node in wanted.values() if node.initialized}
     return {
-        "closing": play_hosts or list(plan.play_hosts),  # --limit may name only a host that leaves.
+        "closing": play_hosts or list(inputs.play_hosts),  # --limit may name only a host that leaves.
         "before": {
             "leaders": [host for host, node in wanted.items() if node.is_leader],
             "sealed": [host for host, node in wanted.items() if node.initialized and node.sealed],
@@ -50,7 +50,7 @@ def plan_check(plan: Plan, nodes: t.Mapping[str, Node]) -> PlanResult:
 
 
 def check_result(
-    plan: Plan,
+    inputs: RunInputs,
     run_module: RunModule,
     earlier: PlanResult,
     notes: t.Sequence[str] = (),
@@ -62,26 +62,26 @@ def check_result(
     """
     if "before" not in earlier:
         raise RaftError(
-            f"The plan of {plan.playbook.name} has no changes to check. Run the playbook from its beginning"
+            f"The plan of {inputs.playbook.name} has no changes to check. Run the playbook from its beginning"
         )
-    changes = of_run(plan, earlier)
-    run = _describe_run(plan, earlier, changes)
-    state_lines = [] if run.is_exempt else _wait(plan, run_module, earlier, run, changes)
-    if restore_record.is_unfinished(plan) and restore_record.is_finished_by(plan, earlier):
-        restore_record.set_warning(plan, False)
+    changes = of_run(inputs, earlier)
+    run = _describe_run(inputs, earlier, changes)
+    state_lines = [] if run.is_exempt else _wait(inputs, run_module, earlier, run, changes)
+    if restore_record.is_unfinished(inputs) and restore_record.is_finished_by(inputs, earlier):
+        restore_record.set_warning(inputs, False)
 
-    summary = summary_of(plan, earlier)
+    summary = summary_of(inputs, earlier)
     fingerprints = summary.get("fingerprints", [])
     if "rotating" in earlier:  # A rekey has printed its reminders already.
-        fingerprints = plan.registered(plan.play_hosts[0]).key_proof.get("fingerprints", [])
+        fingerprints = inputs.registered(inputs.play_hosts[0]).key_proof.get("fingerprints", [])
     if summary:
         state_lines = summary["said"].splitlines() if isinstance(summary["said"], str) else summary["said"]
     if summary.get("shell") and not any(change.description for change in changes):
         changes.append(Change(f"updated {summary['shell_file']}"))
-    lines = describe(plan, changes)
-    if failed_hosts := [host for host in plan.initial_hosts if host not in plan.play_hosts]:
+    lines = describe(inputs, changes)
+    if failed_hosts := [host for host in inputs.initial_hosts if host not in inputs.play_hosts]:
         lines.append(f"this run has failed on {', '.join(failed_hosts)}: see the error above")
-    lines += [f"WARNING: {warning}" for warning in plan.variables.value("_hf_closing_warnings") or ()]
+    lines += [f"WARNING: {warning}" for warning in inputs.variables.value("_hf_closing_warnings") or ()]
     lines += [*notes, *state_lines]
     if next_steps and "next:" not in lines:
         lines.append("next:")
@@ -90,31 +90,31 @@ def check_result(
 
 
 def _wait(
-    plan: Plan, run_module: RunModule, earlier: PlanResult, run: verdict.Run, changes: t.Sequence[Change]
+    inputs: RunInputs, run_module: RunModule, earlier: PlanResult, run: verdict.Run, changes: t.Sequence[Change]
 ) -> list[str]:
     """Wait for a state in which the run has succeeded, and describe it. Raise RaftError if none comes."""
     waiter = Waiter(0)
-    if plan.registered(plan.play_hosts[0]).summary.get("timed_out_at", 0) < earlier["made"]:
-        waiter = Waiter(plan.wait_timeout)
-    sends_token = plan.playbook.closes_with_token
-    if plan.old_group and plan.variables.flag("holdfast_back"):
-        plan = old_plan(plan)
+    if inputs.registered(inputs.play_hosts[0]).summary.get("timed_out_at", 0) < earlier["made"]:
+        waiter = Waiter(inputs.wait_timeout)
+    sends_token = inputs.playbook.closes_with_token
+    if inputs.old_group and inputs.variables.flag("holdfast_back"):
+        inputs = old_inputs(inputs)
         earlier = t.cast(PlanResult, earlier["old_plan"])
         sends_token = False
 
     # The first attempt does not wait for a dead host. The later ones give a slow server its full time.
     options: Options = {
         "probe": sends_token and bool(run.started or run.updated),
-        "read_metrics": sends_token and _may_have_missed_a_restore(plan, earlier, run),
+        "read_metrics": sends_token and _may_have_missed_a_restore(inputs, earlier, run),
         "status_timeout": STATUS_TIMEOUT_S,
     }
     while True:
-        state = _read_state(plan, run_module, earlier, sends_token, options)
+        state = _read_state(inputs, run_module, earlier, sends_token, options)
         errors = verdict.find_errors(run, state)
         if not errors:
-            return _state_lines(plan.name, state)
+            return _state_lines(inputs.name, state)
         if options["status_timeout"] is None and not waiter.left():
-            raise timeout_error(plan.name, errors, changes)
+            raise timeout_error(inputs.name, errors, changes)
         options["status_timeout"] = None
         time.sleep(POLL_INTERVAL_S)
 
@@ -128,61 +128,61 @@ def _state_lines(cluster: str, state: verdict.State) -> list[str]:
     return [heading, *state.not_serving.values()]
 
 
-def _may_have_missed_a_restore(plan: Plan, earlier: PlanResult, run: verdict.Run) -> bool:
+def _may_have_missed_a_restore(inputs: RunInputs, earlier: PlanResult, run: verdict.Run) -> bool:
     """Return whether the run has brought back a server that may keep old policies and transit keys in memory.
 
     OpenBao does that if it was down during a restore. Only the full diagnosis compares those with the leader's.
     """
-    may_be_openbao = bool(plan.release or plan.service)
+    may_be_openbao = bool(inputs.release or inputs.service)
     returned = [host for host in run.started if host not in earlier["before"]["serving"]]
     return may_be_openbao and bool(run.leaders_before) and bool(returned)
 
 
-def _describe_run(plan: Plan, earlier: PlanResult, changes: t.Sequence[Change]) -> verdict.Run:
-    playbook = plan.playbook
+def _describe_run(inputs: RunInputs, earlier: PlanResult, changes: t.Sequence[Change]) -> verdict.Run:
+    playbook = inputs.playbook
     before = earlier["before"]
     started: set[str] = set()
     updated: set[str] = set()
     for change in changes:
         started.update(change.started)
         updated.update(change.updated)
-    gives_one_key = "holdfast_partial" in playbook.variables and plan.variables.flag("holdfast_partial")
+    gives_one_key = "holdfast_partial" in playbook.variables and inputs.variables.flag("holdfast_partial")
     has_key_holders = "holdfast_leave_sealed" in playbook.variables and earlier["leave_sealed"]
-    outcome = plan.registered(plan.play_hosts[0]).outcome
+    outcome = inputs.registered(inputs.play_hosts[0]).outcome
     return verdict.Run(
         hosts=earlier["closing"],
         started=started,
         updated=updated.intersection(before["serving"]),
         leaders_before=before["leaders"],
-        check_mode=plan.check_mode,
+        check_mode=inputs.check_mode,
         unused_database="restored_file" in earlier and bool(outcome.get("unused_database")),
         leaves_sealed=gives_one_key or has_key_holders,
-        is_partial=_is_partial(plan, earlier),
+        is_partial=_is_partial(inputs, earlier),
         only_files=playbook.repairs is Repair.FILES,
     )
 
 
-def _is_partial(plan: Plan, earlier: PlanResult) -> bool:
+def _is_partial(inputs: RunInputs, earlier: PlanResult) -> bool:
     """Return whether the run is a repair that cannot bring a quorum of voters back by itself."""
-    if plan.playbook.repairs is not Repair.SERVERS:
-        return plan.playbook.repairs is Repair.FILES
+    if inputs.playbook.repairs is not Repair.SERVERS:
+        return inputs.playbook.repairs is Repair.FILES
     voters = [host for host, member in earlier["members"].items() if not member["non_voter"]]
     repaired = [host for host in voters if host in earlier["closing"] and host not in earlier.get("waiting", ())]
     return len(repaired) <= len(voters) / 2
 
 
 def _read_state(
-    plan: Plan, run_module: RunModule, earlier: PlanResult, sends_token: bool, options: Options
+    inputs: RunInputs, run_module: RunModule, earlier: PlanResult, sends_token: bool, options: Options
 ) -> verdict.State:
     options = {**options, "url": earlier["api"]["url"]}
     try:
         if sends_token:
-            info = read_cluster(plan, run_module, **options)
+            info = read_cluster(inputs, run_module, **options)
         else:
             info = raft_info(run_module, **options, **ANONYMOUS)
     except RaftError as exc:
         return verdict.State(leader_error=f"its state cannot be read ({exc})")
-    return describe_state(gather(plan, info, earlier))
+    return describe_state(gather(inputs, info, earlier))
 
 
 def describe_state(evidence: Evidence) -> verdict.State:

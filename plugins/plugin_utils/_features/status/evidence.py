@@ -24,11 +24,11 @@ from ....module_utils._host.facts import certificates
 from ....module_utils._host.pki.x509 import describe_certificate
 from ..._plan import addresses, restore_record
 from ..._plan.inventory.values import RunVariables
-from ..._plan.plan import Plan
 from ..._plan.result import MemberEntry, Options, PlanResult
+from ..._plan.run_inputs import RunInputs
 
 
-def gather(plan: Plan, info: ClusterInfo, earlier: PlanResult, with_reports: bool = False) -> Evidence:
+def gather(inputs: RunInputs, info: ClusterInfo, earlier: PlanResult, with_reports: bool = False) -> Evidence:
     """Return the evidence about the servers that `info` describes.
 
     The results of raft_host_info are current in the playbook status, or if `with_reports` says so.
@@ -36,72 +36,72 @@ def gather(plan: Plan, info: ClusterInfo, earlier: PlanResult, with_reports: boo
     nodes = {node["url"]: from_mapping(Node, node) for node in info["nodes"]}
     members = [member for member in earlier["members"].values() if member["url"] in nodes]
     days = None
-    if plan.variables.has("holdfast_certificate_days"):
-        days = plan.variables.number("holdfast_certificate_days", 0)
+    if inputs.variables.has("holdfast_certificate_days"):
+        days = inputs.variables.number("holdfast_certificate_days", 0)
     snapshot_target = ""
-    if plan.playbook.diagnoses and plan.schedule:
-        snapshot_target = plan.schedule.to
+    if inputs.playbook.diagnoses and inputs.schedule:
+        snapshot_target = inputs.schedule.to
     retired_leaders = earlier.get("retired_leaders", ())
-    retired = plan.servers(plan.leavers) if retired_leaders else {}
+    retired = inputs.servers(inputs.leavers) if retired_leaders else {}
     controller = Controller(
-        active_zone=plan.active_zone,
+        active_zone=inputs.active_zone,
         descendants=earlier.get("descendants", {}),
         history_doubt=earlier.get("history_doubt", ""),
         retired_leaders=retired_leaders,
         retired_states=earlier.get("retired_states", {}),
         retired={host: member.node_id for host, member in retired.items()},
-        cluster_name=plan.name,
-        issues_certificates=plan.paths.certificates.issued_by_us,
-        key_holders=plan.leave_sealed,
-        has_keys=os.path.isfile(plan.paths.keys.shares_file),
-        in_database=plan.in_database,
-        has_schedule=plan.schedule_state == "present",
+        cluster_name=inputs.name,
+        issues_certificates=inputs.paths.certificates.issued_by_us,
+        key_holders=inputs.leave_sealed,
+        has_keys=os.path.isfile(inputs.paths.keys.shares_file),
+        in_database=inputs.in_database,
+        has_schedule=inputs.schedule_state == "present",
         snapshot_target=snapshot_target,
         certificate_days=days,
-        server_name=addresses.server_name(plan),
+        server_name=addresses.server_name(inputs),
         missing_files=missing_files(earlier["api"]),
-        unfinished_restore=_unfinished_restore(plan, earlier),
-        changes_cluster=plan.playbook.changes is not None and not plan.check_mode,
-        can_shrink=not plan.removed and not plan.foreign(installs=False),
+        unfinished_restore=_unfinished_restore(inputs, earlier),
+        changes_cluster=inputs.playbook.changes is not None and not inputs.check_mode,
+        can_shrink=not inputs.removed and not inputs.foreign(installs=False),
         wrong_keys=earlier.get("wrong_keys", ()),
-        old_keys=plan.paths.old_keys if glob.glob(f"{glob.escape(plan.paths.old_keys)}/*") else "",
+        old_keys=inputs.paths.old_keys if glob.glob(f"{glob.escape(inputs.paths.old_keys)}/*") else "",
     )
     observed = Observation.from_dict(info["observed"])
     has_standby_reads = any(probe.serves_reads for probe in observed.probes.values())
-    expected = [_expected(plan, member, with_reports or plan.playbook.diagnoses) for member in members]
+    expected = [_expected(inputs, member, with_reports or inputs.playbook.diagnoses) for member in members]
     if has_standby_reads:
-        expected = [_with_standby_setting(plan, earlier, server) for server in expected]
+        expected = [_with_standby_setting(inputs, earlier, server) for server in expected]
     return Evidence(observed, [nodes[member["url"]] for member in members], expected, controller)
 
 
-def _with_standby_setting(plan: Plan, earlier: PlanResult, server: Expected) -> Expected:
+def _with_standby_setting(inputs: RunInputs, earlier: PlanResult, server: Expected) -> Expected:
     """Add the value of disable_standby_reads from the inventory, or else from the host."""
-    variables = RunVariables(plan.hostvars[server.host])
+    variables = RunVariables(inputs.hostvars[server.host])
     value = None
     with contextlib.suppress(AnsibleError):  # The settings may need a variable that this playbook lacks.
         settings = variables.value("holdfast_node_settings")
         if not isinstance(settings, t.Mapping):
             settings = {}
         value = standby_reads.explicit_value(settings, variables.text("holdfast_node_hcl"))
-    registered = plan.registered(server.host)
+    registered = inputs.registered(server.host)
     value = value or registered.inspection.get("standby_setting") or registered.host_info.get("standby_setting")
     if not value and registered.inspection and "standby_setting" not in registered.inspection:
         value = earlier.get("standby_setting")  # This run has given a new server the value of its cluster.
     return dataclasses.replace(server, standby_setting=value or "")
 
 
-def _unfinished_restore(plan: Plan, earlier: PlanResult) -> str:
+def _unfinished_restore(inputs: RunInputs, earlier: PlanResult) -> str:
     """Return the path of the record of an unfinished restore, or "" if there is none or this run finishes it."""
-    if "restored_file" in earlier or not restore_record.is_unfinished(plan):
+    if "restored_file" in earlier or not restore_record.is_unfinished(inputs):
         return ""
-    return "" if restore_record.is_finished_by(plan, earlier) else restore_record.path_of(plan)
+    return "" if restore_record.is_finished_by(inputs, earlier) else restore_record.path_of(inputs)
 
 
-def _expected(plan: Plan, member: MemberEntry, with_report: bool) -> Expected:
+def _expected(inputs: RunInputs, member: MemberEntry, with_report: bool) -> Expected:
     host = member["host"]
-    service = plan.service_of(member["host"])
-    certificate = "" if service else certificates(addresses.certificate_file(plan, host))
-    report = plan.registered(host).host_info if with_report else HostInfo()
+    service = inputs.service_of(member["host"])
+    certificate = "" if service else certificates(addresses.certificate_file(inputs, host))
+    report = inputs.registered(host).host_info if with_report else HostInfo()
     installed = report.get("certificate", "")
     installed_facts = {
         "certificate_expiry": describe_certificate(installed)[0],
@@ -113,23 +113,23 @@ def _expected(plan: Plan, member: MemberEntry, with_report: bool) -> Expected:
         node_id=member["node_id"],
         cluster_addr=member["cluster_addr"],
         non_voter=member["non_voter"],
-        zone=plan.zones.get(host, ""),
+        zone=inputs.zones.get(host, ""),
         service=service,
         certificate_expiry=describe_certificate(certificate)[0],
         certificate_names=addresses.names_in(certificate),
-        built_names=None if service else addresses.built_names(plan, host),
+        built_names=None if service else addresses.built_names(inputs, host),
         report=from_mapping(HostReport, {**report, **installed_facts}),
     )
 
 
-def uninspected(plan: Plan, evidence: Evidence) -> list[str]:
+def uninspected(inputs: RunInputs, evidence: Evidence) -> list[str]:
     """Return the checks on the hosts that were not possible, each with the reason."""
-    if not plan.variables.flag("holdfast_status_hosts", True):
+    if not inputs.variables.flag("holdfast_status_hosts", True):
         return ["the hosts and their connections: holdfast_status_hosts is false"]
     checks = []
     for server in evidence.servers:
         checks += [check.replace(": ", f" of {server.name}: ", 1) for check in server.report.not_checked]
-        if server.name not in plan.play_hosts:
+        if server.name not in inputs.play_hosts:
             checks.append(f"the host of {server.name}: not in this run")
         elif server.probe.port == "silent":
             checks.append(f"the host of {server.name}: its server cannot be reached")

@@ -14,7 +14,7 @@ from ....module_utils._cluster.models import Node
 from ....module_utils._cluster.raft.split_brain import describe_rivals, rival_leaders, still_lost
 from ..._plan.inventory.hosts import api_address
 from ..._plan.modules import ANONYMOUS, RunModule
-from ..._plan.plan import Plan
+from ..._plan.run_inputs import RunInputs
 from .evidence import from_mapping
 
 STATUS_TIMEOUT_S = 3
@@ -25,22 +25,22 @@ def statuses(run_module: RunModule, urls: t.Iterable[str], timeout: int = STATUS
     return list(run_module("raft_info", url=list(urls), nodes_only=True, timeout=timeout, **ANONYMOUS)["nodes"])
 
 
-def read_nodes(plan: Plan, run_module: RunModule, hosts: t.Iterable[str]) -> dict[str, Node]:
+def read_nodes(inputs: RunInputs, run_module: RunModule, hosts: t.Iterable[str]) -> dict[str, Node]:
     """Return the status of each host's server. Of several hosts with one address, only the first is listed."""
     host_of: dict[str, str] = {}
     for host in hosts:
-        host_of.setdefault(api_address(host, plan.hostvars[host]), host)
+        host_of.setdefault(api_address(host, inputs.hostvars[host]), host)
     if not host_of:
         return {}
     return {host_of[status["url"]]: from_mapping(Node, status) for status in statuses(run_module, host_of)}
 
 
-def rivals(plan: Plan, run_module: RunModule, hosts: t.Iterable[str]) -> list[str]:
+def rivals(inputs: RunInputs, run_module: RunModule, hosts: t.Iterable[str]) -> list[str]:
     """Return those of the hosts that lead copies of one cluster. There are none, or at least two."""
     hosts = list(hosts)
     if len(hosts) < 2:
         return []
-    return _rivals_among(read_nodes(plan, run_module, hosts))
+    return _rivals_among(read_nodes(inputs, run_module, hosts))
 
 
 def _rivals_among(nodes: t.Mapping[str, Node]) -> list[str]:
@@ -61,10 +61,10 @@ def check_one_leader(nodes: t.Mapping[str, Node]) -> None:
         raise two_leaders_error(leaders)
 
 
-def rival_warnings(plan: Plan, run_module: RunModule, hosts: t.Iterable[str]) -> list[str]:
+def rival_warnings(inputs: RunInputs, run_module: RunModule, hosts: t.Iterable[str]) -> list[str]:
     """Return a warning if two of the hosts lead, or if the check fails. This is for a run that must not stop now."""
     try:
-        leaders = rivals(plan, run_module, hosts)
+        leaders = rivals(inputs, run_module, hosts)
     except RaftError as exc:
         return [f"The check for a second leader failed ({exc}). Run the playbook status afterwards"]
     if not leaders:
@@ -73,22 +73,22 @@ def rival_warnings(plan: Plan, run_module: RunModule, hosts: t.Iterable[str]) ->
     return [f"{describe_rivals(leaders)}. {remedy}"]
 
 
-def lost_members(plan: Plan, preflight: Preflight) -> set[str]:
+def lost_members(inputs: RunInputs, preflight: Preflight) -> set[str]:
     """Return the node IDs that a quorum recovery has left out, as far as the inspected hosts know."""
     recorded: list[str] = []
-    for host in plan.play_hosts:
-        recorded += plan.registered(host).inspection.get("lost_members", ())
+    for host in inputs.play_hosts:
+        recorded += inputs.registered(host).inspection.get("lost_members", ())
     return still_lost(recorded, preflight["leader"], preflight["roles"])
 
 
-def check_former_members(plan: Plan, preflight: Preflight) -> None:
+def check_former_members(inputs: RunInputs, preflight: Preflight) -> None:
     """Raise RaftError if the run would start servers that have the data from before a recovery, or let them connect."""
-    lost = lost_members(plan, preflight)
-    if plan.active_zone and preflight["roles"]:  # The host with the record may be outside the run.
-        lost |= {member.node_id for member in plan.members.values()} - set(preflight["roles"])
+    lost = lost_members(inputs, preflight)
+    if inputs.active_zone and preflight["roles"]:  # The host with the record may be outside the run.
+        lost |= {member.node_id for member in inputs.members.values()} - set(preflight["roles"])
     former = []
-    for host, member in plan.members.items():
-        has_data = host in plan.play_hosts and plan.registered(host).inspection.get("has_data")
+    for host, member in inputs.members.items():
+        has_data = host in inputs.play_hosts and inputs.registered(host).inspection.get("has_data")
         if member.node_id in lost and (has_data or member.node_id == preflight["leader"]):
             former.append(host)
     if former:

@@ -7,11 +7,11 @@
 from __future__ import annotations
 
 from ..._plan import validation, zones
-from ..._plan.plan import Plan
 from ..._plan.playbook import Home, Lock, Playbook
+from ..._plan.run_inputs import RunInputs
 from . import steps
 
-STATUS = Playbook[Plan](
+STATUS = Playbook[RunInputs](
     "status",
     lock=Lock.NEVER,
     home=Home.ANY,

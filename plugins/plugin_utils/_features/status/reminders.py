@@ -19,8 +19,8 @@ import typing as t
 
 from ....module_utils._base import durable
 from ..._plan.modules import RunModule
-from ..._plan.plan import Plan
 from ..._plan.result import ModuleResult, PlanResult
+from ..._plan.run_inputs import RunInputs
 from .key_summary import Backup
 
 
@@ -31,18 +31,18 @@ class Reminders(t.NamedTuple):
     fingerprints: list[str]
 
 
-def find_due(plan: Plan, backups: t.Iterable[Backup], cluster_id: str, has_new_keys: bool = False) -> Reminders:
+def find_due(inputs: RunInputs, backups: t.Iterable[Backup], cluster_id: str, has_new_keys: bool = False) -> Reminders:
     """Return the reminders for the files that no run has named with their present content.
 
     `has_new_keys` is true if this run has replaced the unseal keys.
     """
-    recorded = _read(plan.paths.reminders)
+    recorded = _read(inputs.paths.reminders)
     lines = []
     current: set[str] = set()
     for backup in backups:
-        is_about_keys = plan.paths.keys.place in backup.paths
+        is_about_keys = inputs.paths.keys.place in backup.paths
         try:
-            fingerprints = _fingerprints(plan, backup, cluster_id)
+            fingerprints = _fingerprints(inputs, backup, cluster_id)
         except OSError:
             lines.append(backup.line)
             continue
@@ -52,12 +52,12 @@ def find_due(plan: Plan, backups: t.Iterable[Backup], cluster_id: str, has_new_k
     return Reminders(lines, [] if current == recorded else sorted(current))
 
 
-def record(plan: Plan, _run_module: RunModule, _earlier: PlanResult) -> ModuleResult:
+def record(inputs: RunInputs, _run_module: RunModule, _earlier: PlanResult) -> ModuleResult:
     """Record the fingerprints in `result`. If that is impossible, the reminders are only repeated."""
-    text = "".join(f"{fingerprint}\n" for fingerprint in plan.result["fingerprints"])
-    if not plan.check_mode:
+    text = "".join(f"{fingerprint}\n" for fingerprint in inputs.result["fingerprints"])
+    if not inputs.check_mode:
         with contextlib.suppress(OSError):
-            durable.write_note(plan.paths.reminders, text)
+            durable.write_note(inputs.paths.reminders, text)
     return {}
 
 
@@ -68,15 +68,15 @@ def _read(path: str) -> set[str]:
         return set()
 
 
-def _fingerprints(plan: Plan, backup: Backup, cluster_id: str) -> set[str]:
+def _fingerprints(inputs: RunInputs, backup: Backup, cluster_id: str) -> set[str]:
     """Return a hash for each file of a reminder, so that deleting an old key or a host makes no reminder due."""
     if backup.host_files:
         return {hashlib.sha256(f"{cluster_id} {files}".encode()).hexdigest() for files in backup.host_files}
-    keys = plan.paths.keys
+    keys = inputs.paths.keys
     # Keys that are not on this controller cannot be compared, but another cluster has other ones.
     contents = [cluster_id.encode()]
     if keys.shares_command and keys.place in backup.paths:
-        contents += _contents(plan.paths.old_keys)  # A rekey or a restore saves the keys that it replaces there.
+        contents += _contents(inputs.paths.old_keys)  # A rekey or a restore saves the keys that it replaces there.
     elif backup.paths:
         contents = [content for path in backup.paths for content in _contents(path)]
     return {hashlib.sha256(backup.line.encode() + content).hexdigest() for content in contents}

@@ -30,8 +30,8 @@ from ..._actions.controller import with_api_defaults
 from ..._plan import changes, command_line, restore_record, shell_file
 from ..._plan.inventory.values import flag
 from ..._plan.modules import ANONYMOUS, RunModule, cluster_id_of, raft_info
-from ..._plan.plan import Plan
 from ..._plan.result import ModuleResult, Options, PlanResult
+from ..._plan.run_inputs import RunInputs
 from . import key_summary, reminders, summary
 from .evidence import gather, missing_files, needed_files, uninspected, unread_elections, unread_snapshots
 
@@ -41,84 +41,86 @@ POLL_INTERVAL_S = 0.5
 LAGGING_RULES = ("unhealthy", "dead_member", "low_tolerance")
 
 
-def show(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
+def show(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
     """Return the summary (`said`), any errors, and the new content of the shell file (`shell`) if it has to change.
 
     The closing check prints the summary, after the run's changes. With `ends_run`, the run does not get that far.
     If the logs of the hosts in `log_hosts` may explain a finding, the playbook reads them and repeats this step.
     """
-    info = earlier["info"] if earlier.get("settled") else _serving(plan, run_module, earlier)
+    info = earlier["info"] if earlier.get("settled") else _serving(inputs, run_module, earlier)
     # After a removal, the shell file may name a host that has left.
-    writes_shell = plan.playbook.builds or (plan.playbook.removes_servers and os.path.isfile(plan.paths.environment))
-    evidence = gather(plan, info, earlier, with_reports=flag(plan.result.get("has_logs"), False))
-    commands = _commands(plan, earlier)
+    writes_shell = inputs.playbook.builds or (
+        inputs.playbook.removes_servers and os.path.isfile(inputs.paths.environment)
+    )
+    evidence = gather(inputs, info, earlier, with_reports=flag(inputs.result.get("has_logs"), False))
+    commands = _commands(inputs, earlier)
     product = KINDS.get(evidence.product, HOLDFAST)
     shell = ""
-    if writes_shell and not plan.check_mode:
-        shell_file.link_command(plan.paths.home, _program(plan, product))
-        shell = _shell(plan, earlier, product)
-    keys, key_error = report_keys(plan, run_module, info)
-    due = reminders.Reminders([], []) if plan.playbook.diagnoses else due_reminders(plan, info)
+    if writes_shell and not inputs.check_mode:
+        shell_file.link_command(inputs.paths.home, _program(inputs, product))
+        shell = _shell(inputs, earlier, product)
+    keys, key_error = report_keys(inputs, run_module, info)
+    due = reminders.Reminders([], []) if inputs.playbook.diagnoses else due_reminders(inputs, info)
     keys += due.lines
-    run = run_facts(plan, earlier, bool(shell) or os.path.isfile(plan.paths.environment))
+    run = run_facts(inputs, earlier, bool(shell) or os.path.isfile(inputs.paths.environment))
     unchecked = []
-    if plan.playbook.diagnoses:
+    if inputs.playbook.diagnoses:
         unchecked = [
             *info["not_checked"],
             *unread_snapshots(evidence),
             *unread_elections(evidence),
             *earlier.get("unproven_keys", ()),
-            *uninspected(plan, evidence),
+            *uninspected(inputs, evidence),
         ]
         keys, run = [], dataclasses.replace(run, environment="")  # It asks for nothing but the remedies of faults.
     run = dataclasses.replace(
-        run, keys=keys, not_checked=unchecked, client=_client(plan, product), program=product.program
+        run, keys=keys, not_checked=unchecked, client=_client(inputs, product), program=product.program
     )
     findings = diagnose(evidence) if summary.is_built(info, run) else []
-    if plan.check_mode:
+    if inputs.check_mode:
         findings = [finding for finding in findings if not _is_planned(finding, earlier)]
     problems = summary.problems(findings)
     next_steps = summary.next_steps(info, run, findings, commands)
-    if plan.playbook.creates_cluster and not summary.is_built(info, run) and command_line.is_imported_dry_run():
+    if inputs.playbook.creates_cluster and not summary.is_built(info, run) and command_line.is_imported_dry_run():
         next_steps = ["repeat this command without --check"]  # A direct call would lack the variables of the import.
     lines = summary.lines(info, run, evidence, findings)
     if next_steps:
         lines += ["next:", *next_steps]
     fails = bool(key_error or earlier.get("lost_token") or earlier.get("removal_error") or earlier.get("standby_error"))
     if fails:
-        lines = [*changes.describe(plan, changes.of_run(plan, earlier)), *lines]
-    if plan.variables.flag("_hf_shown"):
-        lines = [*summary.not_checked_lines(unchecked), *_new_findings(plan, findings, commands)]
+        lines = [*changes.describe(inputs, changes.of_run(inputs, earlier)), *lines]
+    if inputs.variables.flag("_hf_shown"):
+        lines = [*summary.not_checked_lines(unchecked), *_new_findings(inputs, findings, commands)]
     result: ModuleResult = {
         "made": time.time(),
         "said": as_message(lines),
-        "ends_run": fails or plan.playbook.diagnoses,
+        "ends_run": fails or inputs.playbook.diagnoses,
         "fingerprints": due.fingerprints if summary.is_built(info, run) else [],
         "seal_type": _seal_type(info),
         "findings": [finding.as_dict(commands) for finding in findings],
-        "log_hosts": hosts_to_inspect(plan, evidence, findings),
+        "log_hosts": hosts_to_inspect(inputs, evidence, findings),
         "fault": "",
         "key_fault": key_error,
         "shell": shell,
-        "shell_file": plan.paths.environment,
+        "shell_file": inputs.paths.environment,
     }
     if not earlier.get("settled") and outage(evidence):
         result["timed_out_at"] = time.time()  # The closing check does not wait a second time.
     if problems:
         causes = "; ".join(problem.cause for problem in problems)
         advice = f". Next: {next_steps[0]}" if next_steps else ""
-        result["fault"] = f"cluster {plan.name}: {causes}{advice}"
+        result["fault"] = f"cluster {inputs.name}: {causes}{advice}"
     if info["initialized"]:
         result["ansible_stats"] = _workflow_stats(info)
     return result
 
 
-def hosts_to_inspect(plan: Plan, evidence: Evidence, findings: t.Sequence[Finding]) -> list[str]:
+def hosts_to_inspect(inputs: RunInputs, evidence: Evidence, findings: t.Sequence[Finding]) -> list[str]:
     """Return the hosts whose logs would show that a member is locked out. The playbook status has read them already."""
-    if plan.playbook.diagnoses or evidence.product == HOLDFAST.name:
+    if inputs.playbook.diagnoses or evidence.product == HOLDFAST.name:
         return []
     behind = [finding.server for finding in findings if finding.rule == "no_log"]
-    if not behind or not plan.variables.flag("holdfast_status_hosts", True):
+    if not behind or not inputs.variables.flag("holdfast_status_hosts", True):
         return []
     return [server.name for server in evidence.servers if server.name in behind or server.node.is_leader]
 
@@ -139,9 +141,9 @@ def _is_planned(finding: Finding, earlier: PlanResult) -> bool:
     return finding.rule == "unknown_member" and bool(earlier.get("leaving"))
 
 
-def _new_findings(plan: Plan, findings: t.Sequence[Finding], commands: Shell) -> list[str]:
+def _new_findings(inputs: RunInputs, findings: t.Sequence[Finding], commands: Shell) -> list[str]:
     """Return the lines about the findings that the summary of a rebuild, which has just been printed, lacks."""
-    shown = [finding["cause"] for finding in plan.registered(plan.play_hosts[0]).summary.get("findings", ())]
+    shown = [finding["cause"] for finding in inputs.registered(inputs.play_hosts[0]).summary.get("findings", ())]
     new_findings = [finding for finding in findings if finding.cause not in shown]
     lines = summary.finding_lines(new_findings)
     if next_steps := commands.lines(new_findings):
@@ -149,40 +151,42 @@ def _new_findings(plan: Plan, findings: t.Sequence[Finding], commands: Shell) ->
     return lines or ["the full diagnosis, as in the playbook status, finds nothing else"]
 
 
-def _serving(plan: Plan, run_module: RunModule, earlier: PlanResult) -> ClusterInfo:
+def _serving(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -> ClusterInfo:
     """Read the cluster's state once it serves requests, or cannot for lack of unsealed servers.
 
     If it never does, the closing check reports that. Raise RaftError if other work comes first, which needs a leader.
     """
-    for _round in Waiter(plan.wait_timeout).rounds(POLL_INTERVAL_S):
-        info = read_cluster(plan, run_module, read_metrics=False)
-        cause = "" if plan.check_mode else outage(gather(plan, info, earlier))
+    for _round in Waiter(inputs.wait_timeout).rounds(POLL_INTERVAL_S):
+        info = read_cluster(inputs, run_module, read_metrics=False)
+        cause = "" if inputs.check_mode else outage(gather(inputs, info, earlier))
         if not cause:
-            return _with_settled_health(plan, run_module, earlier, info)
-    if flag(plan.result.get("check_follows"), False):
+            return _with_settled_health(inputs, run_module, earlier, info)
+    if flag(inputs.result.get("check_follows"), False):
         return info
-    raise changes.timeout_error(plan.name, [cause], changes.of_run(plan, earlier))
+    raise changes.timeout_error(inputs.name, [cause], changes.of_run(inputs, earlier))
 
 
-def _with_settled_health(plan: Plan, run_module: RunModule, earlier: PlanResult, info: ClusterInfo) -> ClusterInfo:
+def _with_settled_health(
+    inputs: RunInputs, run_module: RunModule, earlier: PlanResult, info: ClusterInfo
+) -> ClusterInfo:
     """Return `info`, or a later state if autopilot may not have caught up with this run's changes."""
 
     def is_settled(state: ClusterInfo) -> bool:
-        return not any(finding.rule in LAGGING_RULES for finding in diagnose(gather(plan, state, earlier)))
+        return not any(finding.rule in LAGGING_RULES for finding in diagnose(gather(inputs, state, earlier)))
 
-    if plan.check_mode or is_settled(info):
+    if inputs.check_mode or is_settled(info):
         return info
-    has_changed = any(change.started or change.updated for change in changes.of_run(plan, earlier))
-    if not has_changed and not restore_record.is_unfinished(plan):
+    has_changed = any(change.started or change.updated for change in changes.of_run(inputs, earlier))
+    if not has_changed and not restore_record.is_unfinished(inputs):
         return info
-    for _round in Waiter(min(HEALTH_LAG_S, plan.wait_timeout)).rounds(POLL_INTERVAL_S):
-        info = read_cluster(plan, run_module, read_metrics=False)
+    for _round in Waiter(min(HEALTH_LAG_S, inputs.wait_timeout)).rounds(POLL_INTERVAL_S):
+        info = read_cluster(inputs, run_module, read_metrics=False)
         if is_settled(info):
             break
     return info
 
 
-def _commands(plan: Plan, earlier: PlanResult) -> Shell:
+def _commands(inputs: RunInputs, earlier: PlanResult) -> Shell:
     """Return the way to run playbooks and modules on this cluster, with the options of the current run."""
     api = {name: value for name, value in earlier["api"].items() if value}
 
@@ -190,37 +194,37 @@ def _commands(plan: Plan, earlier: PlanResult) -> Shell:
         trust = {"leader_ca_cert_file": api["ca_cert"]} if module == "raft_join" and "ca_cert" in api else {}
         return {**with_api_defaults(module, arguments, api), **trust}
 
-    playbook = functools.partial(command_line.for_this_inventory, variables=plan.variables)
-    if command_line.is_awx_job(plan.variables):
+    playbook = functools.partial(command_line.for_this_inventory, variables=inputs.variables)
+    if command_line.is_awx_job(inputs.variables):
         inventory = " -i INVENTORY" if has_routes() else ""
         return Shell(playbook, module_options, f"{command_line.OUTSIDE_AWX}ansible{inventory}")
     ansible = command_line.program("ansible")
     if has_routes():  # A module finds holdfast_proxy and the hosts' SSH settings in the inventory.
-        ansible += command_line.options(plan.variables.value("ansible_inventory_sources"))
+        ansible += command_line.options(inputs.variables.value("ansible_inventory_sources"))
     return Shell(playbook, module_options, ansible)
 
 
-def stored_keys(plan: Plan) -> key_summary.StoredKeys:
-    paths = plan.paths
+def stored_keys(inputs: RunInputs) -> key_summary.StoredKeys:
+    paths = inputs.paths
     has_shares = paths.keys.shares_command or os.path.isfile(paths.keys.shares_file)
     old_key_files = glob.glob(f"{glob.escape(paths.old_keys)}/*")
     return key_summary.StoredKeys(
         shares=paths.keys.place if has_shares else "",
-        seal_key=_existing_file(plan.seal_key),
-        previous_seal_key=_existing_file(plan.previous_seal_key),
-        unused_seal_key="" if plan.seal_key else _existing_file(paths.seal_key),
+        seal_key=_existing_file(inputs.seal_key),
+        previous_seal_key=_existing_file(inputs.previous_seal_key),
+        unused_seal_key="" if inputs.seal_key else _existing_file(paths.seal_key),
         ca_key=_existing_file(f"{paths.certificates.directory}/ca.key"),
         old_keys=paths.old_keys if old_key_files else "",
         next_ca_key=_existing_file(f"{paths.certificates.directory}/ca-next.key"),
-        host_certificates=_host_certificates(plan),
+        host_certificates=_host_certificates(inputs),
     )
 
 
-def _host_certificates(plan: Plan) -> list[tuple[str, str]]:
+def _host_certificates(inputs: RunInputs) -> list[tuple[str, str]]:
     """Return each host with the certificate and key that exist only there, as after an adoption."""
     hosts_and_files = []
-    for host in plan.own_certificates:
-        listener = plan.hostvars[host]["holdfast_node_listener_settings"]
+    for host in inputs.own_certificates:
+        listener = inputs.hostvars[host]["holdfast_node_listener_settings"]
         if files := [str(listener[name]) for name in ("tls_cert_file", "tls_key_file") if listener.get(name)]:
             hosts_and_files.append((host, " and ".join(files)))
     return hosts_and_files
@@ -238,79 +242,79 @@ def _seal_type(info: ClusterInfo) -> str:
     return next((node["seal_type"] for node in info["nodes"] if node["initialized"] and node["seal_type"]), "")
 
 
-def due_reminders(plan: Plan, info: ClusterInfo, has_new_keys: bool = False) -> reminders.Reminders:
-    backups = key_summary.backups(stored_keys(plan), _seal_type(info))
-    return reminders.find_due(plan, backups, cluster_id_of(info["nodes"]), has_new_keys)
+def due_reminders(inputs: RunInputs, info: ClusterInfo, has_new_keys: bool = False) -> reminders.Reminders:
+    backups = key_summary.backups(stored_keys(inputs), _seal_type(info))
+    return reminders.find_due(inputs, backups, cluster_id_of(info["nodes"]), has_new_keys)
 
 
-def report_keys(plan: Plan, run_module: RunModule, info: ClusterInfo) -> tuple[list[str], str]:
+def report_keys(inputs: RunInputs, run_module: RunModule, info: ClusterInfo) -> tuple[list[str], str]:
     """Return the lines about keys, and the error for wrong ones. Playbooks that can change the keys prove them."""
-    stored = stored_keys(plan)
+    stored = stored_keys(inputs)
     lines = []
-    if plan.playbook.builds and not any(node["migrates"] for node in info["nodes"]):
-        lines += key_summary.after_migration(plan.disabled_seals, _seal_type(info))
-    if not plan.playbook.proves_keys or plan.check_mode or not info["initialized"]:
+    if inputs.playbook.builds and not any(node["migrates"] for node in info["nodes"]):
+        lines += key_summary.after_migration(inputs.disabled_seals, _seal_type(info))
+    if not inputs.playbook.proves_keys or inputs.check_mode or not info["initialized"]:
         return lines, ""
     proofs = {"failed": True, "msg": "the cluster has no leader, or its CA is not here"}
-    if any(node["is_leader"] for node in info["nodes"]) and plan.paths.certificates.known:
+    if any(node["is_leader"] for node in info["nodes"]) and inputs.paths.certificates.known:
         proofs = run_module("raft_keys_info", tolerate=True, **seal_key_options(stored))
-    verdict, error = key_summary.verdict(stored, proofs, held_by_others=plan.leave_sealed)
+    verdict, error = key_summary.verdict(stored, proofs, held_by_others=inputs.leave_sealed)
     return [*verdict, *lines], error
 
 
-def read_cluster(plan: Plan, run_module: RunModule, **options: t.Any) -> ClusterInfo:
+def read_cluster(inputs: RunInputs, run_module: RunModule, **options: t.Any) -> ClusterInfo:
     """Read the cluster's state. Without the CA the servers cannot be verified, so no token is sent."""
-    if plan.paths.certificates.known:
+    if inputs.paths.certificates.known:
         return raft_info(run_module, **options)
     return raft_info(run_module, **{**options, **ANONYMOUS})
 
 
-def run_facts(plan: Plan, earlier: PlanResult, has_shell: bool) -> summary.Run:
+def run_facts(inputs: RunInputs, earlier: PlanResult, has_shell: bool) -> summary.Run:
     """Collect the facts about this run for its summary.
 
     `has_shell` is true if the shell file exists or will be written.
     """
     api = earlier["api"]
     outdated = [*earlier.get("waiting", ()), *earlier.get("restarting", ())]
-    finishes_upgrade = plan.playbook.upgrades and plan.variables.flag("holdfast_finish_upgrade")
+    finishes_upgrade = inputs.playbook.upgrades and inputs.variables.flag("holdfast_finish_upgrade")
     return summary.Run(
-        name=plan.name,
-        diagnoses=plan.playbook.diagnoses,
+        name=inputs.name,
+        diagnoses=inputs.playbook.diagnoses,
         needed=needed_files(api),
         missing=missing_files(api),
         token_apart=(api["token_file"], api["token_command"]) != (api["shares_file"], api["shares_command"]),
-        has_keys=os.path.isfile(plan.paths.keys.shares_file),
+        has_keys=os.path.isfile(inputs.paths.keys.shares_file),
         newborn=not earlier.get("initialized", True),
         has_stale_standbys=bool(earlier.get("standby_error")),
-        check_mode=plan.check_mode,
+        check_mode=inputs.check_mode,
         # With holdfast_restart=false, these wait for the rolling_restart playbook.
-        waiting=[host for host in outdated if plan.registered(host).inspection.get("restart")],
-        service=plan.service,
-        environment=plan.paths.environment if has_shell and not command_line.is_awx_job(plan.variables) else "",
+        waiting=[host for host in outdated if inputs.registered(host).inspection.get("restart")],
+        service=inputs.service,
+        environment=inputs.paths.environment if has_shell and not command_line.is_awx_job(inputs.variables) else "",
         before=earlier.get("versions", ()),
         # OpenBao and Vault cannot roll back once the new version has been leader.
-        finished=finishes_upgrade or bool(plan.release or plan.service),
-        ui=plan.playbook.shows_ui and _has_ui(plan),
+        finished=finishes_upgrade or bool(inputs.release or inputs.service),
+        ui=inputs.playbook.shows_ui and _has_ui(inputs),
     )
 
 
-def _has_ui(plan: Plan) -> bool:
+def _has_ui(inputs: RunInputs) -> bool:
     """Return whether the inventory turns the web UI on.
 
     Settings that can be evaluated only for a running host count as no.
     """
     try:
-        return (plan.variables.value("holdfast_node_settings") or {}).get("ui") in (True, "true")
+        return (inputs.variables.value("holdfast_node_settings") or {}).get("ui") in (True, "true")
     except (AnsibleError, AttributeError):
         return False
 
 
-def _client(plan: Plan, product: Product) -> str:
+def _client(inputs: RunInputs, product: Product) -> str:
     """Return the product's command if this machine has it, or an empty string.
 
     For holdfast, bao and vault also serve.
     """
-    if os.path.isfile(_program(plan, product)):
+    if os.path.isfile(_program(inputs, product)):
         return product.program
     clients = KINDS.values() if product == HOLDFAST else [product]
     for client in clients:
@@ -319,19 +323,19 @@ def _client(plan: Plan, product: Product) -> str:
     return ""
 
 
-def _program(plan: Plan, product: Product) -> str:
+def _program(inputs: RunInputs, product: Product) -> str:
     """Return the path that the product's command has if the playbooks have installed it on this machine."""
-    return f"{plan.variables.path('holdfast_node_prefix', f'/opt/{product.word}')}/current/bin/{product.program}"
+    return f"{inputs.variables.path('holdfast_node_prefix', f'/opt/{product.word}')}/current/bin/{product.program}"
 
 
-def _shell(plan: Plan, earlier: PlanResult, product: Product) -> str:
+def _shell(inputs: RunInputs, earlier: PlanResult, product: Product) -> str:
     """Return the content of the shell file, or an empty string if the file is up to date."""
     api = earlier["api"]
-    render = functools.partial(shell_file.render, plan.paths.home, program=_program(plan, product))
+    render = functools.partial(shell_file.render, inputs.paths.home, program=_program(inputs, product))
     texts = [render(api)]
     if not api["token_file"] and not api["token_command"]:  # This run has its own token, maybe from that very file.
         texts.append(render({**api, "token_file": api["shares_file"], "token_command": api["shares_command"]}))
-    if any(shell_file.is_current(plan.paths.environment, text) for text in texts):
+    if any(shell_file.is_current(inputs.paths.environment, text) for text in texts):
         return ""
     return texts[0]
 

@@ -17,63 +17,63 @@ from ....module_utils._features.status.connections import cluster_url
 from ....module_utils._features.status.evidence import Observation
 from ..._plan.inventory.hosts import api_address
 from ..._plan.modules import ANONYMOUS, RunModule
-from ..._plan.plan import Plan
 from ..._plan.result import PlanResult
+from ..._plan.run_inputs import RunInputs
 from ..snapshot import histories
 from . import key_summary, leaders, summary
 from .evidence import gather
 from .show import STATUS_TIMEOUT_S, read_cluster, run_facts, seal_key_options, stored_keys
 
 
-def status(plan: Plan, run_module: RunModule, _earlier: PlanResult) -> PlanResult:
+def status(inputs: RunInputs, run_module: RunModule, _earlier: PlanResult) -> PlanResult:
     """Read the cluster's state, try the stored keys, and choose the hosts to inspect.
 
     A host that has not responded is left out, because it would only cause another wait.
     """
-    has_own_timeout = any(plan.environment.get(f"{prefix}_CLIENT_TIMEOUT") for prefix in ("BAO", "VAULT"))
-    stored = _keys_without_prompt(plan)
+    has_own_timeout = any(inputs.environment.get(f"{prefix}_CLIENT_TIMEOUT") for prefix in ("BAO", "VAULT"))
+    stored = _keys_without_prompt(inputs)
     keys = {"shares_file": stored.shares or None, **seal_key_options(stored)}
     info = read_cluster(
-        plan, run_module, status_timeout=None if has_own_timeout else STATUS_TIMEOUT_S, read_snapshot=True, **keys
+        inputs, run_module, status_timeout=None if has_own_timeout else STATUS_TIMEOUT_S, read_snapshot=True, **keys
     )
     entries: PlanResult = {"info": info, "settled": True}
-    if retired := [host for host in plan.leavers if host not in plan.wanted]:
+    if retired := [host for host in inputs.leavers if host not in inputs.wanted]:
         leader_urls = [node["url"] for node in info["nodes"] if node["is_leader"]]
-        leading = [host for host, member in plan.members.items() if member.url in leader_urls]
-        rivals = leaders.rivals(plan, run_module, [*leading, *retired])
+        leading = [host for host, member in inputs.members.items() if member.url in leader_urls]
+        rivals = leaders.rivals(inputs, run_module, [*leading, *retired])
         entries["retired_leaders"] = [host for host in rivals if host in retired]
-        entries["retired_states"] = _retired_states(plan, run_module, info, retired)
+        entries["retired_states"] = _retired_states(inputs, run_module, info, retired)
     job_record = Observation.from_dict(info["observed"]).snapshots
-    entries["descendants"], entries["history_doubt"] = histories.stored_descendants(plan, info["nodes"], job_record)
+    entries["descendants"], entries["history_doubt"] = histories.stored_descendants(inputs, info["nodes"], job_record)
     unproven = []
     if proofs := info.get("stored_keys"):
-        entries["wrong_keys"] = key_summary.wrong_keys(stored, proofs, plan.leave_sealed)
+        entries["wrong_keys"] = key_summary.wrong_keys(stored, proofs, inputs.leave_sealed)
         unproven = key_summary.unproven(stored, proofs)
     if not stored.shares:
-        unproven.append(f"the stored keys: {_why_keys_are_unread(plan)}")
-    if plan.seal_key and not stored.seal_key:
-        unproven.append(f"the seal key: {plan.seal_key} is not on this controller")
+        unproven.append(f"the stored keys: {_why_keys_are_unread(inputs)}")
+    if inputs.seal_key and not stored.seal_key:
+        unproven.append(f"the seal key: {inputs.seal_key} is not on this controller")
     entries["unproven_keys"] = unproven
-    evidence = gather(plan, info, {**plan.described(), **entries})
-    exists = summary.is_built(info, run_facts(plan, plan.described(), has_shell=False))
+    evidence = gather(inputs, info, {**inputs.described(), **entries})
+    exists = summary.is_built(info, run_facts(inputs, inputs.described(), has_shell=False))
     urls = [url for url in map(cluster_url, evidence.servers) if url]
     entries["cluster_urls"] = urls if len(urls) > 1 else []
     entries["inspecting"] = []
-    if exists and plan.variables.flag("holdfast_status_hosts", True):
+    if exists and inputs.variables.flag("holdfast_status_hosts", True):
         entries["inspecting"] = [server.name for server in evidence.servers if server.probe.port != "silent"]
     return entries
 
 
-def _retired_states(plan: Plan, run_module: RunModule, info: ClusterInfo, retired: list[str]) -> dict[str, str]:
+def _retired_states(inputs: RunInputs, run_module: RunModule, info: ClusterInfo, retired: list[str]) -> dict[str, str]:
     """Return the state of the server on each retired host that is no longer a member."""
     observed = Observation.from_dict(info["observed"])
     if observed.view is None:
         return {}
-    member_urls = {*plan.api()["url"], *(member.api_address.rstrip("/") for member in observed.view.servers)}
+    member_urls = {*inputs.api()["url"], *(member.api_address.rstrip("/") for member in observed.view.servers)}
     urls = {}
     for host in retired:
-        url = api_address(host, plan.hostvars[host])
-        node_id = str(plan.hostvars[host].get("holdfast_node_id") or host)
+        url = api_address(host, inputs.hostvars[host])
+        node_id = str(inputs.hostvars[host].get("holdfast_node_id") or host)
         if url not in member_urls and not observed.view.get(node_id):
             urls[host] = url
     if not urls:
@@ -84,15 +84,15 @@ def _retired_states(plan: Plan, run_module: RunModule, info: ClusterInfo, retire
     return {host: result["servers"][url]["state"] for host, url in urls.items()}
 
 
-def _keys_without_prompt(plan: Plan) -> key_summary.StoredKeys:
+def _keys_without_prompt(inputs: RunInputs) -> key_summary.StoredKeys:
     """Return the stored keys, without unseal keys that need a command or GnuPG. Those may prompt, or log the access."""
-    stored = stored_keys(plan)
-    return dataclasses.replace(stored, shares="") if _why_keys_are_unread(plan) else stored
+    stored = stored_keys(inputs)
+    return dataclasses.replace(stored, shares="") if _why_keys_are_unread(inputs) else stored
 
 
-def _why_keys_are_unread(plan: Plan) -> str:
+def _why_keys_are_unread(inputs: RunInputs) -> str:
     """Return why status does not try the unseal keys or recovery keys, or "" if it does."""
-    keys = plan.paths.keys
+    keys = inputs.paths.keys
     if keys.shares_command:
         return "status does not run holdfast_shares_command for them"
     if not os.path.isfile(keys.shares_file):

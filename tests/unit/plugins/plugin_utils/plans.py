@@ -1,13 +1,13 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Helpers that build a plan from a one-line inventory, and the module results that its steps read."""
+"""Helpers that build a run's inputs from a one-line inventory, and the module results that its steps read."""
 
 from __future__ import annotations
 
 import typing as t
 
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.values import RunVariables
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.run_inputs import RunInputs
 from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.declarations import PLAYBOOKS
 from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.runner import find_step
 
@@ -41,10 +41,10 @@ JUDGED: ModuleResult = {
 }
 
 
-def plan(
+def run_inputs(
     playbook: str = "build", limit: t.Sequence[str] = (), env: t.Mapping[str, str] | None = None, **given: t.Any
-) -> Plan:
-    """Return a plan for three servers in the group holdfast.
+) -> RunInputs:
+    """Return a run's inputs for three servers in the group holdfast.
 
     `hosts` gives other host variables, and `groups` other groups. All remaining arguments act as extra variables (-e).
     """
@@ -52,7 +52,7 @@ def plan(
     check_mode, result = given.pop("check_mode", False), given.pop("result", {})
     groups = {"holdfast": [host for host in hosts if not any(host in others for others in groups.values())], **groups}
     here = [host for host in next(filter(None, groups.values()), []) if not limit or host in limit]
-    return Plan(
+    return RunInputs(
         playbook=PLAYBOOKS[playbook],
         variables=RunVariables({"holdfast_home": f"{HOME}/prod", **given}),
         groups={"all": list(hosts), **groups},

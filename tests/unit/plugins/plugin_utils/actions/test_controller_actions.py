@@ -13,7 +13,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._actions import file
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.migrate import action as migration
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status import host_info
 from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks import api
-from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import plan
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import run_inputs
 
 
 @pytest.mark.parametrize("check_mode", [False, True])
@@ -109,12 +109,12 @@ def test_a_migration_step_repeats_no_order_and_only_plans_in_check_mode(monkeypa
     monkeypatch.setattr(migration, "Clusters", mock.Mock())
     monkeypatch.setattr(migration, "Migration", lambda *arguments: stages)
     orders = {"stopping": ["n1"], "starting": ["n2"], "rejoining": ["n3"], "keys_due": True}
-    result = migration.run_step(plan(check_mode=check_mode), step, {"name": "prod", **orders}, None, None)
+    result = migration.run_step(run_inputs(check_mode=check_mode), step, {"name": "prod", **orders}, None, None)
     assert (result["changed"], result["name"]) == (runs, "prod")
     assert not any(result[name] for name in orders)
 
 
 @pytest.mark.parametrize(("module", "checks"), [("raft_snapshot", False), ("raft_unseal", True)])
 def test_a_migration_leaves_check_mode_only_for_temporary_files(module, checks):
-    assert migration.in_check_mode(plan(check_mode=True), module) == checks
-    assert not migration.in_check_mode(plan(), module)
+    assert migration.in_check_mode(run_inputs(check_mode=True), module) == checks
+    assert not migration.in_check_mode(run_inputs(), module)

@@ -8,7 +8,7 @@ import pytest
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import first_error
 from ansible_collections.holdfast.raft.tests.unit.plugins.certificates import issued
-from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import plan, step
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import run_inputs, step
 
 ALIASES = {"holdfast_node_instance": "i#"}
 
@@ -32,7 +32,9 @@ def tunnelled(**variables):
     ],
 )
 def test_loopback_addresses_on_several_machines_are_refused(playbook, variables):
-    assert "holdfast_proxy: ssh" in first_error(plan(playbook, ["n1"], hosts=tunnelled(**variables), check_mode=True))
+    assert "holdfast_proxy: ssh" in first_error(
+        run_inputs(playbook, ["n1"], hosts=tunnelled(**variables), check_mode=True)
+    )
 
 
 @pytest.mark.parametrize(
@@ -49,7 +51,7 @@ def test_loopback_addresses_on_several_machines_are_refused(playbook, variables)
     ],
 )
 def test_harmless_loopback_addresses_are_accepted(playbook, variables, extra_variables):
-    assert first_error(plan(playbook, hosts=tunnelled(**variables), **extra_variables)) == ""
+    assert first_error(run_inputs(playbook, hosts=tunnelled(**variables), **extra_variables)) == ""
 
 
 def test_the_inspection_tells_machines_apart():
@@ -57,7 +59,7 @@ def test_the_inspection_tells_machines_apart():
     for name, variables in hosts.items():
         variables["_holdfast_node_seen"] = {"network_id": name}
     with pytest.raises(RaftError, match="several machines"):
-        step("build", "plan")(plan(hosts=hosts), None, {})
+        step("build", "plan")(run_inputs(hosts=hosts), None, {})
 
 
 @pytest.mark.parametrize(
@@ -68,7 +70,7 @@ def test_a_stored_certificate_for_another_address_is_refused(tmp_path, playbook,
     hosts = {"n1": {"_holdfast_node_seen": {"certificate": issued(tmp_path / "pki", "DNS:n1")["tls_cert_content"]}}}
     issued(tmp_path / "pki", "DNS:other")
     with pytest.raises(RaftError, match=f"lacks n1.*{remedy}"):
-        step(playbook, "plan")(plan(playbook, hosts=hosts, holdfast_home=str(tmp_path), **variables), None, {})
+        step(playbook, "plan")(run_inputs(playbook, hosts=hosts, holdfast_home=str(tmp_path), **variables), None, {})
 
 
 @pytest.mark.parametrize(
@@ -85,7 +87,7 @@ def test_a_failed_build_restores_the_stored_certificate(tmp_path, inspection, ag
     old = issued(tmp_path / "pki", "DNS:old", age_days=age_days)["tls_cert_content"]
     new = issued(tmp_path / "pki", "DNS:n1", new_key=new_key)["tls_cert_content"]
     hosts = {"n1": {"_holdfast_node_seen": {"certificate": old.strip(), **inspection}}}
-    run = plan(hosts=hosts, holdfast_home=str(tmp_path), result={"fault": "failed", "inspecting": []})
+    run = run_inputs(hosts=hosts, holdfast_home=str(tmp_path), result={"fault": "failed", "inspecting": []})
     with pytest.raises(RaftError, match=r"^failed$"):
         step("build", "fail")(run, None, {})
     assert (tmp_path / "pki" / "n1.pem").read_text() == (old if is_restored else new)
@@ -100,7 +102,7 @@ def test_a_failed_build_restores_the_stored_certificate(tmp_path, inspection, ag
     ],
 )
 def test_a_server_is_found_after_its_rollback(configured, silent, expected):
-    run = plan(hosts={"n1": {"_holdfast_node_seen": {"api_addr": configured}}}, result={"host": "n1"})
+    run = run_inputs(hosts={"n1": {"_holdfast_node_seen": {"api_addr": configured}}}, result={"host": "n1"})
     located = step("build", "locate_rolled_back")(
         run, lambda _name, **_options: {"not_answering": silent}, run.described()
     )

@@ -13,7 +13,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._ansible.as_written 
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import cluster_settings
 from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.declarations import PLAYBOOKS
 from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.runner import run_step
-from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import JUDGED, Servers, plan
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import JUDGED, Servers, run_inputs
 
 CHOICE = "-e holdfast_group=production or -e holdfast_group=test"
 
@@ -23,7 +23,7 @@ def two_clusters(playbook, with_data=("p1",), **options):
     for host, values in hosts.items():
         values["_holdfast_node_seen"] = {"has_data": host in with_data}
     groups = {"holdfast": ["p1", "s1"], "east": ["p1"], "production": ["p1"], "test": ["s1"]}
-    return plan(playbook, hosts=hosts, groups=groups, holdfast_cluster_name="production", **options)
+    return run_inputs(playbook, hosts=hosts, groups=groups, holdfast_cluster_name="production", **options)
 
 
 @pytest.mark.parametrize("playbook", [name for name, playbook in PLAYBOOKS.items() if playbook.builds])
@@ -57,7 +57,7 @@ def test_every_playbook_warns_even_if_it_then_fails(playbook):
 
 
 def with_values(name, first, second):
-    return plan(hosts={"n1": {name: first}, "n2": {name: second}})
+    return run_inputs(hosts={"n1": {name: first}, "n2": {name: second}})
 
 
 @pytest.mark.parametrize(
@@ -99,7 +99,7 @@ def test_a_shared_template_differs_only_if_it_depends_on_the_host(template, warn
 
 @pytest.mark.parametrize(("name", "value"), [("holdfast_home", "/a"), ("holdfast_cluster_name", "production")])
 def test_a_variable_of_the_import_applies_to_all_hosts(name, value):
-    run = plan(hosts={"n1": {name: value}, "n2": {}}, **{name: value})
+    run = run_inputs(hosts={"n1": {name: value}, "n2": {}}, **{name: value})
     assert cluster_settings.warning(run)
     assert not cluster_settings.warning(dataclasses.replace(run, import_names=[name]))
 
@@ -112,5 +112,5 @@ def test_the_comparison_evaluates_nothing_again():
             reads.append(name)
             return super().get(name, default)
 
-    run_step(plan(hosts={"n1": Counting(holdfast_token="one"), "n2": {}}), "read", {}, Servers())
+    run_step(run_inputs(hosts={"n1": Counting(holdfast_token="one"), "n2": {}}), "read", {}, Servers())
     assert reads.count("holdfast_token") == 1

@@ -16,7 +16,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._host.pki import sto
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import installed
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory import paths
 from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.runner import run_step
-from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import JUDGED, Servers, plan
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import JUDGED, Servers, run_inputs
 
 OWN = "ansible_collections/holdfast/raft"
 REFUSAL = "inside (an|the) installed collection"
@@ -46,7 +46,9 @@ def plan_build(initialized, unseen_settings="", **variables):
     servers = Servers(
         raft_info={"nodes": [{"initialized": initialized}]}, raft_preflight={**JUDGED, "initialized": initialized}
     )
-    return run_step(plan("build", **variables), "plan", {"playbook": "build"}, servers, unseen_settings=unseen_settings)
+    return run_step(
+        run_inputs("build", **variables), "plan", {"playbook": "build"}, servers, unseen_settings=unseen_settings
+    )
 
 
 @pytest.mark.parametrize(
@@ -82,8 +84,8 @@ def test_only_a_new_cluster_is_refused(playbooks, name):
 def test_a_path_that_the_run_does_not_write_is_a_warning(playbooks):
     variables = {"holdfast_snapshot_dir": f"{playbooks}/snapshots"}
     assert not plan_build(False, **variables)["initialized"]
-    assert "holdfast_snapshot_dir" in installed.warning(plan("build", **variables))
-    assert installed.warning(plan("build")) == ""
+    assert "holdfast_snapshot_dir" in installed.warning(run_inputs("build", **variables))
+    assert installed.warning(run_inputs("build")) == ""
 
 
 def test_an_existing_cluster_gets_no_seal_key_there(playbooks):
@@ -131,13 +133,13 @@ def test_unseen_settings_stop_only_a_new_cluster():
     ],
 )
 def test_a_playbook_is_refused_for_what_it_writes(playbooks, playbook, name, variables, is_refused):
-    run = plan(playbook, **variables, **{name: f"{playbooks}/mine"})
+    run = run_inputs(playbook, **variables, **{name: f"{playbooks}/mine"})
     written = run.playbook.written_paths(run) if run.playbook.written_paths else []
     assert (name in installed.write_error(run, written)) is is_refused
 
 
 def test_a_second_import_of_a_playbook_is_checked_too(playbooks):
-    run = plan("snapshot", holdfast_snapshot_file=f"{playbooks}/one.snap")
+    run = run_inputs("snapshot", holdfast_snapshot_file=f"{playbooks}/one.snap")
     with pytest.raises(RaftError, match=REFUSAL):
         run_step(run, "plan", {"playbook": "snapshot"}, Servers())
 
@@ -155,7 +157,7 @@ def test_the_modules_refuse_too(playbooks):
 def test_a_throw_away_job_may_still_write_there(playbooks, monkeypatch):
     monkeypatch.setenv("AWX_PRIVATE_DATA_DIR", str(playbooks.parents[3]))
     assert ephemeral.write_error(f"{playbooks}/init.json", allow_ephemeral=True) == ""
-    assert installed.write_error(plan(), [f"{playbooks}/init.json"]) == ""
+    assert installed.write_error(run_inputs(), [f"{playbooks}/init.json"]) == ""
 
 
 @pytest.mark.parametrize(
@@ -170,7 +172,7 @@ def test_a_throw_away_job_may_still_write_there(playbooks, monkeypatch):
 )
 def test_every_play_finds_the_keys_that_another_has_stored(playbooks, name, value, stored):
     keys = write(playbooks / stored)
-    assert plan("unseal", **{name: f"{playbooks}/{value}"}).paths.keys.shares_file == str(keys)
+    assert run_inputs("unseal", **{name: f"{playbooks}/{value}"}).paths.keys.shares_file == str(keys)
 
 
 def test_the_printed_command_moves_everything_and_overwrites_nothing(playbooks, tmp_path):
@@ -180,7 +182,7 @@ def test_the_printed_command_moves_everything_and_overwrites_nothing(playbooks, 
     write(playbooks / "passwords/admin.yml", "used")
     write(playbooks / "steps/passwords/admin.yml", "unused")
     write(playbooks.parent / "backups/one.snap", "snapshot")
-    run = plan("status", inventory_dir=str(repository), holdfast_snapshot_dir=f"{playbooks}/../backups")
+    run = run_inputs("status", inventory_dir=str(repository), holdfast_snapshot_dir=f"{playbooks}/../backups")
 
     subprocess.run(["sh", "-c", installed.warning(run).splitlines()[1]], check=True, stdin=subprocess.DEVNULL)
 
@@ -195,11 +197,11 @@ def test_the_printed_command_moves_everything_and_overwrites_nothing(playbooks, 
     }
     assert not (playbooks / "steps/secrets").exists()
     assert (repository / "backups").stat().st_mode & 0o777 == 0o700
-    assert installed.warning(plan("status")) == ""
+    assert installed.warning(run_inputs("status")) == ""
 
 
 def test_keys_are_not_sent_where_ansible_would_read_them_as_an_inventory(playbooks, tmp_path):
-    run = plan(
+    run = run_inputs(
         holdfast_home=f"{playbooks}/home", inventory_dir=str(tmp_path), ansible_inventory_sources=[str(tmp_path)]
     )
     assert '"{{ inventory_dir }}/.holdfast/home"' in installed.warning(run)

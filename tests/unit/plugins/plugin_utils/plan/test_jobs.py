@@ -13,7 +13,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import jobs, v
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.cache import DEFAULT_CACHE, prepare_cache
 from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks import runner
 from ansible_collections.holdfast.raft.tests.unit.plugins.guards import record_owners
-from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import URLS, Servers, plan
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import URLS, Servers, run_inputs
 
 LOST = "/runner/lost"
 OTHERS = ["https://other:8200"]
@@ -25,7 +25,7 @@ def job(tmp_path, monkeypatch):
     """Provide a function that returns the plan of a job whose home is the mount `tmp_path`."""
     monkeypatch.setenv("AWX_PRIVATE_DATA_DIR", "/runner")
     monkeypatch.setenv(ephemeral.PERSISTENT, f"{tmp_path}:/runner")
-    return lambda playbook, **given: plan(playbook, **{"holdfast_home": str(tmp_path), **given})
+    return lambda playbook, **given: run_inputs(playbook, **{"holdfast_home": str(tmp_path), **given})
 
 
 def servers(initialized=True, cluster_id="ours"):

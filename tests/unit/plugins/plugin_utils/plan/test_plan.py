@@ -11,15 +11,15 @@ from ansible.errors import AnsibleFilterError, AnsibleUndefinedVariable
 from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.controller import Templated
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.values import RunVariables
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.variables import SETTINGS
-from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import HOME, plan
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import HOME, run_inputs
 
 INIT = f"{HOME}/prod/secrets/init.json"
 
 
 def test_empty_variables_count_as_unset() -> None:
     """For example, `-e holdfast_home=$UNSET` must not move the key directory to /pki."""
-    empty = plan(**{**dict.fromkeys(SETTINGS, ""), "holdfast_home": f"{HOME}/prod"}).described()
-    absent = plan().described()
+    empty = run_inputs(**{**dict.fromkeys(SETTINGS, ""), "holdfast_home": f"{HOME}/prod"}).described()
+    absent = run_inputs().described()
     assert {**empty, "made": 0} == {**absent, "made": 0}
     assert (empty["leave_sealed"], empty["name"]) == (False, "holdfast")
 
@@ -39,13 +39,13 @@ def test_empty_variables_count_as_unset() -> None:
 def test_the_token_source_is_selected(
     given: dict[str, t.Any], env: dict[str, str], file: str, command: list[str], apart: bool
 ) -> None:
-    keys = plan(**given, env=env).paths.keys
+    keys = run_inputs(**given, env=env).paths.keys
     assert (keys.token_file, keys.token_command, keys.has_separate_token) == (file, command, apart)
 
 
 def test_a_newly_initialised_cluster_uses_its_own_token() -> None:
     """The new cluster does not know the token that AWX injects."""
-    made = plan(env={"VAULT_TOKEN": "s.of-awx"}, holdfast_token_file="/t")
+    made = run_inputs(env={"VAULT_TOKEN": "s.of-awx"}, holdfast_token_file="/t")
     assert made.api()["token_file"] == "/t"
     assert made.api(root_token=True)["token_file"] == INIT
 
@@ -70,13 +70,13 @@ def test_a_newly_initialised_cluster_uses_its_own_token() -> None:
 )
 def test_the_ca_is_selected(given: dict[str, t.Any], env: dict[str, str], ca: str, trusted: str, own: bool) -> None:
     """The first CA is installed on the hosts, and the second verifies API requests."""
-    found = plan(**given, env=env).paths.certificates
+    found = run_inputs(**given, env=env).paths.certificates
     assert (found.ca, found.trusted, found.own_ca) == (ca, trusted, own)
 
 
 def test_hosts_marked_for_removal_are_excluded() -> None:
     """Otherwise they would get an uninitialised server that anyone could initialise."""
-    found = plan(holdfast_remove="n2").described()
+    found = run_inputs(holdfast_remove="n2").described()
     assert found["wanted"] == list(found["members"]) == ["n1", "n3"]
     assert found["api"]["url"] == ["https://n1:8200", "https://n3:8200"]
 
@@ -93,18 +93,18 @@ def test_hosts_marked_for_removal_are_excluded() -> None:
 def test_removed_and_retired_hosts_are_identified(hosts: dict[str, t.Any], removed: str, leavers: list[str]) -> None:
     """n8 is in the group of retired hosts, and n9 is in an unrelated group."""
     groups = {"holdfast_retired": ["n8"], "others": [host for host in hosts if host == "n9"]}
-    assert plan("shrink", hosts={"n1": {}, **hosts}, groups=groups, holdfast_remove=removed).leavers == leavers
+    assert run_inputs("shrink", hosts={"n1": {}, **hosts}, groups=groups, holdfast_remove=removed).leavers == leavers
 
 
 def test_a_role_only_variable_is_refused() -> None:
     with pytest.raises(
         AnsibleFilterError, match="host n1: holdfast_node_storage is for the role alone, use holdfast_storage"
     ):
-        plan(hosts={"n1": {"holdfast_node_storage": "postgresql"}}).described()
+        run_inputs(hosts={"n1": {"holdfast_node_storage": "postgresql"}}).described()
 
 
 def test_node_ids_map_to_hosts_and_urls() -> None:
-    found = plan(hosts={"a": {"holdfast_node_instance": "one", "holdfast_node_become": "no"}, "b": {}}).named(
+    found = run_inputs(hosts={"a": {"holdfast_node_instance": "one", "holdfast_node_become": "no"}, "b": {}}).named(
         {"b": "sec-2"}
     )
     assert found["url_of"] == {"a": "https://a:8200", "sec-2": "https://b:8200"}
@@ -115,7 +115,7 @@ def test_node_ids_map_to_hosts_and_urls() -> None:
 
 def test_false_and_decimal_values_are_normalised() -> None:
     """A playbook's own variables use false for unset, and may write integers with a decimal point."""
-    given = plan(
+    given = run_inputs(
         holdfast_service=False, holdfast_ca_cert=False, holdfast_wait_timeout="120.0", holdfast_secret_shares=5.0
     )
     assert (given.service, given.variables.number("holdfast_wait_timeout", 1)) == ("", 120)
@@ -124,12 +124,12 @@ def test_false_and_decimal_values_are_normalised() -> None:
 
 def test_a_host_marked_for_removal_is_still_sealed() -> None:
     """It remains a member until the shrink playbook has run."""
-    assert plan("seal", holdfast_remove="n3").described()["play_urls"] == [
+    assert run_inputs("seal", holdfast_remove="n3").described()["play_urls"] == [
         "https://n1:8200",
         "https://n2:8200",
         "https://n3:8200",
     ]
-    assert plan("seal", holdfast_remove="n3", limit=["n3"]).described()["play_urls"] == ["https://n3:8200"]
+    assert run_inputs("seal", holdfast_remove="n3", limit=["n3"]).described()["play_urls"] == ["https://n3:8200"]
 
 
 def test_a_variable_with_undefined_references_uses_the_default() -> None:
@@ -148,9 +148,9 @@ def test_a_variable_with_undefined_references_uses_the_default() -> None:
     ("word", "non_voter"), [("y", True), ("T", True), (" On", True), (1, True), ("n", False), ("F", False), ("", False)]
 )
 def test_booleans_as_ansible_reads_them(word: object, non_voter: bool) -> None:
-    assert plan(hosts={"n1": {"holdfast_node_non_voter": word}}).members["n1"].non_voter is non_voter
+    assert run_inputs(hosts={"n1": {"holdfast_node_non_voter": word}}).members["n1"].non_voter is non_voter
 
 
 def test_an_invalid_boolean_is_refused() -> None:
     with pytest.raises(AnsibleFilterError, match="holdfast_node_non_voter"):
-        plan(hosts={"n1": {"holdfast_node_non_voter": "ja"}}).described()
+        run_inputs(hosts={"n1": {"holdfast_node_non_voter": "ja"}}).described()

@@ -11,7 +11,7 @@ import pytest
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import first_error
 from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.runner import run_step
 from ansible_collections.holdfast.raft.tests.unit.plugins.guards import OVERRIDES, expecting
-from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import Servers, plan
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import Servers, run_inputs
 
 SAME = {"a": {"holdfast_node_id": "x"}, "b": {"holdfast_node_id": "x"}}
 ROTATE = {"holdfast_rotate_seal_key": "yes", "holdfast_seal": {"static": {}}}
@@ -115,43 +115,43 @@ ROWS: list[tuple[str, dict[str, t.Any], str]] = [
 
 @pytest.mark.parametrize(("playbook", "given", "text"), ROWS)
 def test_invalid_input_is_refused(playbook: str, given: dict[str, t.Any], text: str) -> None:
-    found = first_error(plan(playbook, **given))
+    found = first_error(run_inputs(playbook, **given))
     assert text in found
     assert bool(found) == bool(text)
-    assert first_error(plan(playbook, **given, **OVERRIDES)) == found
+    assert first_error(run_inputs(playbook, **given, **OVERRIDES)) == found
 
 
 def test_earlier_snapshots_are_protected_without_a_last_one(tmp_path: pathlib.Path) -> None:
     paths = {"holdfast_state_dir": str(tmp_path.parent), "holdfast_snapshot_dir": str(tmp_path)}
-    run = plan("decommission", holdfast_confirm="holdfast", holdfast_backup=False, **paths, **OVERRIDES)
+    run = run_inputs("decommission", holdfast_confirm="holdfast", holdfast_backup=False, **paths, **OVERRIDES)
     assert f"The snapshots in {tmp_path}/ would go" in first_error(run)
 
 
 def test_the_newest_snapshot_is_named(tmp_path: pathlib.Path) -> None:
     for name in ("holdfast-1.snap", "holdfast-2.snap", "other-3.snap"):
         (tmp_path / name).touch()
-    assert first_error(plan("restore", holdfast_snapshot_dir=str(tmp_path))).endswith(
+    assert first_error(run_inputs("restore", holdfast_snapshot_dir=str(tmp_path))).endswith(
         f"The newest here is {tmp_path}/holdfast-2.snap"
     )
 
 
 def test_an_encrypted_seal_key_is_not_rotated_without_its_password(tmp_path: pathlib.Path) -> None:
     (tmp_path / "seal.key").write_text("00" * 32)
-    assert not first_error(plan("rekey", holdfast_secrets_dir=str(tmp_path), **ROTATE))
+    assert not first_error(run_inputs("rekey", holdfast_secrets_dir=str(tmp_path), **ROTATE))
     (tmp_path / "seal.key").write_text("$ANSIBLE_VAULT;1.1;AES256\n00")
-    assert "cannot be encrypted" in first_error(plan("rekey", holdfast_secrets_dir=str(tmp_path), **ROTATE))
+    assert "cannot be encrypted" in first_error(run_inputs("rekey", holdfast_secrets_dir=str(tmp_path), **ROTATE))
 
 
 def test_a_build_without_the_password_of_its_token_is_refused(tmp_path: pathlib.Path) -> None:
     (tmp_path / "ca.pem").touch()
     (tmp_path / "init.json").write_text("$ANSIBLE_VAULT;1.1;AES256\n00")
     paths = {"holdfast_secrets_dir": str(tmp_path), "holdfast_pki_dir": str(tmp_path)}
-    assert "cannot be decrypted" in first_error(plan("build", **paths))
-    assert not first_error(plan("build", holdfast_token="s.other", **paths))
+    assert "cannot be decrypted" in first_error(run_inputs("build", **paths))
+    assert not first_error(run_inputs("build", holdfast_token="s.other", **paths))
 
 
 @pytest.mark.parametrize("playbook", ["clean", "decommission", "rebuild", "recover_quorum"])
 def test_the_first_step_applies_the_rules(playbook: str) -> None:
-    run = plan(playbook, **OVERRIDES)
+    run = run_inputs(playbook, **OVERRIDES)
     with expecting("o confirm, set"):
         run_step(run, run.playbook.first_step, {}, Servers())

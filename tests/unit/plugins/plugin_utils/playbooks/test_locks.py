@@ -8,7 +8,7 @@ import pytest
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import lock
 from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks import runner
 from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.declarations import PLAYBOOKS
-from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import HOME, plan
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import HOME, run_inputs
 
 NEVER_WAITING = {"status", "seal", "unseal", "export_config"}
 
@@ -24,18 +24,18 @@ def locked(monkeypatch):
 @pytest.mark.parametrize("name", PLAYBOOKS)
 def test_every_playbook_that_writes_takes_the_lock(monkeypatch, locked, name, in_awx):
     monkeypatch.setattr(runner, "in_execution_environment", lambda: in_awx)
-    runner.take_lock(plan(name))
+    runner.take_lock(run_inputs(name))
     without_lock = NEVER_WAITING if in_awx else {*NEVER_WAITING, "drill", "snapshot"}
     assert locked == ([] if name in without_lock else [f"{HOME}/prod"])
 
 
 def test_check_mode_takes_no_lock(locked):
-    runner.take_lock(plan("restore", check_mode=True))
+    runner.take_lock(run_inputs("restore", check_mode=True))
     assert locked == []
 
 
 @pytest.mark.parametrize(("name", "homes"), [("migrate", ["/a", f"{HOME}/prod"]), ("build", [f"{HOME}/prod"])])
 def test_a_migration_locks_both_clusters_in_order(locked, name, homes):
     hosts = {"n1": {}, "old1": {"holdfast_home": "/a"}}
-    runner.take_lock(plan(name, hosts=hosts, groups={"old": ["old1"]}, holdfast_migrate_from="old"))
+    runner.take_lock(run_inputs(name, hosts=hosts, groups={"old": ["old1"]}, holdfast_migrate_from="old"))
     assert locked == homes

@@ -32,7 +32,7 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans imp
     URLS,
     Servers,
     members,
-    plan,
+    run_inputs,
     step,
 )
 
@@ -55,7 +55,7 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans imp
 def test_joining_servers_are_selected(
     judged: ModuleResult, given: dict[str, t.Any], unsettled: int, joining: list[str], voters: int
 ) -> None:
-    found = build.build(plan(**given), Servers(raft_preflight={**JUDGED, **judged}), {})
+    found = build.build(run_inputs(**given), Servers(raft_preflight={**JUDGED, **judged}), {})
     assert (len(found["unsettled"]), found["joining"], len(found["voters"])) == (unsettled, joining, voters)
 
 
@@ -69,7 +69,7 @@ def test_joining_servers_are_selected(
     ],
 )
 def test_only_holdfast_servers_join_in_parallel(server: str, given: dict[str, t.Any], at_once: bool) -> None:
-    planned = plan(hosts={"n1": {"_holdfast_node_seen": {"server": server}}}, **given)
+    planned = run_inputs(hosts={"n1": {"_holdfast_node_seen": {"server": server}}}, **given)
     assert build.build(planned, Servers(raft_preflight=JUDGED), {})["joins_at_once"] is at_once
 
 
@@ -87,22 +87,22 @@ def test_a_host_that_is_up_to_date_is_not_visited_again(
     seen: ModuleResult, certificates_due: bool, installs: bool
 ) -> None:
     servers = Servers(raft_preflight={**JUDGED, "certificates_due": certificates_due})
-    found = build.build(plan(hosts={"n1": {"_holdfast_node_seen": seen}}), servers, {})
+    found = build.build(run_inputs(hosts={"n1": {"_holdfast_node_seen": seen}}), servers, {})
     assert ("n1" in found["installing"]) is installs
 
 
 @pytest.mark.parametrize("certificates_due", [False, True])
 def test_the_summary_reads_the_servers_again_if_a_host_changes(certificates_due: bool) -> None:
     servers = Servers(raft_preflight={**JUDGED, "settled": True, "certificates_due": certificates_due})
-    hosts = {host: {"_holdfast_node_seen": {"running": True}} for host in plan().members}
-    assert build.build(plan(hosts=hosts), servers, {})["settled"] is not certificates_due
+    hosts = {host: {"_holdfast_node_seen": {"running": True}} for host in run_inputs().members}
+    assert build.build(run_inputs(hosts=hosts), servers, {})["settled"] is not certificates_due
 
 
 def test_a_cluster_that_does_not_exist_cannot_grow() -> None:
     judged = {**JUDGED, "initialized": False}
-    assert build.build(plan(), Servers(raft_preflight=judged), {})["api"]["token_file"].endswith("init.json")
+    assert build.build(run_inputs(), Servers(raft_preflight=judged), {})["api"]["token_file"].endswith("init.json")
     with pytest.raises(RaftError, match="No server of the inventory is initialised; build the cluster first"):
-        step("grow", "plan")(plan("grow"), Servers(raft_preflight=judged), {})
+        step("grow", "plan")(run_inputs("grow"), Servers(raft_preflight=judged), {})
 
 
 @pytest.mark.parametrize(
@@ -117,7 +117,7 @@ def test_a_cluster_that_does_not_exist_cannot_grow() -> None:
 )
 def test_the_rotation_mode_selects_the_certificates_to_reissue(rotate: str, given: dict, options: ModuleResult) -> None:
     run_module = Servers(raft_preflight=JUDGED)
-    found = build.build(plan("rotate_certificates", holdfast_rotate=rotate, **given), run_module, {})
+    found = build.build(run_inputs("rotate_certificates", holdfast_rotate=rotate, **given), run_module, {})
     assert {
         name: found["pki"].get(name) for name in ("new_keys", "older_than", "ca_rotation") if name in found["pki"]
     } == options
@@ -152,7 +152,9 @@ OTHERS: dict[str, dict[str, t.Any]] = {"n1": UNIT, "n2": UNIT}
 )
 def test_restart_prerequisites_are_checked(judged: ModuleResult, given: dict[str, t.Any], text: str) -> None:
     def restart() -> ModuleResult:
-        return build.rolling_restart(plan("rolling_restart", **given), Servers(raft_preflight={**JUDGED, **judged}), {})
+        return build.rolling_restart(
+            run_inputs("rolling_restart", **given), Servers(raft_preflight={**JUDGED, **judged}), {}
+        )
 
     if not text:
         assert restart()["restart_tasks"] == ("restart_service" if "holdfast_service" in given else "restart")
@@ -162,7 +164,9 @@ def test_restart_prerequisites_are_checked(judged: ModuleResult, given: dict[str
 
 
 def test_the_restart_lock_covers_the_start_of_a_reboot() -> None:
-    found = build.rolling_restart(plan("rolling_restart", holdfast_reboot="yes"), Servers(raft_preflight=JUDGED), {})
+    found = build.rolling_restart(
+        run_inputs("rolling_restart", holdfast_reboot="yes"), Servers(raft_preflight=JUDGED), {}
+    )
     assert (found["restart_tasks"], found["turn"]["seconds"]) == ("restart", 60)
 
 
@@ -180,7 +184,7 @@ def test_the_restart_lock_covers_the_start_of_a_reboot() -> None:
 def test_shrink_selects_the_servers_to_remove_and_wipe(
     there: tuple[str, ...], given: dict[str, t.Any], leaving: list[str], wiped: list[str]
 ) -> None:
-    found = shrink.shrink(plan("shrink", **given), Servers(raft_info=members(*there)), {})
+    found = shrink.shrink(run_inputs("shrink", **given), Servers(raft_info=members(*there)), {})
     assert (found["leaving"], found["wiped"], found["asked"]) == (leaving, wiped, URLS)
     assert found["leaving_hosts"] == [host for host in leaving if host in HOSTS]
     assert all("/var/lib/holdfast/default" in found["left_behind"][host] for host in wiped)
@@ -207,9 +211,9 @@ def test_clean_keeps_keys_that_belong_to_another_cluster(
     run_module = Servers(
         raft_info=[members("n1") if known else {}, {"nodes": []}] if noted != "https://n1:8200" else {"nodes": []}
     )
-    found = clean.clean(plan("clean", **given), run_module, {"all_hosts": ["n1", "n2", "n3"]})
+    found = clean.clean(run_inputs("clean", **given), run_module, {"all_hosts": ["n1", "n2", "n3"]})
     assert found["keeps"] == keeps
-    left = clean.list_controller_files(plan("clean", **given), run_module, found)
+    left = clean.list_controller_files(run_inputs("clean", **given), run_module, found)
     assert (str(shares) in left.get("files", ())) == (not keeps)
     assert ("They were left there" in left.get("kept", "")) == keeps
 
@@ -218,7 +222,9 @@ def test_only_the_playbooks_own_snapshots_are_pruned(tmp_path: pathlib.Path) -> 
     names = ["a-12345678-20260101T000000Z.snap", "a-12345678-20260102T000000Z.snap", "a-12345678-20260103T000000Z.snap"]
     for name in (*names, "a-87654321-20250101T000000Z.snap", "a-12345678-20250101T000000Z.dump", "mine.snap"):
         (tmp_path / name).touch()
-    named = plan("snapshot", holdfast_cluster_name="a", holdfast_snapshot_dir=str(tmp_path), holdfast_snapshot_keep="1")
+    named = run_inputs(
+        "snapshot", holdfast_cluster_name="a", holdfast_snapshot_dir=str(tmp_path), holdfast_snapshot_keep="1"
+    )
     found = snapshot.snapshot(named, Servers(raft_info={"nodes": [{"cluster_id": "12345678-90ab"}]}), {})
     assert found["snapshot_file"].startswith(f"{tmp_path}/a-12345678-2")
     assert snapshot.report_snapshot(named, Servers(), found)["surplus"] == [str(tmp_path / name) for name in names[:2]]
@@ -240,34 +246,34 @@ def test_only_the_playbooks_own_snapshots_are_pruned(tmp_path: pathlib.Path) -> 
 def test_a_restore_selects_the_token_to_continue_with(
     given: dict[str, t.Any], answers: list[ModuleResult], kept: bool, own: bool
 ) -> None:
-    found = restore.restore(plan("restore", **given), Servers(raft_info=list(answers)), {})
+    found = restore.restore(run_inputs("restore", **given), Servers(raft_info=list(answers)), {})
     assert (found["kept_token"], found["own_token"]) == (kept, own)
     assert found["api"]["token_file"].endswith("init.json") == (kept or not given)
-    after = restore.restore(plan("restore"), Servers(raft_info=members()), found)
+    after = restore.restore(run_inputs("restore"), Servers(raft_info=members()), found)
     assert after["lost_token"] == found["has_token"]
 
 
 def test_the_seal_key_is_generated_once(tmp_path: pathlib.Path) -> None:
     wish = {"holdfast_secrets_dir": str(tmp_path), "holdfast_seal": {"static": {}}}
     new, there = Servers(raft_preflight=JUDGED), Servers(raft_preflight={**JUDGED, "automatic": True})
-    assert build.build(plan(**wish), new, {})["seal_key_due"], "also where the servers had shares until now"
+    assert build.build(run_inputs(**wish), new, {})["seal_key_due"], "also where the servers had shares until now"
     with pytest.raises(
         RaftError, match=r"seal\.key is not on this controller, .* Copy it from the controller that built the cluster"
     ):
-        build.build(plan(**wish), there, {})
-    assert build.build(plan(**wish), Servers(raft_preflight={**JUDGED, "automatic": True, "seal_type": "transit"}), {})[
-        "seal_key_due"
-    ]
+        build.build(run_inputs(**wish), there, {})
+    assert build.build(
+        run_inputs(**wish), Servers(raft_preflight={**JUDGED, "automatic": True, "seal_type": "transit"}), {}
+    )["seal_key_due"]
     path = str(tmp_path / "seal.key")
     assert generate_seal_key(False, path)
     key = seal_key_from_file(path)
     for check_mode, force, is_kept in ((False, False, True), (True, True, True), (False, True, False)):
         generate_seal_key(check_mode, path, force=force)
         assert (seal_key_from_file(path) == key) == is_kept
-    assert not build.build(plan(**wish), new, {})["seal_key_due"]
-    assert not build.build(plan(**wish), there, {})["seal_key_due"]
+    assert not build.build(run_inputs(**wish), new, {})["seal_key_due"]
+    assert not build.build(run_inputs(**wish), there, {})["seal_key_due"]
     for other in ({}, {"static": {"current_key": "k"}}, {"awskms": {}}):
-        assert plan(holdfast_seal=other).seal_key == ""
+        assert run_inputs(holdfast_seal=other).seal_key == ""
 
 
 @pytest.mark.parametrize(
@@ -284,7 +290,7 @@ def test_audit_devices_are_enabled_through_the_api_only_where_needed(
     server: str, given: dict[str, t.Any], initialized: bool, audited: bool
 ) -> None:
     seen = {"n1": {"_holdfast_node_seen": {"server": server, "standby_setting": "true"}}}
-    wish = plan(**{"holdfast_audit": [{"type": "file"}], "hosts": seen, **given})
+    wish = run_inputs(**{"holdfast_audit": [{"type": "file"}], "hosts": seen, **given})
     assert build.build(wish, Servers(raft_preflight={**JUDGED, "initialized": initialized}), {})["audited"] is audited
 
 
@@ -299,7 +305,7 @@ def test_audit_devices_are_enabled_through_the_api_only_where_needed(
 def test_replaced_keys_are_named_after_the_backup_that_they_open(
     result: dict[str, t.Any], resumed: bool, name: str
 ) -> None:
-    found = restore.report_restore(plan("restore", result=result), Servers(), {"resumed": resumed})
+    found = restore.report_restore(run_inputs("restore", result=result), Servers(), {"resumed": resumed})
     assert re.fullmatch(rf".*/old-keys/{name}\.keys\.json", found["old_keys_file"])
 
 
@@ -307,7 +313,7 @@ def test_check_mode_saves_no_backup_in_a_directory_that_it_did_not_create(tmp_pa
     directory = tmp_path / "snapshots"
 
     def planned(check_mode: bool) -> tuple[list[str], bool]:
-        run = plan("restore", holdfast_snapshot_dir=str(directory), check_mode=check_mode)
+        run = run_inputs("restore", holdfast_snapshot_dir=str(directory), check_mode=check_mode)
         found = restore.restore(run, Servers(raft_info=members("n1")), {})
         return found["directories"], found["backup"]
 
@@ -321,7 +327,7 @@ def test_check_mode_saves_no_backup_in_a_directory_that_it_did_not_create(tmp_pa
     ("value", "disabled"), [(True, True), ("True", True), (1, True), ("t", True), (False, False), (None, False)]
 )
 def test_the_plan_reads_a_disabled_seal_as_the_servers_do(value: t.Any, disabled: bool) -> None:
-    assert plan(holdfast_seal={"transit": {"disabled": value}}).described()["leaves_a_seal"] is disabled
+    assert run_inputs(holdfast_seal={"transit": {"disabled": value}}).described()["leaves_a_seal"] is disabled
 
 
 @pytest.mark.parametrize(
@@ -335,7 +341,7 @@ def test_the_plan_reads_a_disabled_seal_as_the_servers_do(value: t.Any, disabled
 )
 def test_a_saved_file_is_described(result: dict[str, t.Any], said: str) -> None:
     earlier = {"snapshot_file": "/s/a", "older": {"stem": "/s/prod", "ending": "snap", "keep": 0}}
-    assert snapshot.report_snapshot(plan("snapshot", result=result), Servers(), earlier) == {
+    assert snapshot.report_snapshot(run_inputs("snapshot", result=result), Servers(), earlier) == {
         "summary": said,
         "surplus": [],
     }
@@ -347,7 +353,7 @@ def test_a_saved_file_is_described(result: dict[str, t.Any], said: str) -> None:
 )
 def test_key_holders_are_told_where_their_keys_are(files: list[str], advice: str) -> None:
     earlier = {"first": URLS[0], "new_cluster": {"secret_threshold": 3}}
-    said = build.instruct_key_holders(plan(result={"share_files": files}), Servers(), earlier)["summary"]
+    said = build.instruct_key_holders(run_inputs(result={"share_files": files}), Servers(), earlier)["summary"]
     assert f"{URLS[0]} is sealed: 0 of 3 shares. Give each key holder {advice}" in said
 
 
@@ -355,7 +361,9 @@ def test_a_rekey_says_where_the_keys_are_even_if_it_cannot_prove_them() -> None:
     def unreachable(*_module: str, **_options: t.Any) -> ModuleResult:
         raise RaftError("no CA")
 
-    found = rekey.prove_keys(plan("rekey", result={"former_shares_file": "/old.json"}), unreachable, {"rotating": []})
+    found = rekey.prove_keys(
+        run_inputs("rekey", result={"former_shares_file": "/old.json"}), unreachable, {"rotating": []}
+    )
     assert "The old ones are in /old.json" in found["summary"][0]
     assert found["key_fault"] == "no CA"
 
@@ -370,7 +378,7 @@ def test_a_rekey_says_where_the_keys_are_even_if_it_cannot_prove_them() -> None:
 def test_the_restart_lock_names_the_run_and_outlasts_another_run(
     given: dict[str, t.Any], description: str, timeout: int
 ) -> None:
-    turn = build.build(plan(**given), Servers(raft_preflight=JUDGED), {})["turn"]
+    turn = build.build(run_inputs(**given), Servers(raft_preflight=JUDGED), {})["turn"]
     assert turn["description"].startswith(description)
     assert turn["timeout"] == timeout
 
@@ -379,7 +387,9 @@ def test_the_restart_lock_names_the_run_and_outlasts_another_run(
     ("given", "shares_file"), [({}, "/home/ada/prod/secrets/init.json"), ({"holdfast_leave_sealed": True}, "")]
 )
 def test_joining_servers_get_no_keys_if_the_key_holders_unseal(given: dict[str, t.Any], shares_file: str) -> None:
-    assert build.build(plan(**given), Servers(raft_preflight=JUDGED), {})["join_keys"]["shares_file"] == shares_file
+    assert (
+        build.build(run_inputs(**given), Servers(raft_preflight=JUDGED), {})["join_keys"]["shares_file"] == shares_file
+    )
 
 
 @pytest.mark.parametrize(
@@ -396,13 +406,13 @@ def test_status_tries_only_keys_that_need_no_prompt(
 ) -> None:
     path = tmp_path / "init.json"
     path.write_text(content)
-    assert status._keys_without_prompt(plan("status", holdfast_shares_file=str(path), **given)).shares == (
+    assert status._keys_without_prompt(run_inputs("status", holdfast_shares_file=str(path), **given)).shares == (
         str(path) if tried else ""
     )
 
 
 def test_shrink_removes_nothing_if_two_hosts_are_the_same_member() -> None:
-    run = plan("shrink", hosts={**HOSTS, "old": {"holdfast_node_id": "n3"}}, groups={"holdfast_retired": ["old"]})
+    run = run_inputs("shrink", hosts={**HOSTS, "old": {"holdfast_node_id": "n3"}}, groups={"holdfast_retired": ["old"]})
     assert shrink.all_hosts(run, Servers(), {}) == {"all_hosts": [*HOSTS, "old"]}
     with pytest.raises(RaftError, match=r"old and n3 of the inventory are the same member\. Nothing was removed"):
         shrink.shrink(run, Servers(raft_info=members(*HOSTS)), {})
@@ -424,7 +434,7 @@ def test_shrink_removes_nothing_if_two_hosts_are_the_same_member() -> None:
 def test_shrink_warns_about_data_that_stays(
     there: tuple[str, ...], given: dict[str, t.Any], warnings: list[str]
 ) -> None:
-    found = shrink.shrink(plan("shrink", **given), Servers(raft_info=members(*there)), {})
+    found = shrink.shrink(run_inputs("shrink", **given), Servers(raft_info=members(*there)), {})
     assert [warning.partition(", so ")[0] for warning in found["removal_warnings"]] == [
         f"WARNING: {text}" for text in warnings
     ]
@@ -441,14 +451,14 @@ def test_shrink_warns_about_data_that_stays(
     ],
 )
 def test_the_hosts_that_may_run_a_drill(given: dict[str, t.Any], inspecting: list[str]) -> None:
-    assert drill.read_drill(plan("drill", **given), Servers(), {}) == {"no_drill": "", "inspecting": inspecting}
+    assert drill.read_drill(run_inputs("drill", **given), Servers(), {}) == {"no_drill": "", "inspecting": inspecting}
 
 
 @pytest.mark.parametrize("given", [{"holdfast_storage": "postgresql"}, {"holdfast_leave_sealed": True}])
 def test_an_impossible_drill_fails_except_in_a_workflow(given: dict[str, t.Any]) -> None:
     with pytest.raises(RaftError, match="No drill is possible"):
-        drill.read_drill(plan("drill", **given), Servers(), {})
-    assert drill.read_drill(plan("drill", holdfast_result_snapshot="/a.snap", **given), Servers(), {})["no_drill"]
+        drill.read_drill(run_inputs("drill", **given), Servers(), {})
+    assert drill.read_drill(run_inputs("drill", holdfast_result_snapshot="/a.snap", **given), Servers(), {})["no_drill"]
 
 
 def drilled(failing: str = "", third_id: str = "a", **given: t.Any) -> ModuleResult:
@@ -465,7 +475,7 @@ def drilled(failing: str = "", third_id: str = "a", **given: t.Any) -> ModuleRes
     nodes = [{**node, "url": f"https://{host}:8200"} for host, node in zip(HOSTS, nodes)]
     return dict(
         drill.plan_drill(
-            plan("drill", hosts=hosts, **given), Servers(raft_info={"nodes": nodes}), {"inspecting": list(HOSTS)}
+            run_inputs("drill", hosts=hosts, **given), Servers(raft_info={"nodes": nodes}), {"inspecting": list(HOSTS)}
         )
     )
 
@@ -514,7 +524,7 @@ def test_the_snapshot_keys_and_version_of_a_drill(given: dict[str, t.Any], optio
 
 
 def test_a_retired_host_that_is_still_in_the_group_is_not_wiped() -> None:
-    run = plan("shrink", groups={"holdfast": list(HOSTS), "holdfast_retired": ["n3"]})
+    run = run_inputs("shrink", groups={"holdfast": list(HOSTS), "holdfast_retired": ["n3"]})
     found = shrink.shrink(run, Servers(raft_info=members(*HOSTS)), {})
     assert (found["leaving"], found["wiped"]) == ([], [])
 
@@ -531,7 +541,7 @@ def test_a_retired_host_that_is_still_in_the_group_is_not_wiped() -> None:
 )
 def test_where_a_snapshot_is_saved(given: dict[str, t.Any], file: str, keep: int, can_save: bool) -> None:
     servers = Servers(raft_info={"nodes": [{"cluster_id": ""}, {"cluster_id": "12345678-90ab"}]})
-    found = snapshot.snapshot(plan("snapshot", **given), servers, {})
+    found = snapshot.snapshot(run_inputs("snapshot", **given), servers, {})
     assert re.fullmatch(file, found["snapshot_file"])
     assert (found["older"]["keep"], found["can_save"]) == (keep, can_save)
 
@@ -542,7 +552,7 @@ def test_a_snapshot_from_the_future_does_not_displace_the_new_one(tmp_path: path
     for file in files:
         file.touch()
     earlier = {"older": {"stem": f"{tmp_path}/prod-12345678", "ending": "snap", "keep": keep}}
-    surplus = snapshot.report_snapshot(plan("snapshot"), Servers(), earlier)["surplus"]
+    surplus = snapshot.report_snapshot(run_inputs("snapshot"), Servers(), earlier)["surplus"]
     assert surplus == ([str(old)] if keep == 1 else [])
 
 
@@ -553,7 +563,7 @@ def test_a_snapshot_never_replaces_the_clusters_keys(tmp_path, name):
     path.touch()
     variables = {"holdfast_home": str(tmp_path), "holdfast_seal": {"static": {}}, "holdfast_force": True}
     with pytest.raises(RaftError, match="is a key, token or certificate file of this cluster"):
-        step("snapshot", "plan")(plan("snapshot", holdfast_snapshot_file=str(path), **variables), None, {})
+        step("snapshot", "plan")(run_inputs("snapshot", holdfast_snapshot_file=str(path), **variables), None, {})
 
 
 @pytest.mark.parametrize(
@@ -569,7 +579,7 @@ def test_a_snapshot_never_replaces_the_clusters_keys(tmp_path, name):
 )
 def test_unsafe_removals_are_refused(member_ids, variables, error):
     for overrides in ({}, OVERRIDES):
-        run = plan("shrink", holdfast_remove="n2 n3", **variables, **overrides)
+        run = run_inputs("shrink", holdfast_remove="n2 n3", **variables, **overrides)
         with expecting(error):
             shrink.shrink(run, Servers(raft_info=members(*member_ids)), {})
 
@@ -592,7 +602,7 @@ def test_keys_that_a_server_still_needs_are_kept(tmp_path, server, variables, er
     def run_module(_module, url, **_options):
         return {"nodes": [node] if node["url"] in url else []}
 
-    run = plan("clean", holdfast_home=str(tmp_path), **variables)
+    run = run_inputs("clean", holdfast_home=str(tmp_path), **variables)
     with expecting(error):
         clean.list_controller_files(run, run_module, clean.clean(run, run_module, {"all_hosts": list(HOSTS)}))
 
@@ -615,7 +625,7 @@ def test_keys_that_a_silent_server_may_need_are_saved(tmp_path, error, done, is_
     hosts = {"n1": {"_holdfast_node_seen": {"done": done}}}
     servers = Servers(raft_info={"nodes": [{"url": URLS[0], "initialized": False, "error": error}]})
     for overrides in ({}, OVERRIDES):
-        run = plan("clean", hosts=hosts, holdfast_home=str(tmp_path), **overrides)
+        run = run_inputs("clean", hosts=hosts, holdfast_home=str(tmp_path), **overrides)
         result = clean.list_controller_files(run, servers, {"key_user_urls": URLS[:1], "keeps": False})
         assert [copy["src"] for copy in result["saved"]] == [str(keys)] * is_saved
         assert (URLS[0] in result["saved_note"]) == is_saved
@@ -630,7 +640,7 @@ def test_keys_that_a_silent_server_may_need_are_saved(tmp_path, error, done, is_
     ],
 )
 def test_the_report_of_clean_names_the_backups_that_remain(tmp_path, kept, ending):
-    run = plan("clean", holdfast_home=str(tmp_path), result={"files": ["init.json"]})
+    run = run_inputs("clean", holdfast_home=str(tmp_path), result={"files": ["init.json"]})
     directories = {name: pathlib.Path(getattr(run.paths, name)) for name in kept}
     for directory in directories.values():
         directory.mkdir(parents=True)
@@ -642,7 +652,9 @@ def test_the_report_of_clean_names_the_backups_that_remain(tmp_path, kept, endin
 
 def deleted_files(**variables):
     earlier = {"key_user_urls": URLS, "keeps": False}
-    return clean.list_controller_files(plan("clean", **variables), Servers(raft_info={"nodes": []}), earlier)["files"]
+    return clean.list_controller_files(run_inputs("clean", **variables), Servers(raft_info={"nodes": []}), earlier)[
+        "files"
+    ]
 
 
 @pytest.mark.parametrize(("file", "stays"), [("log/m1/a", False), ("run/m1/state.json", True), ("lib/m1/raft", True)])

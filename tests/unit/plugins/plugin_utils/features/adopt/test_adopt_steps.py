@@ -24,7 +24,13 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers.op
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import check_limit
 from ansible_collections.holdfast.raft.tests.unit.plugins import clusters
 from ansible_collections.holdfast.raft.tests.unit.plugins.guards import OVERRIDES, all_checks_except, expecting
-from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import JUDGED, Servers, members, plan, step
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import (
+    JUDGED,
+    Servers,
+    members,
+    run_inputs,
+    step,
+)
 from ansible_collections.holdfast.raft.tests.unit.plugins.test_standby_reads import read_info
 
 ALL = ["n1", "n2", "n3"]
@@ -55,7 +61,7 @@ def old_host(name, **variables):
 
 def export(path, hosts, written=None, keys=None, info=None):
     """Write the inventory. `written` has the variables that the old one does not have as plain values."""
-    run = plan("adopt", hosts=hosts, holdfast_service="vault", holdfast_export_file=str(path), **OVERRIDES)
+    run = run_inputs("adopt", hosts=hosts, holdfast_service="vault", holdfast_export_file=str(path), **OVERRIDES)
     run = dataclasses.replace(run, as_written=lambda host: {**hosts[host], **(written or {})})
     servers = Servers(raft_info=info or members(*ALL), audit_devices={"present": AUDIT}, raft_keys_info=keys or PROVEN)
     return step("adopt", "write_inventory")(run, servers, {})
@@ -271,7 +277,7 @@ def test_no_inventory_is_written_for_servers_that_were_not_understood(tmp_path):
 )
 def test_each_run_needs_its_inventory_and_its_confirmation(variables, error):
     for overrides in ({}, OVERRIDES):
-        run = plan("adopt", **variables, **overrides)
+        run = run_inputs("adopt", **variables, **overrides)
         message = check_limit(run) or check_adoption(run)
         assert error in message if error else not message
 
@@ -319,7 +325,7 @@ def planned(reports=None, answers=None, restarting=tuple(ALL), **variables):
     for name in ALL:
         inspection = {"server": "Vault 2.0.1", "running": True, "restart": name in restarting, "change": "adopt"}
         hosts[name] = {"_holdfast_node_seen": {**inspection, "adoption": (reports or {}).get(name, report())}}
-    run = plan("adopt", hosts=hosts, holdfast_release="vault 2.0.1", **{**OVERRIDES, **variables})
+    run = run_inputs("adopt", hosts=hosts, holdfast_release="vault 2.0.1", **{**OVERRIDES, **variables})
     defaults = {
         "raft_info": serving(),
         "raft_keys_info": PROVEN,
@@ -333,7 +339,7 @@ def test_a_snapshot_comes_first_and_an_adopted_server_leads_before_the_last_one_
     result = planned()
     assert (result["saving_first"], result["handing_over"], result["undoable"]) == (["n1"], ["n3"], ["n1", "n2"])
     with pytest.raises(RaftError, match="the snapshot was not saved: denied"):
-        step("adopt", "report_rollback_snapshot")(plan("adopt", result={"msg": "denied"}), Servers(), result)
+        step("adopt", "report_rollback_snapshot")(run_inputs("adopt", result={"msg": "denied"}), Servers(), result)
 
 
 @pytest.mark.parametrize(
@@ -341,7 +347,7 @@ def test_a_snapshot_comes_first_and_an_adopted_server_leads_before_the_last_one_
 )
 def test_an_undo_does_not_compare_the_audit_devices_that_it_does_not_apply(playbook, undoes, is_compared):
     hosts = {name: {"_holdfast_node_seen": {"server": "OpenBao 2.6.2"}} for name in ALL}
-    run = plan(playbook, hosts=hosts, holdfast_audit=[{"type": "file"}], holdfast_undo_adoption=undoes)
+    run = run_inputs(playbook, hosts=hosts, holdfast_audit=[{"type": "file"}], holdfast_undo_adoption=undoes)
     assert bool(preflight_options(run)["audit_devices"]) == is_compared
 
 
@@ -354,12 +360,15 @@ def test_a_repeated_run_can_also_roll_back_the_servers_of_the_first():
 
 def test_all_go_back_if_the_adopted_leader_does_not_serve_a_mount():
     earlier = planned(answers={"raft_info": serving("old/")})
-    step("adopt", "check_mounts")(plan("adopt"), Servers(raft_info=serving("old/")), earlier)
+    step("adopt", "check_mounts")(run_inputs("adopt"), Servers(raft_info=serving("old/")), earlier)
     servers = Servers(raft_info=serving("old/", "plugin/"))
     with pytest.raises(RaftError, match=r"does not serve plugin/$") as error:
-        step("adopt", "check_mounts")(plan("adopt"), servers, earlier)
+        step("adopt", "check_mounts")(run_inputs("adopt"), servers, earlier)
     failure = {"msg": str(error.value), "stepping_down": False, "checking_mounts": True}
-    assert step("adopt", "plan_rollback")(plan("adopt", result=failure), servers, earlier)["undoing"] == ["n1", "n2"]
+    assert step("adopt", "plan_rollback")(run_inputs("adopt", result=failure), servers, earlier)["undoing"] == [
+        "n1",
+        "n2",
+    ]
 
 
 def test_one_error_has_all_reasons():
@@ -450,4 +459,4 @@ def test_hosts_that_were_added_later_are_not_given_back():
 def test_a_host_with_its_own_certificate_gets_none(variables, listener, is_own):
     values = {"holdfast_node_listener_settings": listener}
     hosts = {"n1": values, "n2": {**values, "holdfast_tls_cert": "/n2.pem"}}
-    assert plan(hosts=hosts, **variables).own_certificates == (["n1"] if is_own else [])
+    assert run_inputs(hosts=hosts, **variables).own_certificates == (["n1"] if is_own else [])

@@ -10,7 +10,7 @@ from ansible_collections.holdfast.raft.plugins.modules import holdfast_pki
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.certificates import steps as renew_certificates
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers.options import pki_options
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import run_module
-from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import Servers, plan
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import Servers, run_inputs
 
 EXPIRING = {"holdfast_pki_valid_days": 800, "holdfast_pki_renew_before_days": 400}
 
@@ -18,13 +18,13 @@ EXPIRING = {"holdfast_pki_valid_days": 800, "holdfast_pki_renew_before_days": 40
 @pytest.fixture
 def renew(tmp_path):
     """Provide a function that plans a renewal for the installed host n1 and the bare host n2."""
-    run_module(holdfast_pki.main, pki_options(plan(holdfast_home=str(tmp_path), hosts={"n1": {}})))
+    run_module(holdfast_pki.main, pki_options(run_inputs(holdfast_home=str(tmp_path), hosts={"n1": {}})))
     seen = {name: (tmp_path / "pki" / file).read_text() for name, file in (("ca", "ca.pem"), ("certificate", "n1.pem"))}
 
     def planned(of_host=(), **given):
         hosts = {"n1": {"_holdfast_node_seen": seen, **dict(of_host)}, "n2": {}}
         return renew_certificates.renew(
-            plan("renew_certificates", holdfast_home=str(tmp_path), hosts=hosts, **given), Servers(), {}
+            run_inputs("renew_certificates", holdfast_home=str(tmp_path), hosts=hosts, **given), Servers(), {}
         )
 
     return planned

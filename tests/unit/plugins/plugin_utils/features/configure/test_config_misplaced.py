@@ -8,19 +8,19 @@ import pytest
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers.build import _configures
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import first_error
-from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import JUDGED, plan
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import JUDGED, run_inputs
 
 
 def test_an_upgrade_does_not_validate_the_configuration() -> None:
     config = [{"path": "sys/mounts/team", "data": {"colour": "red"}}]
-    assert "holdfast_config is invalid" in first_error(plan(holdfast_config=config))
-    assert first_error(plan(holdfast_config=config, _hf_part_of="upgrade")) == ""
-    assert first_error(plan("upgrade", holdfast_config=config)) == ""
+    assert "holdfast_config is invalid" in first_error(run_inputs(holdfast_config=config))
+    assert first_error(run_inputs(holdfast_config=config, _hf_part_of="upgrade")) == ""
+    assert first_error(run_inputs("upgrade", holdfast_config=config)) == ""
 
 
 def test_only_a_new_cluster_is_refused_before_it_is_built() -> None:
     mount = {"type": "kv", "options": {"version": "2", "max_versions": "20"}}
-    build = plan(holdfast_config=[{"path": "sys/mounts/team", "data": mount}])
+    build = run_inputs(holdfast_config=[{"path": "sys/mounts/team", "data": mount}])
     assert first_error(build) == ""
     assert _configures(build, JUDGED)
     with pytest.raises(RaftError, match=r"Nothing was changed.*max_versions has no effect"):

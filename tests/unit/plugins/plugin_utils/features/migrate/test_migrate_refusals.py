@@ -11,13 +11,13 @@ import pytest
 from ansible_collections.holdfast.raft.plugins.module_utils._base import ephemeral
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.migrate import record, rules
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.migrate.clusters import as_restore
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan, old_plan
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.run_inputs import RunInputs, old_inputs
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import first_error
 from ansible_collections.holdfast.raft.tests.unit.plugins.guards import OVERRIDES
-from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import plan
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import run_inputs
 
 
-def both(place: pathlib.Path, of_old: dict[str, t.Any] | None = None, **given: t.Any) -> tuple[Plan, Plan]:
+def both(place: pathlib.Path, of_old: dict[str, t.Any] | None = None, **given: t.Any) -> tuple[RunInputs, RunInputs]:
     """Return the plans of an old and a new cluster that allow a migration, unless the arguments change that."""
     (place / "keys").touch()
     variables = {
@@ -26,8 +26,10 @@ def both(place: pathlib.Path, of_old: dict[str, t.Any] | None = None, **given: t
         "holdfast_shares_file": f"{place}/keys",
     }
     given = {"holdfast_home": f"{place}/new", "holdfast_migrate_from": "old", "holdfast_confirm": "legacy", **given}
-    new = plan("migrate", hosts={"n1": {}, "o1": {**variables, **(of_old or {})}}, groups={"old": ["o1"]}, **given)
-    return old_plan(new), as_restore(new, old_plan(new))
+    new = run_inputs(
+        "migrate", hosts={"n1": {}, "o1": {**variables, **(of_old or {})}}, groups={"old": ["o1"]}, **given
+    )
+    return old_inputs(new), as_restore(new, old_inputs(new))
 
 
 @pytest.mark.parametrize(
@@ -149,4 +151,4 @@ def test_a_member_outside_the_inventory_is_refused(tmp_path: pathlib.Path) -> No
 )
 def test_no_playbook_starts_a_cluster_that_is_out_of_service(tmp_path: pathlib.Path, playbook: str) -> None:
     (tmp_path / "out-of-service").touch()
-    assert "out of service" in first_error(plan(playbook, holdfast_home=str(tmp_path)))
+    assert "out of service" in first_error(run_inputs(playbook, holdfast_home=str(tmp_path)))

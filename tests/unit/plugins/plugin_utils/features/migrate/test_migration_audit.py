@@ -11,7 +11,7 @@ import yaml
 from ansible_collections.holdfast.raft.plugins.module_utils._base.products import HOLDFAST, OPENBAO, VAULT
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.audit import devices_in, masked
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.migrate.audit import AuditMove
-from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import plan
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import run_inputs
 
 FILE = {"type": "file", "options": {"file_path": "/log/a"}}
 OTHER = {"type": "file", "options": {"file_path": "/log/b"}}
@@ -22,7 +22,7 @@ HTTP = {"type": "http", "options": {"uri": "https://secret@a"}}
 def cluster(blocks, wanted=(), service=""):
     hostvars = {"host": {"_hf_data": {"audit_blocks": masked(blocks)}}}
     variables = {"holdfast_group": "new", "holdfast_audit": list(wanted), "holdfast_service": service}
-    return plan("migrate", hosts=hostvars, groups={"new": ["host"]}, **variables)
+    return run_inputs("migrate", hosts=hostvars, groups={"new": ["host"]}, **variables)
 
 
 def move(target, declared, wanted, built=None, old=None, service="", left=()):

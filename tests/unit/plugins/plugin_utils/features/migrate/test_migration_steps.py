@@ -22,7 +22,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._features.migrate.cl
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.migrate.record import Record
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory import paths
 from ansible_collections.holdfast.raft.tests.unit.plugins.guards import OVERRIDES
-from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import plan, step
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import run_inputs, step
 
 STEPS = ("plan", "save", "restore", "unseal", "prove", "settle", "release", "end")
 READING = ("raft_info", "raft_keys_info", "migration_check")
@@ -123,7 +123,7 @@ class World:
 
     def planned(self, **variables):
         given = {"holdfast_home": f"{self.home}/new", "holdfast_migrate_from": "old", **variables}
-        return plan("migrate", hosts=self.hosts, groups={"old": self.old.hosts}, **given)
+        return run_inputs("migrate", hosts=self.hosts, groups={"old": self.old.hosts}, **given)
 
     def run(self, names=STEPS, **variables):
         """Run the playbook, and return the result of its last step."""

@@ -19,7 +19,7 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.guards import (
     expecting,
     record_owners,
 )
-from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import Servers, plan, step
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import Servers, run_inputs, step
 
 SNAPSHOT = {"product": "holdfast", "seal_type": "shamir", "secret_shares": 2, "secret_threshold": 2}
 NEWEST = "holdfast-1a2b3c4d-20200102T000000Z.snap"
@@ -40,7 +40,7 @@ def rebuild(tmp_path):
         hosts = {name: {"_hf_data": {"members": ["n1"] * has_data, "damage": damage}} for name in ("n1", "n2")}
         hosts["retired"] = {}
         variables = {"holdfast_home": str(tmp_path), "holdfast_confirm": "holdfast", **variables}
-        return plan("rebuild", hosts=hosts, groups={"holdfast_retired": ["retired"]}, **variables)
+        return run_inputs("rebuild", hosts=hosts, groups={"holdfast_retired": ["retired"]}, **variables)
 
     return make_plan
 
@@ -158,7 +158,7 @@ def test_a_resumed_rebuild_repeats_the_restarts_of_the_takeover(rebuild, tmp_pat
 def test_no_old_server_may_respond_at_a_known_address(rebuild, tmp_path, host, status, is_resumed, is_refused):
     key_file = tmp_path / "secrets/init.json"
     record_owners(key_file, "https://gone:8200", "https://key-owner:8200")
-    adoption = plan("adopt", hosts={"in-env": {}, "recorded": {}}, holdfast_home=str(tmp_path))
+    adoption = run_inputs("adopt", hosts={"in-env": {}, "recorded": {}}, holdfast_home=str(tmp_path))
     jobs.record_members(adoption, Servers(raft_info={"nodes": [{"cluster_id": "eeeeeeee-0000"}]}))
     client_host = host if ":" in host else "in-env"  # The file has an IPv6 address in quotes.
     api = {"url": [f"https://{client_host}:8200"], "ca_cert": "", "token_file": str(key_file), "token_command": []}
@@ -211,7 +211,7 @@ def test_a_damaged_record_of_the_members_is_not_taken_for_a_missing_one(rebuild,
     ],
 )
 def test_only_a_run_that_can_change_the_members_records_them(tmp_path, playbook, variables, is_written):
-    jobs.record_members(plan(playbook, holdfast_home=str(tmp_path), **variables), running())
+    jobs.record_members(run_inputs(playbook, holdfast_home=str(tmp_path), **variables), running())
     assert (tmp_path / "cluster.json").exists() == is_written
 
 
@@ -280,7 +280,7 @@ def test_the_controllers_snapshots_follow_the_history(rebuild, tmp_path, record)
 @pytest.mark.parametrize(("leader", "is_recovered_side"), [("n1", True), ("left-behind", False)])
 def test_the_old_side_keeps_its_history_on_the_controller(rebuild, tmp_path, leader, is_recovered_side):
     run = rebuild()
-    jobs.record_members(plan("recover_quorum", holdfast_home=str(tmp_path)), running())
+    jobs.record_members(run_inputs("recover_quorum", holdfast_home=str(tmp_path)), running())
     histories.start(run, running(), "h5e0e84000000")
     node = {"cluster_id": "1a2b3c4d-0000", "is_leader": True, "url": f"https://{leader}:8200"}
     path = save(run, Servers(raft_info={"nodes": [node]}))

@@ -16,7 +16,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._features.recover_qu
     table,
 )
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import first_error
-from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import plan
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import run_inputs
 
 
 def log(name: str, term: int = 2, index: int = 100, members: str = "abc", **more: t.Any) -> Host:
@@ -198,7 +198,7 @@ def test_the_table_says_what_happens_to_each_host() -> None:
     ],
 )
 def test_the_run_is_validated(given: dict[str, t.Any], message: str) -> None:
-    found = first_error(plan("recover_quorum", holdfast_ca_cert=__file__, **given))
+    found = first_error(run_inputs("recover_quorum", holdfast_ca_cert=__file__, **given))
     assert (message in found, bool(found)) == (True, bool(message))
 
 

@@ -12,7 +12,7 @@ import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
 from ansible_collections.holdfast.raft.tests.unit.plugins.guards import OVERRIDES
-from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import Servers, plan, step
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import Servers, run_inputs, step
 
 NAMES = ("n1", "n2", "n3", "n4", "n5")
 TASKS = ("stopping", "recovering", "emptied", "starting", "joining")
@@ -66,7 +66,7 @@ class Recovery:
     def run(self, name, **answers):
         self.servers = Servers(**answers)
         self.result = step("recover_quorum", name)(
-            plan("recover_quorum", hosts=self.hosts, **self.variables), self.servers, self.result
+            run_inputs("recover_quorum", hosts=self.hosts, **self.variables), self.servers, self.result
         )
         return self.result
 
@@ -91,7 +91,7 @@ class Recovery:
         return self.run("plan")
 
     def verify(self, members, sealed=(), new=(), foreign=(), name="plan_joins"):
-        self.result = {**plan(hosts=self.hosts, **self.variables).described(), **self.result}
+        self.result = {**run_inputs(hosts=self.hosts, **self.variables).described(), **self.result}
         nodes = [
             status(
                 host,

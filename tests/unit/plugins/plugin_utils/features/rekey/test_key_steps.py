@@ -20,7 +20,7 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans imp
     URLS,
     Servers,
     members,
-    plan,
+    run_inputs,
     step,
 )
 
@@ -51,7 +51,9 @@ class Home:
         return self.relative(copy["src"] for copy in result["saved"])
 
     def plan(self, playbook, **variables):
-        return plan(playbook, holdfast_home=str(self.path), holdfast_old_keys_dir=f"{self.path}/old-keys", **variables)
+        return run_inputs(
+            playbook, holdfast_home=str(self.path), holdfast_old_keys_dir=f"{self.path}/old-keys", **variables
+        )
 
     def run(self, playbook, name, servers=None, earlier=None, **variables):
         return step(playbook, name)(self.plan(playbook, **variables), servers or Servers(), earlier or {})
@@ -389,5 +391,5 @@ def test_a_restore_repairs_no_follower_whose_server_was_not_found(remedy, inspec
     result = {"msg": "n1 is behind", remedy: ["https://n1:8200"]}
     with pytest.raises(RaftError, match="if it can log in to those hosts"):
         step("restore", "plan_repair")(
-            plan("restore", hosts={"n1": {"_hf_host": inspection}}, result=result), Servers(), {}
+            run_inputs("restore", hosts={"n1": {"_hf_host": inspection}}, result=result), Servers(), {}
         )

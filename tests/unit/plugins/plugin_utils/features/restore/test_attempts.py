@@ -11,7 +11,7 @@ import pytest
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.restore import attempts
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import restore_record
 from ansible_collections.holdfast.raft.tests.unit.plugins import fake_share
-from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import Servers, plan, step
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import Servers, run_inputs, step
 
 
 @pytest.fixture
@@ -23,13 +23,13 @@ def restore(tmp_path, monkeypatch):
         source = {"snapshot": stored, "cluster_id": "1a2b3c4d", "lineage": ""}
         earlier = {"source": source, "restored_file": file, "backup": saves, "resumed": False}
         variables.update(holdfast_snapshot_dir=str(tmp_path), holdfast_home=str(tmp_path / "prod"))
-        begun = step("restore", "begin_restore")(plan("restore", **variables), Servers(), earlier)
+        begun = step("restore", "begin_restore")(run_inputs("restore", **variables), Servers(), earlier)
         backup = tmp_path / begun["backup_name"]
         if saves and until != "refusal":
             backup.touch()
         if until == "refusal after the backup":
-            step("restore", "forget_attempt")(plan("restore", result=begun, **variables), Servers(), earlier)
-        restored = plan("restore", result={"backup_file": str(backup)}, **variables)
+            step("restore", "forget_attempt")(run_inputs("restore", result=begun, **variables), Servers(), earlier)
+        restored = run_inputs("restore", result={"backup_file": str(backup)}, **variables)
         report = step("restore", "report_restore")(restored, Servers(), earlier)
         if until == "end":
             step("restore", "check_result")(restored, Servers(), earlier)
@@ -95,7 +95,7 @@ def test_a_refused_repetition_keeps_the_first_attempt(restore):
 def test_runs_that_leave_a_restore_unfinished(restore, tmp_path, runs, is_unfinished):
     for options in runs:
         restore(**options)
-    assert restore_record.is_unfinished(plan("status", holdfast_snapshot_dir=str(tmp_path))) is is_unfinished
+    assert restore_record.is_unfinished(run_inputs("status", holdfast_snapshot_dir=str(tmp_path))) is is_unfinished
 
 
 def test_a_share_with_fixed_modes_keeps_the_record(restore, monkeypatch):
@@ -110,7 +110,7 @@ def test_the_record_never_stops_a_restore(restore, tmp_path, monkeypatch, call, 
     with monkeypatch.context() as patch:
         fake_share.refuse(patch, call)
         restore(until=until)
-    assert not restore_record.is_unfinished(plan("status", holdfast_snapshot_dir=str(tmp_path)))
+    assert not restore_record.is_unfinished(run_inputs("status", holdfast_snapshot_dir=str(tmp_path)))
 
 
 def test_a_rewritten_record_keeps_the_age_of_its_backup(restore):
@@ -150,7 +150,7 @@ def test_a_repetition_never_replaces_the_keys_of_the_first_backup(restore, tmp_p
     ],
 )
 def test_only_another_clusters_data_starts_a_history(tmp_path, id_before, lineage, id_after, option):
-    run = plan("restore", holdfast_home=str(tmp_path), result={"cluster_id": id_before, "lineage": lineage})
+    run = run_inputs("restore", holdfast_home=str(tmp_path), result={"cluster_id": id_before, "lineage": lineage})
     servers = Servers(raft_info={"nodes": [{"cluster_id": id_after}]}, snapshot_history={})
     result = step("restore", "keep_history")(run, servers, {})
     calls = [list(options) for module, options in servers.asked if module == "snapshot_history"]
@@ -160,7 +160,7 @@ def test_only_another_clusters_data_starts_a_history(tmp_path, id_before, lineag
 
 def test_a_lost_server_is_not_asked_before_the_standbys_reload():
     hosts = {"n1": {"_hf_restored": {"lost": ["https://n2:8200"]}}, "n2": {}}
-    run = plan("restore", hosts=hosts, result={"cluster_id": "1a2b3c4d", "lineage": []})
+    run = run_inputs("restore", hosts=hosts, result={"cluster_id": "1a2b3c4d", "lineage": []})
     servers = Servers(raft_info={})
     step("restore", "keep_history")(run, servers, {})
     assert [options["url"] for _module, options in servers.asked] == [["https://n1:8200"]]

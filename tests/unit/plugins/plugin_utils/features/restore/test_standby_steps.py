@@ -10,7 +10,7 @@ import pytest
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import Node
 from ansible_collections.holdfast.raft.plugins.module_utils._features.status.evidence import Observation
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.restore.standbys import keeps_cluster_keys
-from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import URLS, Servers, plan, step
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import URLS, Servers, run_inputs, step
 
 RUNNING = {"pid": 7, "has_data": True}
 MASKED = {"kind": "host", "cause": "its unit is masked", "remedy": "", "commands": []}
@@ -26,7 +26,7 @@ def servers_with(seal_type, product="OpenBao"):
 def run(name, report=None, seal_type="shamir", key_error="", url=URLS[1], other_shares="", **variables):
     report = RUNNING if report is None else report
     result = {"resealed": [], "stale": {url: "the token may not seal"}, "key_error": key_error}
-    restore = plan("restore", hosts={"n1": {}, "n2": {"_hf_host": report}, "n3": {}}, result=result, **variables)
+    restore = run_inputs("restore", hosts={"n1": {}, "n2": {"_hf_host": report}, "n3": {}}, result=result, **variables)
     servers = servers_with(seal_type)
     return step("restore", name)(
         restore, servers, {**restore.described(), "other_shares": other_shares, "restarts_all": False}
@@ -78,7 +78,7 @@ def test_the_keys_that_a_snapshot_replaces_need_not_be_here():
 @pytest.mark.parametrize(("report", "restarted"), [(RUNNING, ["n2", "n3", "n1"]), ({"error": "no login"}, [])])
 def test_a_takeover_restarts_all_servers_with_the_leader_last_or_none(report, restarted):
     hosts = {"n1": {"_hf_host": RUNNING}, "n2": {"_hf_host": RUNNING}, "n3": {"_hf_host": report}}
-    restore = plan("restore", hosts=hosts, result={"skipped": True})
+    restore = run_inputs("restore", hosts=hosts, result={"skipped": True})
     earlier = {**restore.described(), "restarts_all": True}
     planned = step("restore", "plan_standby_restarts")(restore, servers_with("transit"), earlier)
     assert planned["restarting_standbys"] == restarted
@@ -109,7 +109,7 @@ def test_clusters_that_a_takeover_must_restart(product, seal_type, count, expect
     ],
 )
 def test_servers_that_answer_correctly_get_only_a_warning_if_they_cannot_be_restarted(product, hosts, reported):
-    restore = plan("restore", hosts={host: {} for host in hosts})
+    restore = run_inputs("restore", hosts={host: {} for host in hosts})
     earlier = {**restore.described(), "restarts_all": True, **reported}
     planned = step("restore", "plan_standby_restarts")(restore, servers_with("transit", product), earlier)
     assert (planned["restarting_standbys"], planned["standby_error"]) == ([], "")

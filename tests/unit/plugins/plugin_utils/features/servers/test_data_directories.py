@@ -6,7 +6,7 @@ from __future__ import annotations
 import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import JUDGED, Servers, plan, step
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import JUDGED, Servers, run_inputs, step
 
 KEPT = {"_holdfast_node_seen": {"running": True, "has_data": True}}
 RUNNING = {"_holdfast_node_seen": {"running": True, "has_data": False, "data_dir_error": "no data"}}
@@ -33,7 +33,7 @@ NO_RESTART = {"holdfast_restart": False}
     ],
 )
 def test_a_server_starts_empty_only_if_it_can_join_again(playbook, hosts, variables, error):
-    run = plan(playbook, hosts=dict(zip(["n1", "n2", "n3"], hosts)), **variables)
+    run = run_inputs(playbook, hosts=dict(zip(["n1", "n2", "n3"], hosts)), **variables)
     servers = Servers(raft_preflight=JUDGED)
     if error:
         with pytest.raises(RaftError, match=error):

@@ -11,7 +11,13 @@ import pytest
 from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.controller import with_api_defaults
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status import steps as status
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import run_module
-from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import HOSTS, Servers, members, plan, step
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import (
+    HOSTS,
+    Servers,
+    members,
+    run_inputs,
+    step,
+)
 
 NO_LOGIN = {"_hf_reached": {"unreachable": True, "msg": "ada@n3: Permission denied (publickey)."}}
 LOGIN = {"_hf_reached": {"ping": "pong"}}
@@ -42,7 +48,7 @@ class Shrink:
             hosts["n3"].update(retired)
             groups["holdfast_retired"] = ["n3"]
         variables.update(holdfast_ca_cert=str(lab.tls / "ca.pem"), holdfast_token=self.token)
-        self.run = plan("shrink", hosts=hosts, groups=groups, **variables)
+        self.run = run_inputs("shrink", hosts=hosts, groups=groups, **variables)
         self.planned = {**self.run.described(), **step("shrink", "plan")(self.run, self.module, {})}
         self.module("raft_peer", node_ids=["n3"], state="absent")
 
@@ -176,5 +182,5 @@ def test_status_asks_a_retired_host_that_is_no_member(lab, cluster, is_member, e
 def test_a_dead_member_adds_no_empty_address():
     info = members("n1", "n2", "n3", "n4")
     info["members"][-1].update(api_address="", healthy=False)
-    planned = step("shrink", "plan")(plan("shrink"), Servers(raft_info=info), {})
+    planned = step("shrink", "plan")(run_inputs("shrink"), Servers(raft_info=info), {})
     assert planned["departures"]["member_urls"] == [f"https://n{number}:8200" for number in (1, 2, 3)]

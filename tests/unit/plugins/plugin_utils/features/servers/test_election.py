@@ -10,7 +10,7 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans imp
     JUDGED,
     URLS,
     Servers,
-    plan,
+    run_inputs,
     step,
 )
 
@@ -25,7 +25,7 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans imp
     ],
 )
 def test_only_a_minority_does_not_count_on_a_leader(limit, preflight, may_lack_quorum):
-    planned = step("build", "plan")(plan(limit=limit), Servers(raft_preflight={**JUDGED, **preflight}), {})
+    planned = step("build", "plan")(run_inputs(limit=limit), Servers(raft_preflight={**JUDGED, **preflight}), {})
     assert (planned["may_lack_quorum"], planned["activates_first"]) == (may_lack_quorum, not may_lack_quorum)
 
 
@@ -33,5 +33,5 @@ def test_only_a_minority_does_not_count_on_a_leader(limit, preflight, may_lack_q
 @pytest.mark.parametrize(("unsealed_count", "leads", "skips"), [(1, False, True), (1, True, False), (2, False, False)])
 def test_work_is_left_out_only_if_no_leader_can_come(unsealed_count, leads, skips):
     nodes = [Node(url, sealed=False, is_leader=leads).as_dict() for url in URLS[:unsealed_count]]
-    result = step("build", "check_election")(plan(limit=["n1"]), Servers(statuses={"nodes": nodes}), {})
+    result = step("build", "check_election")(run_inputs(limit=["n1"]), Servers(statuses={"nodes": nodes}), {})
     assert (bool(result["entries"]), "warnings" in result) == (skips, skips)

@@ -6,7 +6,13 @@ from __future__ import annotations
 import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import URLS, Servers, members, plan, step
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import (
+    URLS,
+    Servers,
+    members,
+    run_inputs,
+    step,
+)
 
 TIMEOUT = "timed out after 9 s waiting for n2"
 
@@ -22,7 +28,7 @@ TIMEOUT = "timed out after 9 s waiting for n2"
 )
 def test_logs_are_read_only_if_they_may_explain_the_failure(message, variables, inspecting):
     hosts = {"n1": {}, "n2": {"ansible_failed_result": {"msg": message}}, "n3": {}}
-    assert step("build", "find_logs")(plan(hosts=hosts, **variables), None, {}) == {
+    assert step("build", "find_logs")(run_inputs(hosts=hosts, **variables), None, {}) == {
         "fault": message,
         "inspecting": inspecting,
     }
@@ -30,7 +36,7 @@ def test_logs_are_read_only_if_they_may_explain_the_failure(message, variables, 
 
 def test_a_given_error_counts_before_that_of_a_task():
     hosts = {"n1": {"ansible_failed_result": {"msg": "later"}}}
-    assert step("build", "find_logs")(plan(hosts=hosts, result={"msg": "first"}), None, {})["fault"] == "first"
+    assert step("build", "find_logs")(run_inputs(hosts=hosts, result={"msg": "first"}), None, {})["fault"] == "first"
 
 
 @pytest.mark.parametrize(
@@ -44,7 +50,9 @@ def test_each_logged_error_is_quoted_once(inspecting, said):
         "n3": {"_hf_host": {"error": "no login"}},
     }
     with pytest.raises(RaftError) as raised:
-        step("build", "fail")(plan(hosts=hosts, result={"fault": f"{TIMEOUT}.", "inspecting": inspecting}), None, {})
+        step("build", "fail")(
+            run_inputs(hosts=hosts, result={"fault": f"{TIMEOUT}.", "inspecting": inspecting}), None, {}
+        )
     assert str(raised.value) == said
 
 
@@ -58,7 +66,7 @@ def repair(n3=None, **result):
         "n2": RUNNING,
         "n3": {"_hf_host": {**RUNNING["_hf_host"], "node_id": "generated", **(n3 or {})}},
     }
-    given = plan("restore", hosts=hosts, result={"msg": "the steps", "leader": URLS[0], **result})
+    given = run_inputs("restore", hosts=hosts, result={"msg": "the steps", "leader": URLS[0], **result})
     return step("restore", "plan_repair")(given, Servers(raft_info=members("n1")), EARLIER)
 
 
@@ -94,6 +102,6 @@ def test_a_repair_that_is_impossible_is_left_to_the_operator(n3, result, ending)
 
 def test_a_host_that_was_lost_during_a_wait_is_named():
     hosts = {"n1": {}, "n2": {"_hf_host": {"error": "no route", "is_lost": True}}}
-    run = plan("grow", hosts=hosts, result={"fault": TIMEOUT, "inspecting": list(hosts)})
+    run = run_inputs("grow", hosts=hosts, result={"fault": TIMEOUT, "inspecting": list(hosts)})
     with pytest.raises(RaftError, match=r"The login to n2 fails too.*repeat this run"):
         step("grow", "fail")(run, None, {})

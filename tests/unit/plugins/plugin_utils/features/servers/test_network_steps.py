@@ -10,7 +10,7 @@ import pytest
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers import build, firewall, ports, shrink
 from ansible_collections.holdfast.raft.tests.unit.plugins.guards import all_checks_except
-from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import JUDGED, Servers, members, plan
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import JUDGED, Servers, members, run_inputs
 
 ALL = ["n1", "n2", "n3"]
 LISTEN = ["0.0.0.0:8200", "0.0.0.0:8201"]
@@ -23,7 +23,7 @@ def inspected(**facts: t.Any) -> dict[str, t.Any]:
 
 
 def built(hosts: t.Any, found: t.Any, **given: t.Any) -> t.Any:
-    return build.build(plan(hosts=hosts, **given), Servers(raft_preflight={**JUDGED, **found}), {})
+    return build.build(run_inputs(hosts=hosts, **given), Servers(raft_preflight={**JUDGED, **found}), {})
 
 
 @pytest.mark.parametrize(
@@ -57,10 +57,10 @@ def test_local_and_unmanaged_servers_are_left_alone() -> None:
     found = built(hosts, {"initialized": False})
     assert found["connecting"] == found["pruning"] == found["warnings"] == []
     for given in (
-        plan(hosts=hosts),
-        plan(holdfast_service="vault"),
-        plan(groups={"vault": ALL}),
-        plan(holdfast_firewall=False),
+        run_inputs(hosts=hosts),
+        run_inputs(holdfast_service="vault"),
+        run_inputs(groups={"vault": ALL}),
+        run_inputs(holdfast_firewall=False),
     ):
         assert firewall.removal(given, ALL)["node_ids"] == {}
 
@@ -70,7 +70,7 @@ def test_rules_that_a_member_may_need_are_not_pruned() -> None:
     assert built(hosts, {})["pruning"] == ALL
     assert built(hosts, {"waiting": ["n2"]})["pruning"] == built(hosts, {}, limit=["n1"])["pruning"] == []
     assert "unlisted" in built(hosts, {"info": info})["firewall"]["keep"]
-    found = shrink.shrink(plan("shrink", holdfast_remove="n3"), Servers(raft_info=info), {})
+    found = shrink.shrink(run_inputs("shrink", holdfast_remove="n3"), Servers(raft_info=info), {})
     assert (set(found["firewall"]["keep"]), found["pruning"]) == ({"n1", "n2", "unlisted"}, ["n1", "n2"])
 
 
@@ -88,7 +88,9 @@ def verdict(
         f"https://{at}": {"reason": why, "source": "192.0.2.13"} for at, why in failures.items()
     }
     try:
-        found = ports.check_ports(plan(hosts=hosts, **given), Servers(), built(hosts, {"joining": ["n3"]}, **given))
+        found = ports.check_ports(
+            run_inputs(hosts=hosts, **given), Servers(), built(hosts, {"joining": ["n3"]}, **given)
+        )
     except RaftError as exc:
         return f"error: {exc}"
     return "".join(f"warning: {text}" for text in found["warnings"])
@@ -143,4 +145,4 @@ def test_the_controller_is_checked_once_the_rules_exist(monkeypatch: pytest.Monk
     with pytest.raises(
         RaftError, match=r"controller cannot reach https://n3:8200 of n3 \(timed out\); only firewall rules"
     ):
-        ports.check_ports(plan(hosts=hosts), Servers(), built(hosts, {}))
+        ports.check_ports(run_inputs(hosts=hosts), Servers(), built(hosts, {}))

@@ -9,7 +9,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import 
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import Node
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import (
     URLS,
-    plan,
+    run_inputs,
     step,
 )
 
@@ -32,4 +32,4 @@ def test_the_error_says_to_grow_first(playbook, leader_urls, message):
         return {"nodes": [Node(url, initialized=True, is_leader=True).as_dict() for url in leader_urls]}
 
     with pytest.raises(RaftError, match=message):
-        step(playbook, "plan")(plan(playbook, groups={"holdfast_retired": ["n3"]}), run_module, {})
+        step(playbook, "plan")(run_inputs(playbook, groups={"holdfast_retired": ["n3"]}), run_module, {})

@@ -7,7 +7,7 @@ import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers import restarts
-from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import URLS, Servers, plan, step
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import URLS, Servers, run_inputs, step
 
 PENDING, DONE, UNRELATED = {"restart": True, "change": "a"}, {"change": "a"}, {"change": "b"}
 UPGRADE = {"restart": True, "change": ""}
@@ -31,11 +31,11 @@ UPGRADE = {"restart": True, "change": ""}
 )
 def test_which_server_hands_over(seen, restarting, last, undoable):
     hosts = {f"n{number}": {"_holdfast_node_seen": one} for number, one in enumerate(seen, 1)}
-    assert restarts.hand_over(plan(hosts=hosts), restarting.split()) == {
+    assert restarts.hand_over(run_inputs(hosts=hosts), restarting.split()) == {
         "handing_over": last.split(),
         "undoable": undoable.split(),
     }
-    assert not restarts.hand_over(plan(hosts=hosts, check_mode=True), restarting.split())["handing_over"]
+    assert not restarts.hand_over(run_inputs(hosts=hosts, check_mode=True), restarting.split())["handing_over"]
 
 
 def test_leadership_is_not_handed_to_a_non_voter():
@@ -43,7 +43,7 @@ def test_leadership_is_not_handed_to_a_non_voter():
         "n1": {"_holdfast_node_seen": PENDING},
         "n2": {"_holdfast_node_seen": PENDING, "holdfast_node_non_voter": True},
     }
-    assert not restarts.hand_over(plan(hosts=hosts), ["n2", "n1"])["handing_over"]
+    assert not restarts.hand_over(run_inputs(hosts=hosts), ["n2", "n1"])["handing_over"]
 
 
 SERVING = {"members": [{}], "sealed": [], "not_answering": [], "observed": {"membership_status": 0}}
@@ -89,7 +89,7 @@ STEP_DOWN = {"msg": "timed out", "stepping_down": True, "denied": False}
 def test_when_the_change_is_undone(playbook, failure, info, undoing):
     def run():
         return step(playbook, "plan_rollback")(
-            plan(playbook, result=failure), Servers(raft_info={**SERVING, **info}), {"undoable": ["n2"]}
+            run_inputs(playbook, result=failure), Servers(raft_info={**SERVING, **info}), {"undoable": ["n2"]}
         )
 
     if undoing is None:

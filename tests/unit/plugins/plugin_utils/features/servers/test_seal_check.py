@@ -12,7 +12,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.blocks
 from ansible_collections.holdfast.raft.plugins.module_utils._host.configuration.settings import parse_environment
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers import seal_check
 from ansible_collections.holdfast.raft.tests.unit.plugins.guards import all_checks_except
-from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import JUDGED, plan
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import JUDGED, run_inputs
 
 FAILS = {"seal_errors": {"n1": "403"}}
 NEW_SEAL = {"_holdfast_node_seen": {"seal": {"changes": True}}}
@@ -42,7 +42,7 @@ WORKS_ON_HOST = {"_hf_host": {"seal_error": ""}}
     ],
 )
 def test_a_restart_needs_a_working_or_a_new_seal(api, host, variables, refused):
-    run = plan("rolling_restart", hosts={"n1": host}, **variables)
+    run = run_inputs("rolling_restart", hosts={"n1": host}, **variables)
     preflight = {**JUDGED, "restarting": ["n1"], "seal_type": "transit", "product": "OpenBao", **api}
     refusal = pytest.raises(RaftError, match=r"n1: the seal does not work.*403.*Nothing was restarted")
     with refusal if refused else contextlib.nullcontext():

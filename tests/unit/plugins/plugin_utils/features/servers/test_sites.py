@@ -17,7 +17,13 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation imp
 from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.runner import run_step
 from ansible_collections.holdfast.raft.tests.unit.plugins import clusters
 from ansible_collections.holdfast.raft.tests.unit.plugins.guards import OVERRIDES, all_checks_except, expecting
-from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import JUDGED, Servers, members, plan, step
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import (
+    JUDGED,
+    Servers,
+    members,
+    run_inputs,
+    step,
+)
 
 ZONES = {"n1": "east", "n2": "west", "n3": "west"}
 EAST_VOTES = {"leader": "n1", "roles": {"n1": "voter", "n2": "non_voter", "n3": "non_voter"}}
@@ -46,7 +52,7 @@ def build(preflight, cluster=None, playbook="build", hosts=None, **variables):
     evidence = clusters.evidence(**(cluster or {}))
     info = {"nodes": [node.as_dict() for node in evidence.nodes], "observed": dataclasses.asdict(evidence.observed)}
     servers = Servers(raft_preflight={**JUDGED, "asked": list(clusters.URL.values()), **preflight}, raft_info=info)
-    return step(playbook, "plan")(plan(playbook, hosts=hosts or sites(), **variables), servers, {})
+    return step(playbook, "plan")(run_inputs(playbook, hosts=hosts or sites(), **variables), servers, {})
 
 
 @pytest.mark.parametrize(
@@ -63,11 +69,11 @@ def build(preflight, cluster=None, playbook="build", hosts=None, **variables):
     ],
 )
 def test_unclear_zones_are_refused(hosts, variables, error):
-    assert error in first_error(plan(hosts=hosts, **variables))
+    assert error in first_error(run_inputs(hosts=hosts, **variables))
 
 
 def test_a_zone_may_be_a_number():
-    run = plan(hosts=sites("0", n1={"holdfast_zone": 0}, n2={"holdfast_node_non_voter": True}))
+    run = run_inputs(hosts=sites("0", n1={"holdfast_zone": 0}, n2={"holdfast_node_non_voter": True}))
     assert first_error(run) == ""
     assert [member.non_voter for member in run.members.values()] == [False, True, True]
 
@@ -116,7 +122,7 @@ def test_a_sealed_cluster_does_not_switch_over_unconfirmed():
     servers = Servers(raft_peer={"members": EAST_VOTES["roles"]})
     for limited in ({}, {"voters": []}, {"non_voters": []}):
         with pytest.raises(RaftError, match="their roles are unchanged"):
-            step("build", "check_switchover")(plan(hosts=sites()), servers, {**earlier, **limited})
+            step("build", "check_switchover")(run_inputs(hosts=sites()), servers, {**earlier, **limited})
 
 
 def test_a_demotion_without_an_active_zone_is_no_switchover():
@@ -154,14 +160,14 @@ def leading(*names):
     ("playbook", "name"), [("build", "plan"), ("rekey", "plan"), ("restore", "plan"), ("policies", "read")]
 )
 def test_nothing_is_changed_while_a_retired_host_leads_too(playbook, name):
-    run = plan(playbook, groups={"holdfast_retired": ["n1"]})
+    run = run_inputs(playbook, groups={"holdfast_retired": ["n1"]})
     with pytest.raises(RaftError, match="two leaders: n1 and n2"):
         run_step(run, name, {"playbook": playbook}, Servers(statuses=leading("n1", "n2")))
 
 
 @pytest.mark.parametrize(("leaders", "warned"), [(("n1", "n2"), [True]), (("n2",), [])])
 def test_a_restore_finishes_and_warns_if_it_has_made_a_copy_of_a_retired_cluster(leaders, warned):
-    run = plan("restore", groups={"holdfast_retired": ["n1"]})
+    run = run_inputs("restore", groups={"holdfast_retired": ["n1"]})
     earlier = {"playbook": "restore", "source": {}, "roles_before": {}}
     servers = Servers(statuses=leading(*leaders), raft_info=members("n2", "n3"))
     result = run_step(run, "plan_report", earlier, servers)
@@ -177,7 +183,7 @@ def test_a_restore_finishes_and_warns_if_the_check_for_a_second_leader_fails():
             raise RaftError("the proxy has closed the connection")
         return servers(module, **options)
 
-    run = plan("restore", groups={"holdfast_retired": ["n1"]})
+    run = run_inputs("restore", groups={"holdfast_retired": ["n1"]})
     result = run_step(run, "plan_report", {"playbook": "restore", "source": {}, "roles_before": {}}, run_module)
     assert result["has_token"]
     (warning,) = result["warnings"]
@@ -186,12 +192,12 @@ def test_a_restore_finishes_and_warns_if_the_check_for_a_second_leader_fails():
 
 def test_shrink_removes_only_the_old_side():
     servers = Servers(statuses=leading("n1", "n2"), raft_info=members("n2", "n3"))
-    result = step("shrink", "plan")(plan("shrink", holdfast_remove="n1"), servers, {})
+    result = step("shrink", "plan")(run_inputs("shrink", holdfast_remove="n1"), servers, {})
     assert (result["asked"], result["leaving"], result["wiped"]) == (["https://n2:8200"], [], ["n1"])
 
     servers = Servers(statuses=leading("n1", "n2"), raft_info=members("n1", "n2", "n3"))
     with pytest.raises(RaftError, match="two leaders"):
-        step("shrink", "plan")(plan("shrink", holdfast_remove="n2,n3", **CONFIRMED), servers, {})
+        step("shrink", "plan")(run_inputs("shrink", holdfast_remove="n2,n3", **CONFIRMED), servers, {})
 
 
 def survivors(**facts):
@@ -202,7 +208,7 @@ def survivors(**facts):
 
 def fence(ports=(8201, 8201), firewalled=(), cluster_id="", active="west", **variables):
     addresses = {name: f"{name}:{port}" for name, port in zip(("n2", "n3"), ports)}
-    run = plan("recover_quorum", hosts=sites(active), **variables)
+    run = run_inputs("recover_quorum", hosts=sites(active), **variables)
     return failover.hosts_to_fence(run, *survivors(cluster_id=cluster_id), addresses, firewalled)
 
 
@@ -244,13 +250,13 @@ def test_the_fences_of_a_failover(options, fencing):
     ],
 )
 def test_a_recovery_from_non_voters_says_how_to_promote_them(hosts, edit):
-    (warning,) = failover.role_warnings(plan(hosts=hosts, holdfast_remove="n1"), *survivors(non_voter=True))
+    (warning,) = failover.role_warnings(run_inputs(hosts=hosts, holdfast_remove="n1"), *survivors(non_voter=True))
     assert warning.startswith("Only n2 will vote")
     assert f"{edit} in the inventory, and run the playbook build with -e holdfast_remove=n1" in warning
 
 
 def test_a_survivor_of_the_old_zone_gives_up_its_vote():
-    assert failover.voters(plan(hosts=sites()), list(ZONES), "n1") == ["n2", "n3"]
+    assert failover.voters(run_inputs(hosts=sites()), list(ZONES), "n1") == ["n2", "n3"]
 
 
 def test_the_lag_of_each_standby_is_shown():
@@ -264,7 +270,7 @@ def test_the_lag_of_each_standby_is_shown():
 
 
 def test_the_lost_site_is_not_unsealed():
-    result = run_step(plan("unseal", hosts=sites(), holdfast_remove="n1"), "read", {}, Servers())
+    result = run_step(run_inputs("unseal", hosts=sites(), holdfast_remove="n1"), "read", {}, Servers())
     assert result["play_urls"] == [clusters.URL["n2"], clusters.URL["n3"]]
 
 
@@ -283,12 +289,12 @@ def test_an_outdated_inventory_does_not_take_the_old_site_back(active, stage, le
     decision = dataclasses.replace(decision, stage=stage)
     for overrides in ({}, OVERRIDES):
         with expecting(error):
-            failover.check_return(plan(hosts=sites(active), **overrides), hosts, decision, [leader])
+            failover.check_return(run_inputs(hosts=sites(active), **overrides), hosts, decision, [leader])
 
 
 @pytest.mark.parametrize("removed", ["n3", "n1,n2"])
 def test_shrink_needs_exactly_one_leader_that_stays(removed):
-    run = plan("shrink", holdfast_remove=removed, **CONFIRMED, **OVERRIDES)
+    run = run_inputs("shrink", holdfast_remove=removed, **CONFIRMED, **OVERRIDES)
     with expecting("two leaders"):
         step("shrink", "plan")(run, Servers(statuses=leading("n1", "n2")), {})
 

@@ -10,7 +10,13 @@ import pytest
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers import version_change
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import installed
 from ansible_collections.holdfast.raft.tests.unit.plugins.guards import all_checks_except
-from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import HOME, JUDGED, Servers, plan, step
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import (
+    HOME,
+    JUDGED,
+    Servers,
+    run_inputs,
+    step,
+)
 
 OLD, NEW = "vault-1.19.0", "vault-2.0.1"
 ALL = ["n1", "n2", "n3"]
@@ -22,7 +28,7 @@ def host(previous=OLD, version=NEW, running=True, server="Vault 2.0.1"):
 
 
 def planned(playbook="build", hosts=None, preflight=None, **variables):
-    run = plan(playbook, hosts={**dict.fromkeys(ALL, host()), **(hosts or {})}, **variables)
+    run = run_inputs(playbook, hosts={**dict.fromkeys(ALL, host()), **(hosts or {})}, **variables)
     servers = Servers(
         raft_preflight={**JUDGED, "restarting": ALL, "versions": ["1.19.0"], **(preflight or {})},
         raft_info={"nodes": [{"cluster_id": "1a2b3c4d-5e6f"}]},
@@ -43,7 +49,7 @@ def planned(playbook="build", hosts=None, preflight=None, **variables):
     ],
 )
 def test_another_build_is_a_change_and_another_python_is_not(previous, version, description):
-    change = version_change.detect(plan(hosts={"n1": host(previous, version)}), ["n1"])
+    change = version_change.detect(run_inputs(hosts={"n1": host(previous, version)}), ["n1"])
     assert (change.describe() if change.hosts else "") == description
 
 
@@ -89,7 +95,7 @@ def test_the_retention_spares_the_snapshot(tmp_path):
     for path in routine:
         pathlib.Path(path).touch()
     earlier = {"older": {"stem": stem, "ending": "snap", "keep": 1}}
-    assert step("snapshot", "report_snapshot")(plan("snapshot"), None, earlier)["surplus"] == routine[:1]
+    assert step("snapshot", "report_snapshot")(run_inputs("snapshot"), None, earlier)["surplus"] == routine[:1]
 
 
 def test_a_sealed_cluster_is_unsealed_first():
@@ -127,7 +133,7 @@ def test_only_holdfast_has_policies_that_an_upgrade_widens():
 )
 def test_the_report_names_the_file_or_warns(path, obstacle, arguments, line, cause):
     earlier = {"rollback_snapshot": {"path": path, "versions": "1 -> 2", "obstacle": obstacle}}
-    report = step("build", "report_rollback_snapshot")(plan(**arguments), None, earlier)
+    report = step("build", "report_rollback_snapshot")(run_inputs(**arguments), None, earlier)
     assert "1 -> 2" in report["line"]
     assert line in report["line"]
     assert [cause in warning for warning in report.get("warnings", ())] == ([True] if cause else [])
@@ -184,7 +190,7 @@ def test_versions_without_differences_are_not_checked(inspection):
     ],
 )
 def test_each_check_of_a_replaced_program_has_its_own_override(override, inspecting, checking_types):
-    result = version_change.plan_program_checks(plan("rolling_restart", holdfast_override=override), ALL)
+    result = version_change.plan_program_checks(run_inputs("rolling_restart", holdfast_override=override), ALL)
     assert (result["inspecting_programs"], result["checking_programs"]) == (inspecting, checking_types)
 
 

@@ -17,7 +17,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._features.drill impo
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.migrate import action as migration
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.restore import snapshot_fetch
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.snapshot import action as snapshot_job
-from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import plan
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import run_inputs
 
 SCHEDULE = {"to": "/backups", "environment": {"RCLONE_S3_SECRET_ACCESS_KEY": "hunter2"}}
 DOWNLOAD = {"file": "a.snap", "path": "/remote", "sha256": hashlib.sha256(b"whole").hexdigest()}
@@ -122,5 +122,5 @@ def test_a_drill_fails_on_the_snapshot_of_a_rebuilt_cluster(host, monkeypatch):
 def test_a_migration_tells_a_bad_copy_from_an_unsuitable_host(host, verdict, kind):
     host.run.return_value = {"verdict": verdict, "reason": "why", "result": {}}
     with pytest.raises(RaftError, match="on n1, why") as error:
-        migration.open_copy(host, "n1", None, mock.Mock(new=plan()), "a.snap", {})
+        migration.open_copy(host, "n1", None, mock.Mock(new=run_inputs()), "a.snap", {})
     assert error.type is kind

@@ -12,7 +12,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import 
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.adopt.steps import ADVICE
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status import closing, leaders, show
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import restore_record
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import old_plan
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.run_inputs import old_inputs
 from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.runner import run_step
 from ansible_collections.holdfast.raft.tests.unit.plugins.clusters import (
     FOLLOWER,
@@ -22,7 +22,7 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.clusters import (
     URL,
     evidence,
 )
-from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import Servers, plan
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import Servers, run_inputs
 
 NAMES = ["n1", "n2", "n3"]
 CHANGED = {"changed": True}
@@ -84,7 +84,7 @@ def pauses(clock):
 def begin(playbook, before, planned=None, registered=None, **variables):
     """Return the inventory and the last plan of a run that has begun in the state `before`."""
     hosts = {name: {"holdfast_node_api_addr": URL[name], **(registered or {})} for name in NAMES}
-    run = plan(playbook, hosts=hosts, holdfast_wait_timeout=2, **variables)
+    run = run_inputs(playbook, hosts=hosts, holdfast_wait_timeout=2, **variables)
     nodes = leaders.read_nodes(run, Servers(statuses=before), NAMES)
     return run, {**run.described(), **closing.plan_check(run, nodes), **NO_WORK, **(planned or {})}
 
@@ -433,8 +433,8 @@ def test_only_a_playbook_that_needs_a_token_sends_one(playbook):
 
 def test_a_migration_that_is_rolled_back_checks_the_old_cluster():
     hosts = {name: {"holdfast_node_api_addr": url} for name, url in URL.items()}
-    run = plan("migrate", hosts=hosts, groups={"old": NAMES}, holdfast_migrate_from="old", holdfast_back=True)
-    planned = {**run.described(), **closing.plan_check(run, {}), "old_plan": old_plan(run).described()}
+    run = run_inputs("migrate", hosts=hosts, groups={"old": NAMES}, holdfast_migrate_from="old", holdfast_back=True)
+    planned = {**run.described(), **closing.plan_check(run, {}), "old_plan": old_inputs(run).described()}
     servers = Servers(raft_info=[N3_DEAD, HEALTHY])
     closing.check_result(run, servers, planned)
     assert [arguments["url"] for _module, arguments in servers.asked] == [[URL[name] for name in NAMES]] * 2

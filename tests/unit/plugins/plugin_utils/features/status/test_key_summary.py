@@ -14,7 +14,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status.key
     verdict,
 )
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status.show import stored_keys
-from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import plan
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import run_inputs
 
 ALL = StoredKeys("/init.json", "/seal.key", "/ca.key", "/old-keys")
 
@@ -88,7 +88,7 @@ def test_key_verification_results_are_reported(
 )
 def test_a_disabled_seal_is_reported_after_migration(seal: object, seal_type: str, warns: bool) -> None:
     assert (
-        "has left the seal static" in "".join(after_migration(plan(holdfast_seal=seal).disabled_seals, seal_type))
+        "has left the seal static" in "".join(after_migration(run_inputs(holdfast_seal=seal).disabled_seals, seal_type))
     ) == warns
 
 
@@ -100,5 +100,5 @@ def test_certificates_that_only_the_hosts_have_are_listed_for_backup() -> None:
         "n3": {**own, "holdfast_tls_cert": "/on-controller.pem"},
         "n4": {"holdfast_node_listener_settings": {"tls_disable": True}},
     }
-    (backup,) = backups(stored_keys(plan("adopt", hosts=hosts, holdfast_pki=False)), "shamir")
+    (backup,) = backups(stored_keys(run_inputs("adopt", hosts=hosts, holdfast_pki=False)), "shamir")
     assert backup.line.startswith("back up /tls.crt and /tls.key on n1, n2: ")

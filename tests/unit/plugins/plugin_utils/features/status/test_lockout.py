@@ -13,7 +13,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import 
 from ansible_collections.holdfast.raft.plugins.module_utils._features.status.rules import diagnose
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status.show import hosts_to_inspect
 from ansible_collections.holdfast.raft.tests.unit.plugins.clusters import URL, evidence
-from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import plan, step
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import run_inputs, step
 
 BEHIND = {"probe": {"behind": True}}
 N1, N2, N3 = (f"10.0.0.{number}:8201" for number in (1, 2, 3))
@@ -69,7 +69,7 @@ def test_the_firewall_is_blamed_only_for_a_failed_connection(product, connection
 )
 def test_a_summary_reads_logs_only_for_a_possible_lockout(playbook, product, n3, variables, hosts):
     facts = evidence(product, n3=n3)
-    assert hosts_to_inspect(plan(playbook, **variables), facts, diagnose(facts)) == hosts
+    assert hosts_to_inspect(run_inputs(playbook, **variables), facts, diagnose(facts)) == hosts
 
 
 @pytest.mark.parametrize(
@@ -81,6 +81,6 @@ def test_a_failed_run_names_the_lockout(read_error, message):
     info = {"nodes": [node.as_dict() for node in facts.nodes], "observed": dataclasses.asdict(facts.observed)}
     hosts = {name: {"holdfast_node_api_addr": URL[name]} for name in ("n1", "n2", "n3")}
     hosts["n1"]["_hf_host"] = {"log": [failed(N3)]}
-    run = plan(hosts=hosts, result={"fault": "timed out", "inspecting": list(hosts)})
+    run = run_inputs(hosts=hosts, result={"fault": "timed out", "inspecting": list(hosts)})
     with pytest.raises(RaftError, match=message):
         step("build", "fail")(run, mock.Mock(return_value=info, side_effect=read_error), run.described())

@@ -6,7 +6,7 @@ from __future__ import annotations
 import pytest
 
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status import reminders, show
-from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import plan
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import run_inputs
 
 FILES = ("secrets/init.json", "pki/ca.key", "pki/ca.pem", "old-keys/first.keys.json", "old-keys/second.keys.json")
 EVERYTHING = ["init.json", "ca.key", "old-keys"]
@@ -23,9 +23,9 @@ def home(tmp_path):
 def remind(home, succeeds=True, seal_type="shamir", cluster_id="a", has_new_keys=False, **variables):
     """Return the names that a run says to back up. Record them if it succeeds."""
     info = {"nodes": [{"initialized": True, "seal_type": seal_type, "cluster_id": cluster_id}]}
-    due = show.due_reminders(plan(holdfast_home=str(home), **variables), info, has_new_keys)
+    due = show.due_reminders(run_inputs(holdfast_home=str(home), **variables), info, has_new_keys)
     if succeeds and due.fingerprints:
-        run = plan(holdfast_home=str(home), result={"fingerprints": due.fingerprints}, **variables)
+        run = run_inputs(holdfast_home=str(home), result={"fingerprints": due.fingerprints}, **variables)
         reminders.record(run, None, {})
     return [line.split()[2].rstrip(":").rpartition("/")[2] for line in due.lines]
 

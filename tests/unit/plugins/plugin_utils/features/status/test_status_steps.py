@@ -17,7 +17,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.controller 
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status import show
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_state import Seal
-from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import HOSTS, plan, step
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import HOSTS, run_inputs, step
 
 
 @pytest.fixture
@@ -40,7 +40,7 @@ def store_keys(home, shares, token):
 def shown(lab, home, playbook="status", **variables):
     """Run a playbook's planning step, if it is status, and the step `show`. Return the results of both."""
     hosts = {host: {"holdfast_node_api_addr": lab.nodes[host].url} for host in HOSTS}
-    run = plan(playbook, hosts=hosts, holdfast_home=str(home), **variables)
+    run = run_inputs(playbook, hosts=hosts, holdfast_home=str(home), **variables)
 
     def module(name, tolerate=False, **options):
         main = importlib.import_module(f"ansible_collections.holdfast.raft.plugins.modules.{name}").main

@@ -24,7 +24,7 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.clusters import (
     URL,
     evidence,
 )
-from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import plan
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import run_inputs
 
 URLS = list(URL.values())
 
@@ -232,7 +232,7 @@ def test_the_next_step_names_the_servers_own_command(
     for name in installed:
         (tmp_path / name).touch(0o755)
     monkeypatch.setenv("PATH", str(tmp_path))
-    client = show._client(plan(holdfast_node_prefix=str(tmp_path)), KINDS[product])
+    client = show._client(run_inputs(holdfast_node_prefix=str(tmp_path)), KINDS[product])
     run = Run("prod", environment="/env", client=client, program=KINDS[product].program)
     (step,) = next_steps({"initialized": True, "nodes": []}, run, [], Shell(str))
     assert step.startswith(f". /env{hint}")

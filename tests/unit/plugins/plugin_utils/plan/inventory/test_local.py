@@ -18,7 +18,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.loca
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.templates import role_defaults
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.variables import known
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import first_error
-from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import plan
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import run_inputs
 
 LOCAL = {"holdfast_local_dir": "/srv/test", "ansible_connection": "local"}
 
@@ -109,5 +109,5 @@ def test_a_default_of_the_role_is_not_explicit_unless_the_inventory_repeats_it()
 @pytest.mark.parametrize("missing", sorted(LOCAL))
 def test_a_host_that_is_not_local_is_refused(missing: str) -> None:
     hosts = {"n1": LOCAL, "n2": {name: value for name, value in LOCAL.items() if name != missing}}
-    assert f"the inventory has no {missing} for n2" in first_error(plan("status", hosts=hosts, **LOCAL))
-    assert first_error(plan("status", hosts={"n1": LOCAL}, **LOCAL)) == ""
+    assert f"the inventory has no {missing} for n2" in first_error(run_inputs("status", hosts=hosts, **LOCAL))
+    assert first_error(run_inputs("status", hosts={"n1": LOCAL}, **LOCAL)) == ""

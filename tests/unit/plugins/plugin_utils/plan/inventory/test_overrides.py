@@ -17,7 +17,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation imp
 from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.declarations import PLAYBOOKS
 from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.runner import run_step
 from ansible_collections.holdfast.raft.tests.unit.plugins.guards import expecting
-from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import Servers, plan
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import Servers, run_inputs
 
 BOTH = ["seal_test", "closed_ports"]
 # A name in an error or a page, and one in a playbook's condition.
@@ -38,7 +38,7 @@ NAME = re.compile(r"holdfast_override=(\w+)|'(\w+)' (?:not )?in holdfast_plan\.o
     ],
 )
 def test_names_are_read_as_people_write_them(variables, names):
-    assert plan("build", **variables).described()["overrides"] == names
+    assert run_inputs("build", **variables).described()["overrides"] == names
 
 
 @pytest.mark.parametrize(
@@ -54,7 +54,7 @@ def test_names_are_read_as_people_write_them(variables, names):
 )
 @pytest.mark.parametrize("force", [False, True])
 def test_an_unknown_name_is_refused(playbook, value, error, force):
-    found = first_error(plan(playbook, holdfast_override=value, holdfast_force=force))
+    found = first_error(run_inputs(playbook, holdfast_override=value, holdfast_force=force))
     assert error in found
     assert bool(found) == bool(error)
 
@@ -72,7 +72,7 @@ def test_a_step_reports_only_the_checks_that_it_has_overridden(variables, warnin
     def use_twice(run, *_others):
         return {"used": [run.use_override(overrides.SEAL_TEST), run.use_override(overrides.SEAL_TEST)]}
 
-    run = plan("snapshot", **variables)
+    run = run_inputs("snapshot", **variables)
     playbook = dataclasses.replace(run.playbook, steps={"plan": use_twice}, needs_one_leader=False)
     result = run_step(dataclasses.replace(run, playbook=playbook), "plan", {}, Servers())
     assert result.get("warnings") == warnings
@@ -99,7 +99,7 @@ def test_a_module_reports_only_a_check_that_would_have_failed(override_notices, 
     ],
 )
 def test_older_certificates_are_allowed_only_for_a_ca_of_your_own(variables, allowed):
-    assert preflight_options(plan("build", **variables))["older_certificates"] is allowed
+    assert preflight_options(run_inputs("build", **variables))["older_certificates"] is allowed
 
 
 def test_each_check_has_a_playbook():

@@ -34,7 +34,7 @@ REBOOT_LOCK_S = 60
 
 
 @dataclasses.dataclass(frozen=True)
-class Plan:
+class RunInputs:
     """The inventory and variables of one playbook run.
 
     `variables` holds the play's variables, and `hostvars` those of each host. `play_hosts` lists the hosts that are
@@ -44,7 +44,7 @@ class Plan:
     `import_names` are the variables that the import of the playbook sets for all hosts.
     """
 
-    playbook: Playbook[Plan]
+    playbook: Playbook[RunInputs]
     variables: RunVariables
     groups: t.Mapping[str, t.Sequence[str]]
     hostvars: t.Mapping[str, Variables]
@@ -383,8 +383,8 @@ class Plan:
         }
 
 
-def old_plan(new: Plan) -> Plan:
-    """Return the plan of the group holdfast_migrate_from. Raise RaftError if there is no such group."""
+def old_inputs(new: RunInputs) -> RunInputs:
+    """Return the inputs for the group holdfast_migrate_from. Raise RaftError if there is no such group."""
     group = new.variables.text("holdfast_migrate_from")
     hosts = new.groups.get(group)
     if not hosts:
