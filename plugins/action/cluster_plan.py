@@ -22,8 +22,8 @@ from ..plugin_utils._plan import command_line, installed
 from ..plugin_utils._plan.inventory.generated import GeneratedFiles
 from ..plugin_utils._plan.inventory.local import HostsWithLocalDefaults, WithLocalDefaults, without_role_defaults
 from ..plugin_utils._plan.inventory.values import RunVariables
+from ..plugin_utils._plan.plan import Plan, with_released_keys
 from ..plugin_utils._plan.policies import with_needed_policies
-from ..plugin_utils._plan.result import PlanResult, with_released_keys
 from ..plugin_utils._plan.run_inputs import RunInputs
 from ..plugin_utils._plan.task_variables import TaskVariables
 from ..plugin_utils._playbooks.declarations import find_playbook, variables_of_run
@@ -45,10 +45,10 @@ class ActionModule(Action):
         _result, options = self.validate_argument_spec(argument_spec=self.spec)
         templated = Templated(without_role_defaults(task_vars), self._templar.template)
         variables = WithLocalDefaults(task_vars["inventory_hostname"], templated)
-        earlier = t.cast(PlanResult, variables.get("holdfast_plan") or {})
-        if not options.get("playbook") and not earlier:
+        plan = t.cast(Plan, variables.get("holdfast_plan") or {})
+        if not options.get("playbook") and not plan:
             raise RaftError("there is no plan of this cluster: run the playbook from its beginning")
-        playbook = find_playbook(options.get("playbook") or earlier["playbook"])
+        playbook = find_playbook(options.get("playbook") or plan["playbook"])
         # A rebuild replaces some variables, even those of the command line.
         replaced = variables["_hf_replaced"] if "_hf_replaced" in task_vars else {}
         import_variables = self._task.get_play().get_vars()
@@ -68,14 +68,14 @@ class ActionModule(Action):
         self._variables = TaskVariables(task_vars, import_variables, self._loader, self._templar, self._display.warning)
         self._generated = GeneratedFiles()
         try:
-            if is_first_step(inputs.playbook, options["step"], earlier):
+            if is_first_step(inputs.playbook, options["step"], plan):
                 self._variables.check(inputs, variables_of_run(inputs))
                 with self._generated.paused():
                     take_lock(inputs)
                 if warning := installed.warning(inputs, self._generated.paths()):
                     warn_unwrapped(warning)
             controller_values = use_controller(self, task_vars)
-            step_result = self._run_step(inputs, options["step"], earlier, controller_values)
+            step_result = self._run_step(inputs, options["step"], plan, controller_values)
             return {"changed": False, **with_released_keys(step_result)}
         except (AnsibleError, RaftError) as exc:
             error = command_line.with_this_inventory(str(exc), inputs.variables)
@@ -87,9 +87,9 @@ class ActionModule(Action):
             installed.discard_generated(self._generated.by_password_lookup())
             self._generated.sync()
 
-    def _run_step(self, inputs: RunInputs, name: str, earlier: PlanResult, values: Values) -> Values:
+    def _run_step(self, inputs: RunInputs, name: str, plan: Plan, values: Values) -> Values:
         def run(module: str, tolerate: bool = False, **options: t.Any) -> Values:
-            api = inputs.api() if returns_plan(name) else earlier["api"]
+            api = inputs.api() if returns_plan(name) else plan["api"]
             token = inputs.variables.text("holdfast_token")
             arguments = with_api_defaults(module, options, {**api, "token": token})
             return run_module(self, values, module, tolerate, **arguments)
@@ -97,4 +97,4 @@ class ActionModule(Action):
         unseen_settings = ""
         if name == "plan" and inputs.playbook.creates_cluster:
             unseen_settings = self._variables.unseen_settings(inputs)
-        return run_step(inputs, name, earlier, run, self._generated.paths(), unseen_settings, self._display.warning)
+        return run_step(inputs, name, plan, run, self._generated.paths(), unseen_settings, self._display.warning)

@@ -16,7 +16,7 @@ from ..plugin_utils._actions.progress import showing_meters
 from ..plugin_utils._features.drill.sandbox_host import SandboxHost
 from ..plugin_utils._features.migrate import action as migration
 from ..plugin_utils._features.migrate.clusters import Clusters
-from ..plugin_utils._plan.result import PlanResult
+from ..plugin_utils._plan.plan import Plan
 from ..plugin_utils._plan.run_inputs import RunInputs
 from .cluster_plan import ActionModule as PlanAction
 
@@ -31,13 +31,13 @@ class ActionModule(PlanAction):
         self._open_copy = functools.partial(_open_copy, copy.copy(self), task_vars)
         return super()._run(task_vars)
 
-    def _run_step(self, inputs: RunInputs, name: str, earlier: PlanResult, values: Values) -> Values:
+    def _run_step(self, inputs: RunInputs, name: str, plan: Plan, values: Values) -> Values:
         def run(module: str, tolerate: bool = False, **options: t.Any) -> Values:
             self._task.check_mode = migration.in_check_mode(inputs, module)
             return run_module(self, values, module, tolerate, **options)
 
         with showing_meters():
-            return migration.run_step(inputs, name, earlier, run, self._open_copy)
+            return migration.run_step(inputs, name, plan, run, self._open_copy)
 
 
 def _open_copy(action: ActionModule, task_vars: Values, clusters: Clusters, snapshot: str, task: Values) -> Values:

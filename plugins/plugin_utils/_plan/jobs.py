@@ -15,8 +15,8 @@ from ...module_utils._base.results import NodeStatus
 from . import members
 from .members import Members
 from .modules import ANONYMOUS, RunModule, cluster_id_of, raft_info
+from .plan import Plan
 from .playbook import Home
-from .result import PlanResult
 from .run_inputs import RunInputs
 
 ADOPT = "run this job once with holdfast_adopt_home=true"
@@ -68,12 +68,12 @@ def check_home(inputs: RunInputs, run_module: RunModule) -> None:
         )
 
 
-def mark_new_home(inputs: RunInputs, run_module: RunModule, planned: PlanResult) -> None:
+def mark_new_home(inputs: RunInputs, run_module: RunModule, plan: Plan) -> None:
     """Mark the home before a cluster is built.
 
     With external keys and certificates, an interrupted build leaves no other file there.
     """
-    if inputs.playbook.creates_cluster and planned.get("initialized") is False and not _has_data(inputs):
+    if inputs.playbook.creates_cluster and plan.get("initialized") is False and not _has_data(inputs):
         mark_home(inputs, run_module)
 
 
@@ -122,15 +122,15 @@ def check_generated(inputs: RunInputs, run_module: RunModule, created: t.Iterabl
         )
 
 
-def check_planned_keys(inputs: RunInputs, planned: PlanResult) -> None:
+def check_planned_keys(inputs: RunInputs, plan: Plan) -> None:
     """Raise RaftError if the plan gives an existing cluster a seal key or a CA that ends with the job."""
-    if not (planned.get("initialized") or _has_data(inputs)):
+    if not (plan.get("initialized") or _has_data(inputs)):
         return
     new_keys = []
-    if planned.get("seal_key_due"):
+    if plan.get("seal_key_due"):
         new_keys.append(inputs.seal_key)
-    pki = planned.get("pki")
-    if pki and planned.get("certificates_due"):
+    pki = plan.get("pki")
+    if pki and plan.get("certificates_due"):
         ca_key = f"{inputs.paths.certificates.directory}/ca.key"
         if pki.get("ca_rotation") or not os.path.isfile(ca_key):
             new_keys.append(ca_key)

@@ -9,7 +9,7 @@ from __future__ import annotations
 import typing as t
 
 from ...module_utils._base.results import ClusterInfo, NodeStatus, Preflight
-from .result import Options
+from .plan import Options
 
 # Runs a module on the controller with the given options, and returns its result. It raises RaftError if the module
 # fails. With `tolerate=True`, it returns only `failed` and `msg` instead.

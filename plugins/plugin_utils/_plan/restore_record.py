@@ -18,7 +18,7 @@ import time
 from ...module_utils._base import durable
 from ...module_utils._cluster.backup import names
 from . import changes
-from .result import PlanResult
+from .plan import Plan
 from .run_inputs import RunInputs
 
 
@@ -110,17 +110,17 @@ def is_unfinished(inputs: RunInputs) -> bool:
     return attempt.needs_warning
 
 
-def is_finished_by(inputs: RunInputs, planned: PlanResult) -> bool:
+def is_finished_by(inputs: RunInputs, plan: Plan) -> bool:
     """Return whether this run has built a new cluster, or has restarted every standby.
 
     A server that was down does not count, because it gets the snapshot only after it has loaded its old data.
     """
-    if inputs.check_mode or "before" not in planned:
+    if inputs.check_mode or "before" not in plan:
         return False
-    if not planned.get("initialized", True):
+    if not plan.get("initialized", True):
         return True
-    before = planned["before"]
-    started = {host for change in changes.of_run(inputs, planned) for host in change.started}
+    before = plan["before"]
+    started = {host for change in changes.of_run(inputs, plan) for host in change.started}
     restarted = started.intersection(before["serving"])
     return bool(restarted) and set(inputs.wanted) <= restarted.union(before["leaders"])
 

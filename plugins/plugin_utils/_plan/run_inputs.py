@@ -25,8 +25,8 @@ from .inventory.paths import ControllerPaths, home_of
 from .inventory.registered import Registered
 from .inventory.unmanaged import group_of, unmanaged_error
 from .inventory.values import RunVariables, Variables, absolute, flag
+from .plan import MemberEntry, Options, Plan
 from .playbook import Playbook
-from .result import MemberEntry, Options, PlanResult
 
 RETIRED = "holdfast_retired"
 RESTART_LOCK_S = 30  # A restart begins a few seconds after the restart check.
@@ -316,7 +316,7 @@ class RunInputs:
         """Return those of the hosts that --limit leaves out, separated by commas."""
         return ", ".join(sorted(set(hosts) - set(self.initial_hosts)))
 
-    def described(self) -> PlanResult:
+    def described(self) -> Plan:
         """Return the plan as plain data for the playbooks."""
         play_servers = self.servers(host for host in self.play_hosts if host in self.groups[self.group])
         schedule_state = self.schedule_state if self.has_systemd else ""
@@ -350,12 +350,12 @@ class RunInputs:
             "schedule": schedule_state,
         }
 
-    def named(self, node_ids: t.Mapping[str, str]) -> PlanResult:
+    def named(self, node_ids: t.Mapping[str, str]) -> Plan:
         """Return the plan's mappings from host to server, from node ID to API URL, and from node ID to host.
 
         `node_ids` maps a host to its actual node ID in the cluster, if that differs from the inventory.
         """
-        entries: PlanResult = {"members": {}, "url_of": {}, "host_of": {}}
+        entries: Plan = {"members": {}, "url_of": {}, "host_of": {}}
         for host, member in self.members.items():
             node_id = node_ids.get(host, member.node_id)
             entries["members"][host] = self._entry(member, node_id)

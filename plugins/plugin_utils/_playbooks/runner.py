@@ -16,13 +16,13 @@ from .._features.status import closing, leaders, reminders, show
 from .._plan import cluster_settings, installed, jobs, lock, written_paths
 from .._plan.inventory.overrides import FORCE_WARNING
 from .._plan.modules import RunModule
+from .._plan.plan import Plan
 from .._plan.playbook import Lock, Playbook, Step
-from .._plan.result import PlanResult
 from .._plan.run_inputs import RunInputs, old_inputs
 from .._plan.validation import first_error
 
 
-def _add_nothing(_inputs: RunInputs, _run_module: RunModule, _earlier: PlanResult) -> PlanResult:
+def _add_nothing(_inputs: RunInputs, _run_module: RunModule, _plan: Plan) -> Plan:
     return {}
 
 
@@ -78,11 +78,11 @@ def returns_plan(name: str) -> bool:
     return name in ("read", "verify") or name.startswith("plan")
 
 
-def is_first_step(playbook: Playbook[RunInputs], name: str, earlier: PlanResult) -> bool:
+def is_first_step(playbook: Playbook[RunInputs], name: str, plan: Plan) -> bool:
     """Return whether a step begins its playbook. The earlier plan may be from another import of the same playbook."""
     if name in ("read", playbook.first_step):
         return True
-    return returns_plan(name) and earlier.get("playbook") != playbook.name
+    return returns_plan(name) and plan.get("playbook") != playbook.name
 
 
 def take_lock(inputs: RunInputs) -> None:
@@ -101,7 +101,7 @@ def take_lock(inputs: RunInputs) -> None:
 def run_step(
     inputs: RunInputs,
     name: str,
-    earlier: PlanResult,
+    plan: Plan,
     run_module: RunModule,
     generated: t.Collection[str] = (),
     unseen_settings: str = "",
@@ -121,7 +121,7 @@ def run_step(
             installed.check_generated(inputs, generated)
         jobs.check_home(inputs, run_module)
     # Later steps do not validate again, because the run itself changes the files that are checked.
-    if is_first_step(playbook, name, earlier):
+    if is_first_step(playbook, name, plan):
         if warning := cluster_settings.warning(inputs):
             warn(warning)
         if error := first_error(inputs):
@@ -132,21 +132,21 @@ def run_step(
         cluster_settings.check_new_servers(inputs)
     if name == "plan" and playbook.creates_cluster:
         _check_new_cluster(inputs, run_module, unseen_settings)
-    closing_plan: PlanResult = {}
-    if "before" in earlier and not is_first_step(playbook, name, earlier):
-        closing_plan = {"before": earlier["before"], "closing": earlier["closing"]}
+    closing_plan: Plan = {}
+    if "before" in plan and not is_first_step(playbook, name, plan):
+        closing_plan = {"before": plan["before"], "closing": plan["closing"]}
     elif name == ("plan" if "plan" in playbook.steps else "read"):
         closing_plan = _inspect_servers(inputs, run_module)
-    result = dict(step(inputs, run_module, earlier))
-    if notices := _override_notices(inputs, is_first_step(playbook, name, earlier)):
+    result = dict(step(inputs, run_module, plan))
+    if notices := _override_notices(inputs, is_first_step(playbook, name, plan)):
         result["warnings"] = [*result.get("warnings", ()), *notices]
     if name == "plan" and result.get("seal_key_due"):
         installed.check(inputs, [inputs.seal_key])
     if name == "plan" and under_runner():
-        jobs.check_planned_keys(inputs, t.cast(PlanResult, result))
-        jobs.mark_new_home(inputs, run_module, t.cast(PlanResult, result))
+        jobs.check_planned_keys(inputs, t.cast(Plan, result))
+        jobs.mark_new_home(inputs, run_module, t.cast(Plan, result))
     if name == "show" and not result["key_fault"]:
-        jobs.record_members(inputs, run_module, is_new=not earlier.get("initialized", True))
+        jobs.record_members(inputs, run_module, is_new=not plan.get("initialized", True))
     if returns_plan(name):
         return {**inputs.described(), **closing_plan, **result}
     return result
@@ -160,7 +160,7 @@ def _override_notices(inputs: RunInputs, is_first: bool) -> list[str]:
     return notices
 
 
-def _inspect_servers(inputs: RunInputs, run_module: RunModule) -> PlanResult:
+def _inspect_servers(inputs: RunInputs, run_module: RunModule) -> Plan:
     """Read the servers' status before the first change, and return the plan entries for the closing check.
 
     Raise RaftError if two servers lead, and the playbook does not allow that.

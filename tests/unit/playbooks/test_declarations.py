@@ -12,7 +12,7 @@ from ansible_collections.holdfast.raft.plugins.modules import migration_step
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.recover_quorum import steps as recover_quorum
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.restore import steps as restore
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.variables import SETTINGS, known
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import with_released_keys
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import with_released_keys
 from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks import runner
 from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.declarations import PLAYBOOKS, find_playbook
 

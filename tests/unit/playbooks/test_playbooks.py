@@ -8,7 +8,7 @@ import re
 import yaml
 from framework import ROOT
 
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import PlanResult
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
 
 PLAYBOOKS = sorted((ROOT / "playbooks").glob("*.yml")) + sorted((ROOT / "playbooks" / "steps").glob("*.yml"))
 HOSTS = re.compile(
@@ -41,7 +41,7 @@ def test_playbooks_read_only_keys_that_the_plan_declares() -> None:
     text = "".join(path.read_text() for path in (ROOT / "playbooks").rglob("*.yml"))
     read = {*re.findall(r"holdfast_plan\.(\w+)", text), *re.findall(r"planned='(\w+)'", text)}
     assert "restarting" in read
-    assert read - set(PlanResult.__annotations__) == set()
+    assert read - set(Plan.__annotations__) == set()
 
 
 def test_a_lost_host_ends_a_build_in_every_play_that_has_only_some_hosts() -> None:

@@ -9,10 +9,10 @@ import pytest
 from framework import ROOT
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base import results
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import PlanResult
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
 
 TYPES_BY_NAME = {
-    "earlier": PlanResult,
+    "plan": Plan,
     "host_info": results.HostInfo,
     "info": results.ClusterInfo,
     "inspection": results.Inspection,

@@ -26,7 +26,7 @@ from ..._plan import command_line, jobs
 from ..._plan.inventory.references import used_names
 from ..._plan.inventory.values import Variables
 from ..._plan.modules import RunModule, raft_info
-from ..._plan.result import ModuleResult, PlanResult
+from ..._plan.plan import ModuleResult, Plan
 from ..._plan.run_inputs import RunInputs
 from ..servers.role import node_options
 from ..status.evidence import gather
@@ -34,7 +34,7 @@ from . import adopted, carried, steps
 from .adopted import Values
 
 
-def write_inventory(inputs: RunInputs, run_module: RunModule, _earlier: PlanResult) -> ModuleResult:
+def write_inventory(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> ModuleResult:
     """Write the inventory and its secrets. Raise RaftError if a server was not understood."""
     servers = {host: inputs.registered(host).old_server for host in inputs.wanted}
     obstacles = []

@@ -20,7 +20,7 @@ from ....module_utils._cluster import audit
 from ....module_utils._features.status.rules import diagnose
 from ..._plan import command_line
 from ..._plan.modules import RunModule, raft_info
-from ..._plan.result import ModuleResult, PlanResult
+from ..._plan.plan import ModuleResult, Plan
 from ..._plan.run_inputs import RunInputs
 from ..servers import build, restarts
 from ..snapshot import steps
@@ -45,7 +45,7 @@ class NewInventory(t.NamedTuple):
     audit: dict[str, t.Any]
 
 
-def read(inputs: RunInputs, _run_module: RunModule, _earlier: PlanResult) -> PlanResult:
+def read(inputs: RunInputs, _run_module: RunModule, _plan: Plan) -> Plan:
     """Choose the task: writing the inventory, adopting the servers, or undoing that."""
     if inputs.service:
         return {"adoption": ""}
@@ -56,7 +56,7 @@ def _direction(inputs: RunInputs) -> str:
     return "undo" if inputs.variables.flag("holdfast_undo_adoption") else "adopt"
 
 
-def adopt(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -> PlanResult:
+def adopt(inputs: RunInputs, run_module: RunModule, plan: Plan) -> Plan:
     """Plan a build that switches the units. Raise RaftError with every reason against it."""
     direction = _direction(inputs)
     reports = {host: inputs.registered(host).inspection["adoption"] for host in inputs.wanted}
@@ -83,7 +83,7 @@ def adopt(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -> Plan
     if reasons:
         raise RaftError("\n".join(["Nothing was changed, because of:", *reasons]))
 
-    build_plan = build.grow(inputs, run_module, earlier)
+    build_plan = build.grow(inputs, run_module, plan)
     if build_plan["waiting"]:
         raise RaftError("An adoption restarts the servers, and holdfast_restart is false. Nothing was changed")
     build_plan["dead_mounts"] = restarts.dead_mounts(info)
@@ -202,9 +202,9 @@ def _status_errors(inputs: RunInputs, info: ClusterInfo) -> list[str]:
     return errors
 
 
-def require_snapshot(inputs: RunInputs, _run_module: RunModule, earlier: PlanResult) -> ModuleResult:
+def require_snapshot(inputs: RunInputs, _run_module: RunModule, plan: Plan) -> ModuleResult:
     """Return a line that names the snapshot from before the adoption. Raise RaftError if it was not saved."""
-    path = earlier["rollback_snapshot"]["path"]
+    path = plan["rollback_snapshot"]["path"]
     if inputs.check_mode:
         return {"line": "a snapshot would be saved first"}
     if not os.path.isfile(path):
@@ -213,12 +213,12 @@ def require_snapshot(inputs: RunInputs, _run_module: RunModule, earlier: PlanRes
     return {"line": f"this snapshot was saved first: {path}"}
 
 
-def check_result(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
+def check_result(inputs: RunInputs, run_module: RunModule, plan: Plan) -> ModuleResult:
     """Run the closing check, and add what the operator still has to do to its report."""
     next_steps = []
-    if earlier["adoption"] == "undo":
-        notes = _notes_of_undo(inputs, earlier)
-    elif not earlier["restarting"]:
+    if plan["adoption"] == "undo":
+        notes = _notes_of_undo(inputs, plan)
+    elif not plan["restarting"]:
         notes = ["all servers are adopted already. The playbook build applies changes of the inventory", *ADVICE]
     elif inputs.check_mode:
         has_differences = any(inputs.registered(host).inspection["adoption"]["differences"] for host in inputs.wanted)
@@ -227,12 +227,12 @@ def check_result(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) 
         next_steps = [command_line.for_this_inventory(arguments, inputs.variables)]
     else:
         notes = list(ADVICE)
-    return closing.check_result(inputs, run_module, earlier, notes, next_steps)
+    return closing.check_result(inputs, run_module, plan, notes, next_steps)
 
 
-def _notes_of_undo(inputs: RunInputs, earlier: PlanResult) -> list[str]:
+def _notes_of_undo(inputs: RunInputs, plan: Plan) -> list[str]:
     notes = []
-    if managed := [host for host in inputs.wanted if host not in earlier["returned"]]:
+    if managed := [host for host in inputs.wanted if host not in plan["returned"]]:
         notes.append(f"added after the adoption, and still managed: {', '.join(managed)}")
     if not inputs.check_mode:
         notes.append("use the old inventory again, with holdfast_service")

@@ -11,17 +11,17 @@ import os
 from ....module_utils._base.errors import RaftError
 from ....module_utils._host.pki import ca_checks, certificate, store
 from ..._plan.modules import RunModule
-from ..._plan.result import PlanResult
+from ..._plan.plan import Plan
 from ..._plan.run_inputs import RunInputs
 from ..servers.options import ca_name, pki_options
 
 
-def hosts(inputs: RunInputs, _run_module: RunModule, _earlier: PlanResult) -> PlanResult:
+def hosts(inputs: RunInputs, _run_module: RunModule, _plan: Plan) -> Plan:
     """Plan which hosts to inspect: none, unless the collection issues their certificates."""
     return {} if _issues(inputs) else {"managed_hosts": [], "unmanaged_hosts": []}
 
 
-def renew(inputs: RunInputs, _run_module: RunModule, _earlier: PlanResult) -> PlanResult:
+def renew(inputs: RunInputs, _run_module: RunModule, _plan: Plan) -> Plan:
     """Plan the renewal for the hosts that have a certificate.
 
     Raise RaftError if a certificate would change in another way too.

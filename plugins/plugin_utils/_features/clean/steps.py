@@ -21,19 +21,19 @@ from ..._plan import changes, shell_file
 from ..._plan.inventory.cache import JOB_CACHE
 from ..._plan.lock import LOCK_FILE
 from ..._plan.modules import RunModule, raft_info
+from ..._plan.plan import ModuleResult, Plan
 from ..._plan.playbook import Change
-from ..._plan.result import ModuleResult, PlanResult
 from ..._plan.run_inputs import RETIRED, RunInputs
 from ..servers import firewall
 
 
-def all_hosts(inputs: RunInputs, _run_module: RunModule, _earlier: PlanResult) -> PlanResult:
+def all_hosts(inputs: RunInputs, _run_module: RunModule, _plan: Plan) -> Plan:
     """List the cluster's hosts, including retired ones."""
     retired = [host for host in inputs.leavers if host in inputs.groups.get(RETIRED, ())]
     return {"all_hosts": list(dict.fromkeys([*inputs.groups[inputs.group], *retired]))}
 
 
-def clean(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -> PlanResult:
+def clean(inputs: RunInputs, run_module: RunModule, plan: Plan) -> Plan:
     """Find out whether the key file on the controller belongs to the cluster, while its servers still respond."""
     path = inputs.paths.keys.shares_file
     addresses = [member.url.rstrip("/") for member in inputs.servers(inputs.groups[inputs.group]).values()]
@@ -47,8 +47,8 @@ def clean(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -> Plan
         owns_keys = bool(info.get("members"))
     key_user_urls = [*addresses, *owners] if is_recorded_owner else addresses
     return {
-        "all_hosts": earlier["all_hosts"],
-        "firewall": firewall.removal(inputs, earlier["all_hosts"]),
+        "all_hosts": plan["all_hosts"],
+        "firewall": firewall.removal(inputs, plan["all_hosts"]),
         "key_user_urls": list(dict.fromkeys(key_user_urls)),
         "shares_file": path if has_key_file else "",
         "keeps": has_key_file and not owns_keys,
@@ -56,7 +56,7 @@ def clean(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -> Plan
     }
 
 
-def list_controller_files(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
+def list_controller_files(inputs: RunInputs, run_module: RunModule, plan: Plan) -> ModuleResult:
     """List the files to delete from the controller after the servers are removed.
 
     Raise RaftError if a server that needs the keys is still running, for example one from another group or directory.
@@ -67,7 +67,7 @@ def list_controller_files(inputs: RunInputs, run_module: RunModule, earlier: Pla
         nodes = raft_info(
             run_module,
             probe=False,
-            url=earlier["key_user_urls"],
+            url=plan["key_user_urls"],
             ca_cert="",
             validate_certs=False,
             token="",
@@ -81,11 +81,11 @@ def list_controller_files(inputs: RunInputs, run_module: RunModule, earlier: Pla
             "(holdfast_node_instance, directories, the group), and run it again"
         )
     paths = inputs.paths
-    if earlier["keeps"]:
+    if plan["keeps"]:
         return {
             "kept": (
                 f"{paths.keys.shares_file} holds the unseal keys of "
-                f"{', '.join(earlier['owners']) or 'a cluster that is not known'}, not known to be those of the "
+                f"{', '.join(plan['owners']) or 'a cluster that is not known'}, not known to be those of the "
                 f"cluster {inputs.name}. They were left there, and so were the certificates in "
                 f"{paths.certificates.directory}. If their cluster is gone, remove them by hand"
             )
@@ -127,7 +127,7 @@ def list_controller_files(inputs: RunInputs, run_module: RunModule, earlier: Pla
     }
 
 
-def report_clean(inputs: RunInputs, _run_module: RunModule, _earlier: PlanResult) -> ModuleResult:
+def report_clean(inputs: RunInputs, _run_module: RunModule, _plan: Plan) -> ModuleResult:
     """Return what the run has removed. `result` is that of list_controller_files."""
     lines = changes.describe(inputs, _removals(inputs))
     if not inputs.check_mode and inputs.result.get("unknown_urls") == []:
@@ -198,7 +198,7 @@ def _is_from_before_adoption(inputs: RunInputs, key_file: str) -> bool:
     return is_adopted and not inputs.paths.keys.owners and not key_file.startswith(f"{inputs.paths.secrets}/")
 
 
-def list_snapshot_keys(inputs: RunInputs, _run_module: RunModule, earlier: PlanResult) -> ModuleResult:
+def list_snapshot_keys(inputs: RunInputs, _run_module: RunModule, plan: Plan) -> ModuleResult:
     """List the key files to save for the last snapshot of a decommissioned cluster.
 
     Raise RaftError if its seal key is missing.
@@ -209,7 +209,7 @@ def list_snapshot_keys(inputs: RunInputs, _run_module: RunModule, earlier: PlanR
             "could not be restored. Nothing was removed. Copy it from the controller that built the cluster, or set "
             "holdfast_backup=false"
         )
-    stem = f"{inputs.paths.old_keys}/{os.path.basename(earlier['snapshot_file'])}"
+    stem = f"{inputs.paths.old_keys}/{os.path.basename(plan['snapshot_file'])}"
     saved = []
     notes = []
     if inputs.seal_key:

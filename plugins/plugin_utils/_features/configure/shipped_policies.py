@@ -10,7 +10,7 @@ Only the most specific rule for a path applies. So a rule that only reads hides 
 from __future__ import annotations
 
 from ..._plan.modules import RunModule
-from ..._plan.result import ModuleResult, PlanResult
+from ..._plan.plan import ModuleResult, Plan
 from ..._plan.run_inputs import RunInputs
 
 MANUAL = "docs/operate/tokens-and-policies.md#shipped-policies-beside-wider-ones"
@@ -26,7 +26,7 @@ READ_ONLY_RULES = {
 }
 
 
-def warn_of_lost_rights(inputs: RunInputs, _run_module: RunModule, _earlier: PlanResult) -> ModuleResult:
+def warn_of_lost_rights(inputs: RunInputs, _run_module: RunModule, _plan: Plan) -> ModuleResult:
     """Return a warning with the read-only rules of the policies that the run has written."""
     rules = []
     for name in inputs.result.get("written", ()):

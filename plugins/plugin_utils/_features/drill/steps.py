@@ -12,13 +12,13 @@ from ....module_utils._cluster.backup import history
 from ..._actions.release.download import is_download
 from ..._plan.inventory.values import RunVariables, absolute
 from ..._plan.modules import NO_TOKEN, RunModule, raft_info
-from ..._plan.result import Options, PlanResult
+from ..._plan.plan import Options, Plan
 from ..._plan.run_inputs import RunInputs
 from ..._plan.validation import snapshot_given
 from ..snapshot import histories
 
 
-def read_drill(inputs: RunInputs, _run_module: RunModule, _earlier: PlanResult) -> PlanResult:
+def read_drill(inputs: RunInputs, _run_module: RunModule, _plan: Plan) -> Plan:
     """List the hosts that could run the drill. Raise RaftError if this kind of cluster allows none.
 
     In a workflow, only say so, because that must not prevent its upgrades.
@@ -31,21 +31,21 @@ def read_drill(inputs: RunInputs, _run_module: RunModule, _earlier: PlanResult) 
     raise RaftError(reason)
 
 
-def read_recovery(inputs: RunInputs, _run_module: RunModule, _earlier: PlanResult) -> PlanResult:
+def read_recovery(inputs: RunInputs, _run_module: RunModule, _plan: Plan) -> Plan:
     """List the hosts that could open a snapshot. Raise RaftError if this kind of cluster does not allow that."""
     if reason := _obstacle(inputs, verdict="No snapshot can be opened", verb="Use"):
         raise RaftError(reason)
     return {"inspecting": _candidates(inputs)}
 
 
-def plan_drill(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -> PlanResult:
+def plan_drill(inputs: RunInputs, run_module: RunModule, plan: Plan) -> Plan:
     """Plan the drill. In an AWX workflow, it tries the snapshot that an earlier job has saved."""
-    return _plan_sandbox(inputs, run_module, earlier, inputs.variables.path("holdfast_result_snapshot"))
+    return _plan_sandbox(inputs, run_module, plan, inputs.variables.path("holdfast_result_snapshot"))
 
 
-def plan_recovery(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -> PlanResult:
+def plan_recovery(inputs: RunInputs, run_module: RunModule, plan: Plan) -> Plan:
     """Plan the recovery of items. A snapshot that the workflow has just saved would lack a deleted secret."""
-    return _plan_sandbox(inputs, run_module, earlier, workflow_snapshot="")
+    return _plan_sandbox(inputs, run_module, plan, workflow_snapshot="")
 
 
 def _candidates(inputs: RunInputs) -> list[str]:
@@ -66,12 +66,12 @@ def _obstacle(inputs: RunInputs, verdict: str, verb: str) -> str:
     return ""
 
 
-def _plan_sandbox(inputs: RunInputs, run_module: RunModule, earlier: PlanResult, workflow_snapshot: str) -> PlanResult:
+def _plan_sandbox(inputs: RunInputs, run_module: RunModule, plan: Plan, workflow_snapshot: str) -> Plan:
     """Choose the host, and the options of raft_drill that hold no secret.
 
     The cluster need not respond, and no token is needed.
     """
-    errors = {host: inputs.registered(host).host_info.get("error") for host in earlier["inspecting"]}
+    errors = {host: inputs.registered(host).host_info.get("error") for host in plan["inspecting"]}
     info = raft_info(run_module, probe=False, tolerate=True, timeout=5, **NO_TOKEN)
     nodes = dict(zip(inputs.wanted, info.get("nodes", ())))
     usable = [host for host, error in errors.items() if not error]

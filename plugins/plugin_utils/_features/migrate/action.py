@@ -14,7 +14,7 @@ from ....module_utils._base.errors import RaftError, Refused
 from ....module_utils._features.drill.report import FAILED, PASSED
 from ..._actions.controller import Values
 from ..._plan.modules import RunModule
-from ..._plan.result import PlanResult
+from ..._plan.plan import Plan
 from ..._plan.run_inputs import RunInputs
 from ..drill import inputs as drill_inputs
 from ..drill.sandbox_host import SandboxHost
@@ -33,17 +33,17 @@ def in_check_mode(inputs: RunInputs, module: str) -> bool:
 def run_step(
     inputs: RunInputs,
     name: str,
-    earlier: PlanResult,
+    plan: Plan,
     run: RunModule,
     opener: t.Callable[[Clusters, str, Values], Values],
 ) -> Values:
     """Run a step, and return the plan for the tasks that follow it, without the orders of the previous step."""
     lists: Values = {key: [] for key in ("stopping", "starting", "rejoining", "summary")}
-    cleared: Values = {**earlier, **lists, "keys_due": False, "changed": False, "made": time.time()}
+    cleared: Values = {**plan, **lists, "keys_due": False, "changed": False, "made": time.time()}
     if inputs.check_mode and name != "plan":
         return cleared
 
-    migration = Migration(Clusters(inputs, run), earlier, opener)
+    migration = Migration(Clusters(inputs, run), plan, opener)
     if name == "plan":
         cleared["was_finished"] = migration.is_finished
     step_result = getattr(migration, name)()

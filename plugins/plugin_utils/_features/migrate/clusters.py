@@ -16,7 +16,7 @@ from ....module_utils._base.results import NodeStatus
 from ....module_utils._features.migrate import findings
 from ..._actions.controller import with_api_defaults
 from ..._plan.modules import NO_TOKEN, RunModule, raft_info
-from ..._plan.result import ModuleResult, Options
+from ..._plan.plan import ModuleResult, Options
 from ..._plan.run_inputs import RunInputs, old_inputs
 from . import converter
 

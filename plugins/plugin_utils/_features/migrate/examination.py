@@ -16,7 +16,7 @@ from ....module_utils._base.products import KINDS
 from ....module_utils._cluster.snapshot import compatibility, conversion
 from ....module_utils._features.migrate import findings, tls12
 from ..._plan.modules import raft_info
-from ..._plan.result import Options, PlanResult
+from ..._plan.plan import Options, Plan
 from ..restore import steps
 from . import activity, converter, rules
 from .audit import AuditMove
@@ -51,7 +51,7 @@ class Examination:
         self._notes: list[str] = []
         self._known_secrets: Options | None = None
 
-    def result(self) -> PlanResult:
+    def result(self) -> Plan:
         """Return the lines of the report, and `refusal` with the reasons against the move, or an empty one."""
         clusters = self._clusters
         old = self._clusters.old

@@ -13,7 +13,7 @@ from ....module_utils._base import ephemeral
 from ....module_utils._base.products import version_numbers
 from ....module_utils._base.results import ClusterInfo
 from ....module_utils._cluster.contents.source import HOLDFAST_WITH_IDENTITY
-from ..._plan.result import ModuleResult
+from ..._plan.plan import ModuleResult
 from ..._plan.run_inputs import RunInputs
 from ..restore.rules import check_key_encryption, check_key_storage
 from . import record

@@ -9,14 +9,14 @@ from __future__ import annotations
 from ....module_utils._base.errors import RaftError
 from ..._plan import jobs
 from ..._plan.modules import RunModule
-from ..._plan.result import PlanResult
+from ..._plan.plan import Plan
 from ..._plan.run_inputs import RunInputs, old_inputs
 from ..restore import steps
 from . import rules
 from .clusters import as_restore
 
 
-def both_clusters(inputs: RunInputs, run_module: RunModule, _earlier: PlanResult) -> PlanResult:
+def both_clusters(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> Plan:
     """Read the old cluster from the inventory. Raise RaftError if the two clusters do not allow a migration."""
     old = old_inputs(inputs)
     if error := rules.inventory_error(old, as_restore(inputs, old)):
@@ -25,7 +25,7 @@ def both_clusters(inputs: RunInputs, run_module: RunModule, _earlier: PlanResult
     return {"old_plan": dict(old.described()), "old_home": old.paths.home, "all_hosts": [*inputs.wanted, *old.wanted]}
 
 
-def plan_token(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -> PlanResult:
+def plan_token(inputs: RunInputs, run_module: RunModule, plan: Plan) -> Plan:
     """Find the token that the new cluster accepts after the move, as the playbook restore does."""
     restore_plan = steps.restore(as_restore(inputs, old_inputs(inputs)), run_module, {})
     if not restore_plan["has_token"]:
@@ -35,7 +35,7 @@ def plan_token(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) ->
         )
     return {
         **restore_plan,
-        "empty_cluster_id": earlier.get("empty_cluster_id", ""),
-        "moved": earlier.get("moved", []),
-        "was_finished": earlier.get("was_finished", False),
+        "empty_cluster_id": plan.get("empty_cluster_id", ""),
+        "moved": plan.get("moved", []),
+        "was_finished": plan.get("was_finished", False),
     }

@@ -19,7 +19,7 @@ from ....module_utils._cluster.snapshot.conversion import Report
 from ....module_utils._features.migrate import findings, record, tables
 from ....module_utils._features.migrate.comparison import Comparison, Expected
 from ....module_utils._features.migrate.findings import Finding
-from ..._plan.result import ModuleResult, Options
+from ..._plan.plan import ModuleResult, Options
 from . import activity
 from .clusters import Clusters
 

@@ -20,7 +20,7 @@ from ....module_utils._base.secret_files import same_content
 from ....module_utils._cluster.backup import choice, history
 from ..._plan import jobs, validation
 from ..._plan.modules import RunModule, raft_info
-from ..._plan.result import ModuleResult, Options, PlanResult, kept
+from ..._plan.plan import ModuleResult, Options, Plan, kept
 from ..._plan.run_inputs import RunInputs
 from ..restore import alternatives
 from ..restore.rules import check_snapshot_file
@@ -80,7 +80,7 @@ def check_source(inputs: RunInputs) -> str:
     return check_snapshot_file(inputs) if is_named or validation.snapshot_given(inputs) else ""
 
 
-def choose_snapshot(inputs: RunInputs, run_module: RunModule, _earlier: PlanResult) -> PlanResult:
+def choose_snapshot(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> Plan:
     """Say where the snapshot comes from. Raise RaftError unless the old cluster is gone."""
     _check_old_cluster(inputs, run_module)
     wanted = inputs.variables.text("holdfast_restore_from", choice.LATEST)
@@ -122,9 +122,9 @@ def _check_old_cluster(inputs: RunInputs, run_module: RunModule) -> None:
         )
 
 
-def plan_phases(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -> PlanResult:
+def plan_phases(inputs: RunInputs, run_module: RunModule, plan: Plan) -> Plan:
     """Try the saved keys on the snapshot, and plan the phases that are left. `result` is that of fetching it."""
-    path = inputs.result.get("path") or earlier["restored_file"]
+    path = inputs.result.get("path") or plan["restored_file"]
     notes = old_servers.check_former_addresses(inputs, run_module, path)
     keys = inputs.paths.keys
     snapshot = run_module(
@@ -153,7 +153,7 @@ def plan_phases(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -
     # That run may have ended before it had restarted all servers.
     reloads = phases == ["finish"] and keeps_cluster_keys(leaders.statuses(run_module, inputs.api()["url"]))
     return {
-        **kept(earlier),
+        **kept(plan),
         "restarts_all": reloads,
         "reloading": inputs.wanted if reloads and not inputs.check_mode else [],
         "rebuild": {
@@ -244,12 +244,12 @@ def _variables_by_phase(files: _Files, path: str, snapshot: ModuleResult) -> dic
     return {"build": of_build, "restore": of_restore}
 
 
-def start_history(inputs: RunInputs, run_module: RunModule, _earlier: PlanResult) -> ModuleResult:
+def start_history(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> ModuleResult:
     """Record that the rebuilt cluster's snapshots belong to the new history in `result`."""
     return histories.start(inputs, run_module, inputs.result["history"])
 
 
-def check_empty(inputs: RunInputs, run_module: RunModule, _earlier: PlanResult) -> ModuleResult:
+def check_empty(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> ModuleResult:
     """Raise RaftError if the servers that the build has started are not the empty ones."""
     if _has_old_data(inputs, run_module):
         raise RaftError("The servers have the old cluster's data, so nothing was restored. Run this playbook again")

@@ -23,7 +23,7 @@ from ....module_utils._features.recover_quorum.log import Peer, Position
 from ..._plan import jobs
 from ..._plan.inventory.hosts import Member, preflight_host
 from ..._plan.modules import NO_TOKEN, RunModule, raft_info
-from ..._plan.result import MemberEntry, ModuleResult, PlanResult, kept
+from ..._plan.plan import MemberEntry, ModuleResult, Plan, kept
 from ..._plan.run_inputs import RunInputs
 from ..servers import build, firewall, ports, version_change
 from ..snapshot import histories
@@ -46,44 +46,44 @@ REPORTED = (
 )
 
 
-def all_hosts(inputs: RunInputs, _run_module: RunModule, _earlier: PlanResult) -> PlanResult:
+def all_hosts(inputs: RunInputs, _run_module: RunModule, _plan: Plan) -> Plan:
     """List the hosts of the group and those in holdfast_remove."""
     return {"all_hosts": _host_names(inputs)}
 
 
-def recover(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -> PlanResult:
+def recover(inputs: RunInputs, run_module: RunModule, plan: Plan) -> Plan:
     """Plan the recovery, or raise RaftError.
 
     A second call, after the servers were stopped, chooses again from their final logs.
     """
-    if "stage" not in earlier:
+    if "stage" not in plan:
         try:
             return _first_plan(inputs, run_module)
         except Refused as exc:
             raise RaftError(f"{exc}. Nothing was changed") from None
-    if earlier["stage"] != "recover" or inputs.check_mode:
-        return kept(earlier)
+    if plan["stage"] != "recover" or inputs.check_mode:
+        return kept(plan)
     try:
         hosts = _hosts(inputs)
         # The first call has already checked that there is no quorum.
-        return {**kept(earlier), **_work(inputs, hosts, recovery.decide(hosts, "", despite_quorum=True))}
+        return {**kept(plan), **_work(inputs, hosts, recovery.decide(hosts, "", despite_quorum=True))}
     except Refused as exc:
         raise RaftError(f"{exc}. The servers were stopped, and their data is unchanged") from None
 
 
-def plan_joins(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -> PlanResult:
+def plan_joins(inputs: RunInputs, run_module: RunModule, plan: Plan) -> Plan:
     """Wait for a leader, and compare its membership with the plan.
 
     Raise RaftError if they differ or the key holders are needed.
     """
-    members = {host: earlier["members"][host] for host in earlier["starting"]}
-    urls = earlier["asked"]
-    survivor = earlier["survivor"]
+    members = {host: plan["members"][host] for host in plan["starting"]}
+    urls = plan["asked"]
+    survivor = plan["survivor"]
     statuses = raft_info(run_module, url=urls, probe=False, **NO_TOKEN)["nodes"]
     nodes = dict(zip(members, statuses))
-    _check_one_cluster(nodes, earlier["host_of"][survivor["node_id"]])
+    _check_one_cluster(nodes, plan["host_of"][survivor["node_id"]])
     sealed = [host for host, node in nodes.items() if node["initialized"] and node["sealed"]]
-    if earlier["leave_sealed"] and sealed:
+    if plan["leave_sealed"] and sealed:
         raise RaftError(
             f"The recovery is waiting for the key holders to unseal {', '.join(sealed)}. Each of them runs the "
             f"playbook holdfast.raft.unseal with --limit {','.join(sealed)}, holdfast_partial=true and their key in "
@@ -94,8 +94,8 @@ def plan_joins(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) ->
     addresses = {member["node_id"]: member["address"] for member in info["members"]}
     ids = {host: _current_id(inputs, member, addresses) for host, member in members.items()}
     survivor_address = addresses.get(survivor["node_id"], "")
-    moved = earlier["stage"] == "recover" and endpoint(survivor_address) != endpoint(survivor["address"])
-    has_unplanned_members = earlier["stage"] != "rejoin" and set(addresses) - set(ids.values())
+    moved = plan["stage"] == "recover" and endpoint(survivor_address) != endpoint(survivor["address"])
+    has_unplanned_members = plan["stage"] != "rejoin" and set(addresses) - set(ids.values())
     if moved or not survivor_address or has_unplanned_members:
         listed = (
             ", ".join(f"{node_id} at {address}" for node_id, address in addresses.items()) or info["membership_error"]
@@ -106,14 +106,14 @@ def plan_joins(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) ->
             "see docs/operate/quorum-loss.md"
         )
     # A server that the key holders must unseal gets its role in the next run.
-    ready = [host for host in members if ids[host] in addresses or not earlier["leave_sealed"]]
-    if earlier["stage"] == "rejoin":  # The members keep their roles.
-        ready = [host for host in ready if host in earlier["emptied"] or ids[host] not in addresses]
+    ready = [host for host in members if ids[host] in addresses or not plan["leave_sealed"]]
+    if plan["stage"] == "rejoin":  # The members keep their roles.
+        ready = [host for host in ready if host in plan["emptied"] or ids[host] not in addresses]
         voting = [host for host in ready if not members[host]["non_voter"]]
     else:
-        voting = failover.voters(inputs, ready, earlier["host_of"][survivor["node_id"]])
+        voting = failover.voters(inputs, ready, plan["host_of"][survivor["node_id"]])
     return {
-        **kept(earlier),
+        **kept(plan),
         **inputs.named(ids),
         "first": info["leader"],
         "voters": [ids[host] for host in voting],
@@ -121,16 +121,16 @@ def plan_joins(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) ->
     }
 
 
-def check_members(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
+def check_members(inputs: RunInputs, run_module: RunModule, plan: Plan) -> ModuleResult:
     """Raise RaftError unless each server is a member, and the hosts reach each member at its cluster address."""
-    verified = plan_joins(inputs, run_module, earlier)
-    info = raft_info(run_module, url=earlier["asked"], probe=False)
+    verified = plan_joins(inputs, run_module, plan)
+    info = raft_info(run_module, url=plan["asked"], probe=False)
     address_of = {member["node_id"]: member["address"] for member in info["members"]}
     if outside := [verified["host_of"][node_id] for node_id in verified["voters"] if node_id not in address_of]:
         raise RaftError(
             f"{', '.join(outside)} has not joined the recovered cluster. Run the playbook status for the cause"
         )
-    reports = [_report(inputs, host) for host in earlier["starting"]]
+    reports = [_report(inputs, host) for host in plan["starting"]]
     # A server that has just joined may not have the newest membership in its log yet, so a host may not have tried
     # every address.
     tried = set()
@@ -150,12 +150,12 @@ def check_members(inputs: RunInputs, run_module: RunModule, earlier: PlanResult)
     return {}
 
 
-def start_history(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
+def start_history(inputs: RunInputs, run_module: RunModule, plan: Plan) -> ModuleResult:
     """Record that the recovered cluster's snapshots belong to a new history."""
     # The controller tells the two sides apart by their addresses. The end of the run reports a failure to write them.
     with contextlib.suppress(OSError):
         jobs.record_members(inputs, run_module)
-    return histories.start(inputs, run_module, earlier["history"], is_copy=False)
+    return histories.start(inputs, run_module, plan["history"], is_copy=False)
 
 
 def _history(decision: recovery.Decision) -> str:
@@ -200,11 +200,11 @@ def _host_names(inputs: RunInputs) -> list[str]:
     return list(dict.fromkeys([*inputs.groups[inputs.group], *inputs.removed]))
 
 
-def _first_plan(inputs: RunInputs, run_module: RunModule) -> PlanResult:
+def _first_plan(inputs: RunInputs, run_module: RunModule) -> Plan:
     hosts = _hosts(inputs)
     leading = _find_leaders(inputs, run_module, hosts)
     decision = recovery.decide_among(hosts, leading, inputs.variables.flag("holdfast_recover_despite_quorum"))
-    work: PlanResult = {
+    work: Plan = {
         "all_hosts": _host_names(inputs),
         **_work(inputs, hosts, decision),
         **_network(inputs, hosts, decision),
@@ -232,7 +232,7 @@ def _first_plan(inputs: RunInputs, run_module: RunModule) -> PlanResult:
     }
 
 
-def _network(inputs: RunInputs, hosts: t.Sequence[recovery.Host], decision: recovery.Decision) -> PlanResult:
+def _network(inputs: RunInputs, hosts: t.Sequence[recovery.Host], decision: recovery.Decision) -> Plan:
     """Return the plan entries for the firewall rules and the port check."""
     staying = {host.name: host.node_id for host in hosts if not host.lost and decision.stage != "finished"}
     opening = firewall.managed(inputs, list(staying), new=False)
@@ -394,7 +394,7 @@ def _former_members(decision: recovery.Decision) -> list[str]:
     return [] if decision.stage == "recover" else [host.name for host in decision.emptied]
 
 
-def _work(inputs: RunInputs, hosts: t.Sequence[recovery.Host], decision: recovery.Decision) -> PlanResult:
+def _work(inputs: RunInputs, hosts: t.Sequence[recovery.Host], decision: recovery.Decision) -> Plan:
     """Return the hosts of each task, and the messages. In check mode, no task has hosts."""
     survivor = decision.survivor
     warnings = _warnings(inputs, hosts, decision)

@@ -10,7 +10,7 @@ import time
 
 from ....module_utils._base.errors import RaftError
 from ..._plan.modules import NO_TOKEN, RunModule, raft_info
-from ..._plan.result import ModuleResult, PlanResult
+from ..._plan.plan import ModuleResult, Plan
 from ..._plan.run_inputs import RunInputs
 from ..servers.build import rolling_restart
 from ..servers.options import new_cluster
@@ -19,12 +19,12 @@ from ..status.reminders import Reminders
 from ..status.show import due_reminders, report_keys
 
 
-def hosts(inputs: RunInputs, _run_module: RunModule, _earlier: PlanResult) -> PlanResult:
+def hosts(inputs: RunInputs, _run_module: RunModule, _plan: Plan) -> Plan:
     """Plan which hosts a rekey connects to: none, unless it also gives the servers a new static seal key."""
     return {} if inputs.rotates_seal_key else {"managed_hosts": [], "unmanaged_hosts": []}
 
 
-def rekey(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -> PlanResult:
+def rekey(inputs: RunInputs, run_module: RunModule, plan: Plan) -> Plan:
     """Plan a rekey: the number, threshold and PGP keys of the new unseal keys, and any rotation of the static seal key.
 
     Each rekey writes PGP-encrypted keys to a new directory, so that no key holder's file is overwritten.
@@ -34,11 +34,11 @@ def rekey(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -> Plan
         key_options[name] = inputs.variables.number(f"holdfast_{name}", 0)  # 0 keeps the current number.
     if key_options["share_dir"]:
         key_options["share_dir"] += time.strftime("/%Y%m%dT%H%M%SZ", time.gmtime())
-    rotation: PlanResult = _rotation(inputs, run_module, earlier) if inputs.rotates_seal_key else {"rotating": []}
+    rotation: Plan = _rotation(inputs, run_module, plan) if inputs.rotates_seal_key else {"rotating": []}
     return {"new_cluster": key_options, "snapshots": inputs.paths.snapshots, **rotation}
 
 
-def prove_keys(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
+def prove_keys(inputs: RunInputs, run_module: RunModule, plan: Plan) -> ModuleResult:
     """Return the summary of a rekey: where the old and new keys are, and whether the cluster accepts the new ones.
 
     The cluster's status is read without a token, because the token may not be allowed to read the membership.
@@ -48,7 +48,7 @@ def prove_keys(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) ->
         "with the token that is stored beside them. They open the snapshots that were saved until now, so delete the "
         "file with the last of those."
     ]
-    if earlier["rotating"]:
+    if plan["rotating"]:
         summary.append(
             f"The new seal key is in {inputs.seal_key}: back it up now. Those snapshots also need the old one, which "
             "is in the same directory as the old keys."
@@ -66,12 +66,12 @@ def prove_keys(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) ->
     return {"summary": [*summary, *key_lines, *due.lines], "key_fault": key_error, "fingerprints": due.fingerprints}
 
 
-def _rotation(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -> PlanResult:
+def _rotation(inputs: RunInputs, run_module: RunModule, plan: Plan) -> Plan:
     """Plan the rotation of the seal key, or the rest of one that was interrupted.
 
     Raise RaftError if it could not be finished.
     """
-    restarts = rolling_restart(inputs, run_module, earlier)
+    restarts = rolling_restart(inputs, run_module, plan)
     proofs = run_module(
         "raft_keys_info", seal_key_file=inputs.seal_key, previous_seal_key_file=inputs.previous_seal_key
     )

@@ -15,8 +15,8 @@ from ....module_utils._cluster.snapshot.saving import backup_path
 from ..._plan import restore_record
 from ..._plan.inventory.values import flag
 from ..._plan.modules import RunModule
+from ..._plan.plan import ModuleResult, Plan
 from ..._plan.restore_record import Attempt, backup_of
-from ..._plan.result import ModuleResult, PlanResult
 from ..._plan.run_inputs import RunInputs
 from ..snapshot import histories
 from ..status import closing
@@ -26,16 +26,16 @@ from .standbys import without_lost_servers
 LIFETIME_S = 86400  # A later restore is no repetition, because clients have used the cluster since.
 
 
-def begin_restore(inputs: RunInputs, _run_module: RunModule, earlier: PlanResult) -> ModuleResult:
+def begin_restore(inputs: RunInputs, _run_module: RunModule, plan: Plan) -> ModuleResult:
     """Choose the backup's name, and note it unless an earlier attempt at this restore has saved a backup."""
-    cluster_id = earlier["source"]["cluster_id"]
+    cluster_id = plan["source"]["cluster_id"]
     directory = inputs.paths.snapshots
     backup_name = os.path.basename(backup_path(directory, "dump" if inputs.in_database else "snap"))
-    lineage = history.parse(earlier["source"]["lineage"])
-    first = _unfinished(inputs, earlier)
-    attempt = first or Attempt(_snapshot(earlier), backup_name, cluster_id, list(lineage))
+    lineage = history.parse(plan["source"]["lineage"])
+    first = _unfinished(inputs, plan)
+    attempt = first or Attempt(_snapshot(plan), backup_name, cluster_id, list(lineage))
 
-    saves_backup = (earlier["backup"] or inputs.in_database) and not inputs.check_mode
+    saves_backup = (plan["backup"] or inputs.in_database) and not inputs.check_mode
     was_unfinished = restore_record.is_unfinished(inputs)
     summary = ""
     record_warnings = []
@@ -67,7 +67,7 @@ def begin_restore(inputs: RunInputs, _run_module: RunModule, earlier: PlanResult
     }
 
 
-def forget_attempt(inputs: RunInputs, _run_module: RunModule, _earlier: PlanResult) -> ModuleResult:
+def forget_attempt(inputs: RunInputs, _run_module: RunModule, _plan: Plan) -> ModuleResult:
     """Forget this run's attempt, whose backup is named in `result`, because it has failed before any change."""
     attempt = restore_record.read(inputs)
     was_unfinished = flag(inputs.result.get("was_unfinished"), False)
@@ -80,13 +80,13 @@ def forget_attempt(inputs: RunInputs, _run_module: RunModule, _earlier: PlanResu
     return {}
 
 
-def first_backup(inputs: RunInputs, earlier: PlanResult) -> str:
+def first_backup(inputs: RunInputs, plan: Plan) -> str:
     """Return the path of the backup from before the first attempt at this restore, or an empty string."""
-    attempt = _unfinished(inputs, earlier)
+    attempt = _unfinished(inputs, plan)
     return backup_of(inputs, attempt) if attempt else ""
 
 
-def keep_history(inputs: RunInputs, run_module: RunModule, _earlier: PlanResult) -> ModuleResult:
+def keep_history(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> ModuleResult:
     """Give the restored data the history in `result`, which the cluster had before.
 
     Another cluster's data is a copy of that cluster, as after a rebuild, and gets a new `history`.
@@ -104,20 +104,20 @@ def keep_history(inputs: RunInputs, run_module: RunModule, _earlier: PlanResult)
     return {"history": ""}
 
 
-def check_result(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
+def check_result(inputs: RunInputs, run_module: RunModule, plan: Plan) -> ModuleResult:
     """Run the closing check. Once that has passed, a later restore of the same snapshot is no repetition."""
-    result = closing.check_result(inputs, run_module, earlier)
+    result = closing.check_result(inputs, run_module, plan)
     return {**result, "warnings": [*result.get("warnings", ()), *restore_record.remove(inputs)]}
 
 
-def _snapshot(earlier: PlanResult) -> str:
+def _snapshot(plan: Plan) -> str:
     """Return the snapshot as the operator has named it. `latest` may mean another file in a repeated run."""
-    return earlier["source"]["snapshot"] or earlier["restored_file"]
+    return plan["source"]["snapshot"] or plan["restored_file"]
 
 
-def _unfinished(inputs: RunInputs, earlier: PlanResult) -> Attempt | None:
+def _unfinished(inputs: RunInputs, plan: Plan) -> Attempt | None:
     """Return the unfinished attempt at this restore, if it has saved its backup. Until then, it changed nothing."""
     attempt = restore_record.read(inputs)
-    if attempt and attempt.snapshot == _snapshot(earlier) and restore_record.age(inputs, attempt) < LIFETIME_S:
+    if attempt and attempt.snapshot == _snapshot(plan) and restore_record.age(inputs, attempt) < LIFETIME_S:
         return attempt
     return None

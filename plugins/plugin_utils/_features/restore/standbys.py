@@ -23,7 +23,7 @@ from ....module_utils._features.status.evidence import Evidence, ServerFacts
 from ....module_utils._features.status.startup import restart_obstacles
 from ..._plan import changes, command_line
 from ..._plan.modules import RunModule, raft_info
-from ..._plan.result import ModuleResult, PlanResult, kept
+from ..._plan.plan import ModuleResult, Plan, kept
 from ..._plan.run_inputs import RunInputs
 from ..status.evidence import gather
 
@@ -53,15 +53,15 @@ def without_lost_servers(inputs: RunInputs, run_module: RunModule) -> RunModule:
     return functools.partial(run_module, url=urls) if lost_urls and urls else run_module
 
 
-def warn_of_standbys(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
+def warn_of_standbys(inputs: RunInputs, run_module: RunModule, plan: Plan) -> ModuleResult:
     """Warn before the upload of the standbys that the run can neither reseal nor restart."""
     stale = inputs.result.get("stale", {})
     key_error = inputs.result.get("key_error", "")
-    if earlier["other_shares"]:  # raft_snapshot proves these keys before it sends anything.
+    if plan["other_shares"]:  # raft_snapshot proves these keys before it sends anything.
         names = [*inputs.result.get("resealed", ()), *stale]
         stale = dict.fromkeys(names, "a snapshot with other keys may need a restart")
         key_error = ""
-    _hosts, obstacles, _remedy, serve_old_state = _choose_restarts(inputs, run_module, earlier, stale, key_error)
+    _hosts, obstacles, _remedy, serve_old_state = _choose_restarts(inputs, run_module, plan, stale, key_error)
     if not obstacles or not serve_old_state:
         return {}
     warning = (
@@ -71,13 +71,13 @@ def warn_of_standbys(inputs: RunInputs, run_module: RunModule, earlier: PlanResu
     return {"warnings": [warning]}
 
 
-def plan_standby_restarts(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -> PlanResult:
+def plan_standby_restarts(inputs: RunInputs, run_module: RunModule, plan: Plan) -> Plan:
     """Choose the standbys to restart, and describe those that keep the old state."""
     stale = inputs.result.get("stale", {})
     hosts, obstacles, remedy, serve_old_state = _choose_restarts(
-        inputs, run_module, earlier, stale, inputs.result.get("key_error", "")
+        inputs, run_module, plan, stale, inputs.result.get("key_error", "")
     )
-    entries: PlanResult = {"restarting_standbys": hosts, "standby_error": "", "standby_remedy": remedy}
+    entries: Plan = {"restarting_standbys": hosts, "standby_error": "", "standby_remedy": remedy}
     if obstacles and not serve_old_state:
         entries["warnings"] = [f"This run could not restart {describe(obstacles)}. {remedy}"]
     elif obstacles:
@@ -85,22 +85,20 @@ def plan_standby_restarts(inputs: RunInputs, run_module: RunModule, earlier: Pla
             f"The snapshot is restored, but not every server uses it. {EFFECT}. This run could not do that for "
             f"{describe(obstacles)}. Keep clients away from the standbys, and do not restore again. {remedy}"
         )
-    return {**kept(earlier), **entries}
+    return {**kept(plan), **entries}
 
 
-def _choose_restarts(
-    inputs: RunInputs, run_module: RunModule, earlier: PlanResult, stale: Standbys, key_error: str
-) -> Restarts:
+def _choose_restarts(inputs: RunInputs, run_module: RunModule, plan: Plan, stale: Standbys, key_error: str) -> Restarts:
     """Return the restarts that make the `stale` standbys load the restored data."""
-    if not stale and not earlier["restarts_all"]:
+    if not stale and not plan["restarts_all"]:
         return Restarts([], {}, "")
-    evidence = _inspect(inputs, run_module, earlier)
+    evidence = _inspect(inputs, run_module, plan)
     servers = {server.node.url: server for server in evidence.servers}
     stale_hosts = [servers[name].name for name in stale if name in servers]
     remedy = "Restart and unseal them, one at a time"
     if len(stale_hosts) == len(stale):
         remedy = f"With the keys and access to the hosts, run: {_rolling_restart_command(inputs, stale_hosts)}"
-    if earlier["restarts_all"]:
+    if plan["restarts_all"]:
         unsealed = [server for server in evidence.servers if server.unsealed]
         unsealed.sort(key=lambda server: server.node.is_leader)
         stale = {server.node.url: TAKEOVER for server in unsealed}
@@ -119,20 +117,20 @@ def _choose_restarts(
             obstacles[server.name] = ", and ".join(dict.fromkeys([reseal_error, error]))
         else:
             hosts.append(server.name)
-    if obstacles and earlier["restarts_all"]:
+    if obstacles and plan["restarts_all"]:
         hosts = []
     is_alone = len(evidence.servers) == 1 and not evidence.unmatched
-    serve_old_state = evidence.product != VAULT.name and not is_alone and earlier.get("has_stale_standbys", True)
+    serve_old_state = evidence.product != VAULT.name and not is_alone and plan.get("has_stale_standbys", True)
     return Restarts(hosts, obstacles, remedy, serve_old_state)
 
 
-def _inspect(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -> Evidence:
+def _inspect(inputs: RunInputs, run_module: RunModule, plan: Plan) -> Evidence:
     """Return the state of the servers, with the reports that their hosts have just given."""
-    token = {name: earlier["api"][name] for name in ("token_file", "token_command")}
+    token = {name: plan["api"][name] for name in ("token_file", "token_command")}
     info = raft_info(
         run_module, probe=False, status_timeout=OUTAGE_S, token=inputs.variables.text("holdfast_token") or None, **token
     )
-    return gather(inputs, info, earlier, with_reports=True)
+    return gather(inputs, info, plan, with_reports=True)
 
 
 def _restart_error(inputs: RunInputs, evidence: Evidence, server: ServerFacts, key_error: str) -> str:

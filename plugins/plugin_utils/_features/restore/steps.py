@@ -25,7 +25,7 @@ from ....module_utils._cluster.snapshot.stalls import OUTAGE_S
 from ..._plan import command_line
 from ..._plan.inventory.registered import Registered
 from ..._plan.modules import RunModule, cluster_id_of, raft_info
-from ..._plan.result import ModuleResult, Options, PlanResult, SnapshotSource
+from ..._plan.plan import ModuleResult, Options, Plan, SnapshotSource
 from ..._plan.run_inputs import RunInputs
 from ..._plan.validation import snapshot_given
 from ..servers import failure
@@ -35,9 +35,9 @@ from . import attempts
 from .standbys import keeps_cluster_keys, without_lost_servers
 
 
-def plan_start(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -> PlanResult:
+def plan_start(inputs: RunInputs, run_module: RunModule, plan: Plan) -> Plan:
     """Plan the restore, and notice an interrupted one that has changed the keys but not the token."""
-    restore_plan = restore(inputs, run_module, earlier)
+    restore_plan = restore(inputs, run_module, plan)
     if restore_plan["resumed"] or not restore_plan["replaces_keys"]:
         return restore_plan
     api = restore_plan["api"]
@@ -51,7 +51,7 @@ def plan_start(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) ->
     return {**restore_plan, "resumed": True, "warnings": [warning]}
 
 
-def restore(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -> PlanResult:
+def restore(inputs: RunInputs, run_module: RunModule, plan: Plan) -> Plan:
     """Plan a snapshot restore, including which token to use.
 
     This runs both before and after the restore; `earlier` is the previous plan.
@@ -82,21 +82,21 @@ def restore(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -> Pl
     if snapshot_keys:
         directories += [inputs.paths.old_keys, os.path.dirname(keys.shares_file)]
     token = {"token_file": snapshot_keys, "token_command": []} if resumed else _token_options(api)
-    source = earlier["source"] if "source" in earlier else _source(inputs, run_module, info, token)
+    source = plan["source"] if "source" in plan else _source(inputs, run_module, info, token)
     replaces_keys = False
     if snapshot_keys and os.path.isfile(keys.shares_file):
         replaces_keys = not same_content(snapshot_keys, keys.shares_file)
     return {
         "api": api,
         "source": source,
-        "roles_before": earlier["roles_before"] if "roles_before" in earlier else _replaced_roles(info),
+        "roles_before": plan["roles_before"] if "roles_before" in plan else _replaced_roles(info),
         "checks_standbys": bool(leader) and _is_openbao(info) and not inputs.in_database,
         "restarts_all": variables.flag("holdfast_take_over") and keeps_cluster_keys(info.get("nodes", ())),
         "kept_token": uses_root_token,
         "has_token": has_token,
         "own_token": has_token and keys.has_separate_token and not uses_root_token,
-        "replaced_token": uses_root_token and bool(earlier.get("own_token")),
-        "lost_token": bool(earlier.get("has_token")) and bool(leader) and not has_token,
+        "replaced_token": uses_root_token and bool(plan.get("own_token")),
+        "lost_token": bool(plan.get("has_token")) and bool(leader) and not has_token,
         "restored_file": snapshot_given(inputs) or variables.path("holdfast_result_snapshot"),
         "snapshots": inputs.paths.snapshots,
         "other_shares": snapshot_keys,
@@ -178,14 +178,14 @@ def _rejects_keys(inputs: RunInputs, run_module: RunModule, shares_file: str, to
     return not proofs.get("failed") and proofs["shares"]["status"] == "wrong"
 
 
-def report_restore(inputs: RunInputs, _run_module: RunModule, earlier: PlanResult) -> ModuleResult:
+def report_restore(inputs: RunInputs, _run_module: RunModule, plan: Plan) -> ModuleResult:
     """Return a restore's backup file, and the file in which to save the replaced unseal keys.
 
     This contacts no server, because nothing may fail between the restore and the storing of the valid keys.
     """
     result = inputs.result
     own_backup = result.get("backup_file") or ""
-    first_backup = attempts.first_backup(inputs, earlier)
+    first_backup = attempts.first_backup(inputs, plan)
     backup_file = first_backup or own_backup
     is_repeated = first_backup not in ("", own_backup)
     summary = describe_backups(first_backup, own_backup)
@@ -195,7 +195,7 @@ def report_restore(inputs: RunInputs, _run_module: RunModule, earlier: PlanResul
     stem = time.strftime(f"{BEFORE_RESTORE}-{TIME_FORMAT}", time.gmtime())
     if is_repeated and _may_save_keys(inputs, os.path.basename(first_backup)):
         stem = os.path.basename(first_backup)
-    elif own_backup and not earlier["resumed"]:
+    elif own_backup and not plan["resumed"]:
         stem = os.path.basename(own_backup)
     return {
         "backup_file": backup_file,
@@ -219,13 +219,13 @@ def _may_save_keys(inputs: RunInputs, stem: str) -> bool:
         return False
 
 
-def plan_report(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -> PlanResult:
+def plan_report(inputs: RunInputs, run_module: RunModule, plan: Plan) -> Plan:
     """Plan the tasks after a restore, and warn if the snapshot's own cluster still runs on retired hosts.
 
     Two leaders stop a run only before it has changed anything.
     """
     warnings = leaders.rival_warnings(inputs, run_module, [*inputs.wanted, *inputs.leavers])
-    restore_plan = restore(inputs, without_lost_servers(inputs, run_module), earlier)
+    restore_plan = restore(inputs, without_lost_servers(inputs, run_module), plan)
     has_stale_standbys = bool(inputs.result.get("stale_standbys"))
     reloads = (has_stale_standbys or restore_plan["restarts_all"]) and not inputs.check_mode
     return {
@@ -236,7 +236,7 @@ def plan_report(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -
     }
 
 
-def plan_repair(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -> PlanResult:
+def plan_repair(inputs: RunInputs, run_module: RunModule, plan: Plan) -> Plan:
     """Plan the repair of the followers that the restore in `result` has left behind.
 
     Raise RaftError if the operator has to do it.
@@ -253,7 +253,7 @@ def plan_repair(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -
         raise RaftError(
             f"{error}. The playbook does this by itself if it can log in to those hosts, and finds their servers"
         )
-    restore_plan = restore(inputs, run_module, earlier)
+    restore_plan = restore(inputs, run_module, plan)
     ids = node_ids(inputs, lambda registered: registered.host_info)
     member_urls = [url for url in restore_plan["api"]["url"] if host_of[url] not in emptied]
     return {
@@ -263,8 +263,8 @@ def plan_repair(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -
         "rejoining": reopened + emptied,
         "reopened": reopened,
         "leaving": [ids[host] for host in emptied],
-        "has_token": earlier["has_token"],  # The last plan compares the tokens with those before the restore.
-        "own_token": earlier["own_token"],
+        "has_token": plan["has_token"],  # The last plan compares the tokens with those before the restore.
+        "own_token": plan["own_token"],
     }
 
 
@@ -276,7 +276,7 @@ def node_ids(inputs: RunInputs, result_of: t.Callable[[Registered], t.Mapping[st
     }
 
 
-def rejoin(inputs: RunInputs, ids: dict[str, str], hosts: list[str], leader: str, api: Options) -> PlanResult:
+def rejoin(inputs: RunInputs, ids: dict[str, str], hosts: list[str], leader: str, api: Options) -> Plan:
     """Return the entries with which steps/rejoin.yml empties `hosts`, and joins them to the address `leader`."""
     return {
         **inputs.named(ids),

@@ -8,27 +8,27 @@ from __future__ import annotations
 
 from ..._plan import changes
 from ..._plan.modules import RunModule
+from ..._plan.plan import ModuleResult, Plan
 from ..._plan.playbook import Change
-from ..._plan.result import ModuleResult, PlanResult
 from ..._plan.run_inputs import RunInputs
 from ..status import closing, leaders, show
 
 
-def without_lost_site(inputs: RunInputs, _run_module: RunModule, _earlier: PlanResult) -> PlanResult:
+def without_lost_site(inputs: RunInputs, _run_module: RunModule, _plan: Plan) -> Plan:
     """Keep the playbook unseal from the hosts in holdfast_remove, if there is an active zone."""
     if not inputs.active_zone:
         return {}
     return {"play_urls": [member.url for host, member in inputs.members.items() if host in inputs.play_hosts]}
 
 
-def check_unseal(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
+def check_unseal(inputs: RunInputs, run_module: RunModule, plan: Plan) -> ModuleResult:
     """Run the closing check, and add the servers that needed no key to its report."""
-    hosts = [host for host in inputs.play_hosts if "before" in earlier and host in earlier["before"]["unsealed"]]
+    hosts = [host for host in inputs.play_hosts if "before" in plan and host in plan["before"]["unsealed"]]
     notes = [f"already unsealed: {', '.join(hosts)}"] if hosts else []
-    return closing.check_result(inputs, run_module, earlier, notes)
+    return closing.check_result(inputs, run_module, plan, notes)
 
 
-def report_seal(inputs: RunInputs, run_module: RunModule, _earlier: PlanResult) -> ModuleResult:
+def report_seal(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> ModuleResult:
     """Return which servers raft_seal has sealed according to `result`, and the state of all the others."""
     sealed = []
     hosts_by_state: dict[str, list[str]] = {"already sealed": [], "still unsealed": [], "no response": []}

@@ -20,7 +20,7 @@ from ..._plan.inventory.hosts import preflight_host
 from ..._plan.inventory.unmanaged import unit_error
 from ..._plan.lock import holder
 from ..._plan.modules import RunModule, raft_preflight
-from ..._plan.result import ModuleResult, Options, PlanResult
+from ..._plan.plan import ModuleResult, Options, Plan
 from ..._plan.run_inputs import REBOOT_LOCK_S, RESTART_LOCK_S, RunInputs
 from ..configure.rules import check_new_mounts
 from ..status import leaders
@@ -28,7 +28,7 @@ from . import election, firewall, ports, replacement, restarts, seal_check, stan
 from .options import ca_key, new_cluster, pki_options, preflight_hosts, preflight_options, server_versions
 
 
-def build(inputs: RunInputs, run_module: RunModule, _earlier: PlanResult) -> PlanResult:
+def build(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> Plan:
     """Plan build, grow, upgrade or rotate_certificates. Raise RaftError if the run could not be finished."""
     may_restart = inputs.variables.flag("holdfast_restart", True)
     _check_data_directories(inputs, may_restart)
@@ -84,9 +84,9 @@ def build(inputs: RunInputs, run_module: RunModule, _earlier: PlanResult) -> Pla
     }
 
 
-def grow(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -> PlanResult:
+def grow(inputs: RunInputs, run_module: RunModule, plan: Plan) -> Plan:
     """Plan a build that never initializes a cluster."""
-    build_plan = build(inputs, run_module, earlier)
+    build_plan = build(inputs, run_module, plan)
     if not build_plan["initialized"]:
         raise RaftError(
             "No server of the inventory is initialised; build the cluster first, with the playbook holdfast.raft.build."
@@ -136,7 +136,7 @@ def _closed_ports(inputs: RunInputs, hosts: list[Options]) -> Options:
     }
 
 
-def _network(inputs: RunInputs, preflight: Preflight, switches_over: bool) -> PlanResult:
+def _network(inputs: RunInputs, preflight: Preflight, switches_over: bool) -> Plan:
     """Return the plan entries for the firewall rules and the port check."""
     play_hosts = [host for host in inputs.wanted if host in inputs.play_hosts]
     opening = firewall.managed(inputs, play_hosts, new=not preflight["initialized"])
@@ -237,7 +237,7 @@ def _seal_key_due(inputs: RunInputs, preflight: Preflight) -> bool:
     return True
 
 
-def rolling_restart(inputs: RunInputs, run_module: RunModule, _earlier: PlanResult) -> PlanResult:
+def rolling_restart(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> Plan:
     """Plan a restart of every server. Raise RaftError if the cluster is not ready for it."""
     service = inputs.service
     reboots = inputs.reboots
@@ -282,7 +282,7 @@ def rolling_restart(inputs: RunInputs, run_module: RunModule, _earlier: PlanResu
     }
 
 
-def check_product(inputs: RunInputs, run_module: RunModule, _earlier: PlanResult) -> ModuleResult:
+def check_product(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> ModuleResult:
     """Raise RaftError if another product responds at an inventory address."""
     if not inputs.release:  # With a release file, the build inspects the hosts first.
         hosts = [
@@ -292,7 +292,7 @@ def check_product(inputs: RunInputs, run_module: RunModule, _earlier: PlanResult
     return {}
 
 
-def check_recovery(inputs: RunInputs, run_module: RunModule, hosts: list[Options], keyless: bool) -> PlanResult:
+def check_recovery(inputs: RunInputs, run_module: RunModule, hosts: list[Options], keyless: bool) -> Plan:
     """Plan the certificates after quorum loss. Raise RaftError unless this controller can bring `hosts` back.
 
     `keyless` is true if the run needs no unseal keys.
@@ -317,13 +317,13 @@ def check_recovery(inputs: RunInputs, run_module: RunModule, hosts: list[Options
     }
 
 
-def _restart_entries(inputs: RunInputs, preflight: Preflight) -> PlanResult:
+def _restart_entries(inputs: RunInputs, preflight: Preflight) -> Plan:
     """Return the plan entries that are needed to restart servers and to show the summary.
 
     Servers that this collection did not install are matched to members by address, whatever their node IDs are.
     """
     seconds = REBOOT_LOCK_S if inputs.reboots else RESTART_LOCK_S
-    entries: PlanResult = {
+    entries: Plan = {
         "initialized": preflight["initialized"],
         "settled": preflight["settled"],
         "versions": preflight["versions"],
@@ -354,7 +354,7 @@ def _describe_run(inputs: RunInputs) -> str:
     return f"a playbook of {inputs.variables.text('_hf_user', 'somebody')} on {os.uname().nodename}"
 
 
-def _membership(inputs: RunInputs, preflight: Preflight) -> PlanResult:
+def _membership(inputs: RunInputs, preflight: Preflight) -> Plan:
     """Return the plan entries for initializing, unsealing and joining servers.
 
     If the unseal keys are missing, none of these steps is planned: raft_preflight has already refused the run if any
@@ -433,7 +433,7 @@ def _joins_at_once(inputs: RunInputs, api: Options) -> bool:
     return server_versions(inputs) == [HOLDFAST.name] and not (api["shares_command"] or api["token_command"])
 
 
-def instruct_key_holders(inputs: RunInputs, _run_module: RunModule, earlier: PlanResult) -> ModuleResult:
+def instruct_key_holders(inputs: RunInputs, _run_module: RunModule, plan: Plan) -> ModuleResult:
     """Tell the operator how the key holders unseal a cluster that raft_bootstrap has just initialized."""
     files = ", ".join(inputs.result.get("share_files") or ())
     if files:
@@ -442,8 +442,8 @@ def instruct_key_holders(inputs: RunInputs, _run_module: RunModule, earlier: Pla
         hand_out = f"Give each key holder one of the unseal keys in {inputs.paths.keys.place}, and delete them there."
     return {
         "summary": (
-            f"The cluster {inputs.name} is initialised, and {earlier['first']} is sealed: 0 of "
-            f"{earlier['new_cluster']['secret_threshold']} shares. {hand_out} Each of them runs the playbook "
+            f"The cluster {inputs.name} is initialised, and {plan['first']} is sealed: 0 of "
+            f"{plan['new_cluster']['secret_threshold']} shares. {hand_out} Each of them runs the playbook "
             "holdfast.raft.unseal with that key (holdfast_shares_file) and holdfast_partial=true. Then run this "
             "playbook again, and once more after they have unsealed the servers that join."
         )

@@ -21,7 +21,7 @@ from ....module_utils._cluster.raft.removed import READING, SEALED, UNKNOWN, UNS
 from ..._plan import command_line
 from ..._plan.inventory.hosts import api_address
 from ..._plan.modules import RunModule, cluster_id_of
-from ..._plan.result import Departure, Departures, ModuleResult, PlanResult, kept
+from ..._plan.plan import Departure, Departures, ModuleResult, Plan, kept
 from ..._plan.run_inputs import RETIRED, RunInputs
 from ..status import leaders
 
@@ -79,12 +79,12 @@ def _is_hidden(member: MemberStatus, node: NodeStatus | None) -> bool:
     return bool(member["healthy"]) and not has_answer
 
 
-def warn_of_logins(inputs: RunInputs, _run_module: RunModule, earlier: PlanResult) -> ModuleResult:
+def warn_of_logins(inputs: RunInputs, _run_module: RunModule, plan: Plan) -> ModuleResult:
     """Warn before the removal of each host that the run cannot log in to."""
     warnings = []
-    for server in earlier["departures"]["servers"]:
+    for server in plan["departures"]["servers"]:
         host = server["name"]
-        if host not in earlier["wiped"]:
+        if host not in plan["wiped"]:
             continue
         login = inputs.registered(host).login
         if login.get("unreachable") or login.get("failed"):
@@ -94,10 +94,10 @@ def warn_of_logins(inputs: RunInputs, _run_module: RunModule, earlier: PlanResul
     return {"warnings": warnings}
 
 
-def plan_report(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
+def plan_report(inputs: RunInputs, run_module: RunModule, plan: Plan) -> ModuleResult:
     """Seal the removed servers that still answer reads, and decide whether the removal is complete."""
-    departures = earlier["departures"]
-    outcomes = _seal(inputs, run_module, earlier)
+    departures = plan["departures"]
+    outcomes = _seal(inputs, run_module, plan)
     errors = []
     warnings = []
     sealed = []
@@ -105,24 +105,24 @@ def plan_report(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -
         outcome = outcomes.get(server["url"], Outcome(UNKNOWN, "it has no API address of its own"))
         if outcome.changed:
             sealed.append(server["name"])
-        for note in _judge(inputs, earlier, server, outcome):
+        for note in _judge(inputs, plan, server, outcome):
             if note.is_error:
                 errors.append(note.text)
             else:
                 warnings.append(f"WARNING: {note.text}")
-    entries: PlanResult = {"sealed_leavers": sealed, "removal_warnings": warnings, "removal_error": "\n".join(errors)}
-    return {**kept(earlier), **entries, "changed": bool(sealed)}
+    entries: Plan = {"sealed_leavers": sealed, "removal_warnings": warnings, "removal_error": "\n".join(errors)}
+    return {**kept(plan), **entries, "changed": bool(sealed)}
 
 
-def _seal(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -> dict[str, Outcome]:
+def _seal(inputs: RunInputs, run_module: RunModule, plan: Plan) -> dict[str, Outcome]:
     """Return the outcome at each address of a removed server."""
-    departures = earlier["departures"]
+    departures = plan["departures"]
     urls = list(dict.fromkeys(server["url"] for server in departures["servers"] if server["url"]))
     if not urls:
         return {}
     result = run_module(
         "removed_servers",
-        url=[member.url for member in inputs.members.values() if member.url in earlier["asked"]],
+        url=[member.url for member in inputs.members.values() if member.url in plan["asked"]],
         removed_urls=urls,
         cluster_id=departures["cluster_id"],
         known_urls=[*departures["member_urls"], *urls],
@@ -136,15 +136,15 @@ class _Note(t.NamedTuple):
     is_error: bool = False
 
 
-def _judge(inputs: RunInputs, earlier: PlanResult, server: Departure, outcome: Outcome) -> t.Iterator[_Note]:
+def _judge(inputs: RunInputs, plan: Plan, server: Departure, outcome: Outcome) -> t.Iterator[_Note]:
     """Yield what the operator has to know about one server's host, and then about its API."""
     name = server["name"]
-    should_stop = name in earlier["wiped"] and bool(inputs.registered(name).login)
-    host_note = _judge_host(inputs, earlier, server, outcome) if name in earlier["wiped"] else None
+    should_stop = name in plan["wiped"] and bool(inputs.registered(name).login)
+    host_note = _judge_host(inputs, plan, server, outcome) if name in plan["wiped"] else None
     if host_note:
         yield host_note
     is_stopped = should_stop and not host_note
-    product = KINDS[earlier["departures"]["product"]]
+    product = KINDS[plan["departures"]["product"]]
     advice = _stop_advice(inputs, name, product.word)
     subject = f"{name} has left the cluster, but its server at {server['url']}"
     if inputs.check_mode:
@@ -162,7 +162,7 @@ def _judge(inputs: RunInputs, earlier: PlanResult, server: Departure, outcome: O
         yield _Note(f"{name} ran before its removal, and may still serve: {outcome.reason}. {advice}")
 
 
-def _judge_host(inputs: RunInputs, earlier: PlanResult, server: Departure, outcome: Outcome) -> _Note | None:
+def _judge_host(inputs: RunInputs, plan: Plan, server: Departure, outcome: Outcome) -> _Note | None:
     """Return the reason why a host was not wiped, or its unmanaged service not stopped. Return None if it was."""
     host = server["name"]
     registered = inputs.registered(host)
@@ -171,7 +171,7 @@ def _judge_host(inputs: RunInputs, earlier: PlanResult, server: Departure, outco
         return _Note(f"--limit leaves out {host}, so its server and its data stay. To finish: {again}")
     result = registered.result("_hf_disabled" if inputs.service else "_holdfast_node_seen")
     if registered.login.get("unreachable") or result.get("unreachable"):
-        return _Note(earlier["left_behind"][host])
+        return _Note(plan["left_behind"][host])
     if registered.wipe_failure:
         error = str(registered.wipe_failure["msg"]).rstrip(".")
         return _Note(f"This run has failed on {host}: {error}{_variables_hint(inputs, host)}. To finish: {again}", True)

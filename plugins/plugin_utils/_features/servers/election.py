@@ -11,12 +11,12 @@ from ....module_utils._base.waiter import Waiter
 from ....module_utils._features.servers.preflight import ELECTION_WAIT_S
 from ..._plan import command_line
 from ..._plan.modules import RunModule
-from ..._plan.result import ModuleResult, PlanResult
+from ..._plan.plan import ModuleResult, Plan
 from ..._plan.run_inputs import RunInputs
 from ..status import leaders
 from ..status.show import POLL_INTERVAL_S
 
-WITHOUT_LEADER: PlanResult = {
+WITHOUT_LEADER: Plan = {
     "joining": [],
     "voters": [],
     "non_voters": [],
@@ -27,7 +27,7 @@ WITHOUT_LEADER: PlanResult = {
 }
 
 
-def plan_election(inputs: RunInputs, preflight: Preflight) -> PlanResult:
+def plan_election(inputs: RunInputs, preflight: Preflight) -> Plan:
     """Return the plan entries that say whether the run can count on a leader."""
     is_repair = preflight["initialized"] and not preflight["has_leader"] and not preflight["joining"]
     if not is_repair or _is_quorum(inputs, set(inputs.play_hosts)):
@@ -37,7 +37,7 @@ def plan_election(inputs: RunInputs, preflight: Preflight) -> PlanResult:
     return {"may_lack_quorum": True, "activates_first": False}
 
 
-def check_election(inputs: RunInputs, run_module: RunModule, _earlier: PlanResult) -> ModuleResult:
+def check_election(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> ModuleResult:
     """Return the plan `entries` that leave out the work for a leader, unless the cluster gets one.
 
     The cluster may have other voters than the inventory, so even a minority gets the time for one election.

@@ -14,7 +14,7 @@ from ....module_utils._features.status.rules import diagnose
 from ....module_utils._host.log import UNKNOWN_KEY
 from ..._actions import lost_host
 from ..._plan.modules import RunModule
-from ..._plan.result import ModuleResult, PlanResult
+from ..._plan.plan import ModuleResult, Plan
 from ..._plan.run_inputs import RunInputs
 from ..status.evidence import gather
 from ..status.show import read_cluster
@@ -24,7 +24,7 @@ from . import rollback
 UNEXPLAINED = re.compile(r"timed out|no leader|no server is active|answered 5\d\d|has not responded|log of that server")
 
 
-def find_logs(inputs: RunInputs, _run_module: RunModule, _earlier: PlanResult) -> ModuleResult:
+def find_logs(inputs: RunInputs, _run_module: RunModule, _plan: Plan) -> ModuleResult:
     """Return the error (`fault`), and the hosts whose logs may explain it.
 
     Without `result`, it is the error of the rescued task.
@@ -36,14 +36,14 @@ def find_logs(inputs: RunInputs, _run_module: RunModule, _earlier: PlanResult) -
     return {"fault": error, "inspecting": list(inputs.initial_hosts) if reads_logs else []}
 
 
-def fail(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
+def fail(inputs: RunInputs, run_module: RunModule, plan: Plan) -> ModuleResult:
     """Raise RaftError with the error that `find_logs` has returned, and with the errors in the logs.
 
     The controller first gets back the certificates of the servers that the change has not reached.
     """
     message = with_logs(inputs, inputs.result["fault"], inputs.result["inspecting"])
     notes = rollback.restore_certificates(inputs)
-    lockouts = _describe_lockouts(inputs, run_module, earlier)
+    lockouts = _describe_lockouts(inputs, run_module, plan)
     raise RaftError(". ".join([message, *notes, *lockouts, *_describe_lost_hosts(inputs)]))
 
 
@@ -55,7 +55,7 @@ def _describe_lost_hosts(inputs: RunInputs) -> list[str]:
     return [f"The login to {hosts} fails too", lost_host.remedy(hosts, inputs.variables)]
 
 
-def _describe_lockouts(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -> list[str]:
+def _describe_lockouts(inputs: RunInputs, run_module: RunModule, plan: Plan) -> list[str]:
     """Return the cause and the remedy for each member that the logs show to be locked out."""
     logs = [inputs.registered(host).host_info.get("log") or () for host in inputs.result["inspecting"]]
     if not any(UNKNOWN_KEY in line for log in logs for line in log):
@@ -64,7 +64,7 @@ def _describe_lockouts(inputs: RunInputs, run_module: RunModule, earlier: PlanRe
         info = read_cluster(inputs, run_module, read_metrics=False)
     except RaftError:
         return []  # This must not replace the run's own error.
-    findings = diagnose(gather(inputs, info, earlier, with_reports=True))
+    findings = diagnose(gather(inputs, info, plan, with_reports=True))
     lockouts = [finding for finding in findings if finding.rule == "locked_out"]
     return [f"{finding.cause}. {finding.remedy}. The playbook status prints the commands" for finding in lockouts]
 

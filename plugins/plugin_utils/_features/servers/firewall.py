@@ -14,7 +14,7 @@ from ....module_utils._host.network.backend import Rule
 from ....module_utils._host.network.routes import is_loopback
 from ....module_utils._host.network.rules import FIREWALLS
 from ..._plan.inventory.values import flag
-from ..._plan.result import FirewallPlan
+from ..._plan.plan import FirewallPlan
 from ..._plan.run_inputs import RunInputs
 
 SETTING = "holdfast_firewall"

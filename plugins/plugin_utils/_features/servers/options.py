@@ -10,7 +10,7 @@ import json
 
 from ....module_utils._base import overrides
 from ..._plan.inventory.hosts import preflight_host
-from ..._plan.result import Options
+from ..._plan.plan import Options
 from ..._plan.run_inputs import RunInputs
 
 # Variables of the holdfast_pki role that the playbooks also read.

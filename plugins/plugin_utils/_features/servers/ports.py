@@ -20,7 +20,7 @@ from ....module_utils._host.network.routes import is_loopback
 from ....module_utils._host.network.rules import FIREWALLS
 from ....module_utils._http.client import Settings
 from ..._plan.modules import RunModule
-from ..._plan.result import ModuleResult, PlanResult, PortCheck
+from ..._plan.plan import ModuleResult, Plan, PortCheck
 from ..._plan.run_inputs import RunInputs
 from . import firewall
 
@@ -62,10 +62,10 @@ def _targets(inputs: RunInputs, origin: str, joining: t.Collection[str]) -> list
     return [url for url in urls if not is_loopback(endpoint(url)[0])]
 
 
-def check_ports(inputs: RunInputs, _run_module: RunModule, earlier: PlanResult) -> ModuleResult:
+def check_ports(inputs: RunInputs, _run_module: RunModule, plan: Plan) -> ModuleResult:
     """Raise RaftError if a port is closed that the run needs. Return warnings about the other closed ports."""
-    checked = earlier["port_checks"]
-    opened = earlier["firewall"]["node_ids"]
+    checked = plan["port_checks"]
+    opened = plan["firewall"]["node_ids"]
     predicted = [host for host in opened if inputs.check_mode and inputs.registered(host).firewall.get("changed")]
     closed = []
     for failure in _failures(inputs, checked):

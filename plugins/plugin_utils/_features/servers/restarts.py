@@ -15,11 +15,11 @@ import typing as t
 from ....module_utils._base.errors import RaftError
 from ....module_utils._base.results import ClusterInfo
 from ..._plan.modules import RunModule, raft_info
-from ..._plan.result import ModuleResult, PlanResult, kept
+from ..._plan.plan import ModuleResult, Plan, kept
 from ..._plan.run_inputs import RunInputs
 
 
-def hand_over(inputs: RunInputs, restarting: t.Sequence[str]) -> PlanResult:
+def hand_over(inputs: RunInputs, restarting: t.Sequence[str]) -> Plan:
     """Plan that a server with the new configuration leads before the last one restarts, and the rollback if none can.
 
     A change of the version or the seal cannot be undone that way, and holdfast_node reports no `change` for it.
@@ -50,15 +50,15 @@ def dead_mounts(info: ClusterInfo) -> list[str]:
     return [mount["path"] for mount in info["observed"]["dead_mounts"]]
 
 
-def check_mounts(_inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
+def check_mounts(_inputs: RunInputs, run_module: RunModule, plan: Plan) -> ModuleResult:
     """Raise RaftError if a mount served requests when the plan was made, and no longer does."""
-    failed = [path for path in dead_mounts(raft_info(run_module)) if path not in earlier["dead_mounts"]]
+    failed = [path for path in dead_mounts(raft_info(run_module)) if path not in plan["dead_mounts"]]
     if failed:
         raise RaftError(f"the new leader does not serve {', '.join(failed)}")
     return {}
 
 
-def plan_rollback(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -> PlanResult:
+def plan_rollback(inputs: RunInputs, run_module: RunModule, plan: Plan) -> Plan:
     """Plan the rollback after the failed handover in `result`.
 
     Raise RaftError if the configuration is not the cause.
@@ -73,17 +73,17 @@ def plan_rollback(inputs: RunInputs, run_module: RunModule, earlier: PlanResult)
         raise RaftError(error)
     message = (
         f"With the new configuration, no server is active or serves requests as the leader. So it was rolled back on "
-        f"{', '.join(earlier['undoable'])}: correct the inventory, and run again. The error was: {error.rstrip('.')}"
+        f"{', '.join(plan['undoable'])}: correct the inventory, and run again. The error was: {error.rstrip('.')}"
     )
-    return {**kept(earlier), "undoing": earlier["undoable"], "fault": message}
+    return {**kept(plan), "undoing": plan["undoable"], "fault": message}
 
 
-def plan_rollback_unless_denied(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -> PlanResult:
+def plan_rollback_unless_denied(inputs: RunInputs, run_module: RunModule, plan: Plan) -> Plan:
     """Plan the rollback, but go on without the handover if the token may not ask the leader to step down."""
     if inputs.result["stepping_down"] and inputs.result["denied"]:
         return {
-            **kept(earlier),
+            **kept(plan),
             "undoing": [],
             "warnings": ["the token may not use sys/step-down, so no other server has led before"],
         }
-    return plan_rollback(inputs, run_module, earlier)
+    return plan_rollback(inputs, run_module, plan)

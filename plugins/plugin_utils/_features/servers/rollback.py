@@ -15,17 +15,17 @@ from ....module_utils._base.errors import RaftError
 from ....module_utils._host.pki import certificate, x509
 from ..._plan import addresses
 from ..._plan.modules import RunModule, raft_info
-from ..._plan.result import ModuleResult, PlanResult
+from ..._plan.plan import ModuleResult, Plan
 from ..._plan.run_inputs import RunInputs
 
 
-def locate(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
+def locate(inputs: RunInputs, run_module: RunModule, plan: Plan) -> ModuleResult:
     """Return the addresses of the server that was rolled back on the `host` in `result`.
 
     The inventory's API address is preferred while it works, because a server may advertise its load balancer.
     """
     host = inputs.result["host"]
-    member = earlier["members"][host]
+    member = plan["members"][host]
     inspection = inputs.registered(host).inspection
     address = member["url"]
     configured = url(inspection.get("api_addr") or address)
@@ -36,8 +36,8 @@ def locate(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -> Mod
     return {
         "url": address,
         "cluster_addr": inspection.get("cluster_addr") or member["cluster_addr"],
-        "urls": list(dict.fromkeys([address, *earlier["api"]["url"]])),
-        "url_of": {**earlier["url_of"], member["node_id"]: address},
+        "urls": list(dict.fromkeys([address, *plan["api"]["url"]])),
+        "url_of": {**plan["url_of"], member["node_id"]: address},
     }
 
 

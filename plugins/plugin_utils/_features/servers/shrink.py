@@ -14,7 +14,7 @@ from ....module_utils._cluster.models import ClusterView, Node, Server
 from ....module_utils._cluster.raft import removal
 from ..._plan.inventory.values import Variables
 from ..._plan.modules import RunModule, raft_info
-from ..._plan.result import PlanResult
+from ..._plan.plan import Plan
 from ..._plan.run_inputs import RunInputs
 from ..status import leaders
 from ..status.evidence import from_mapping
@@ -23,12 +23,12 @@ from . import departures, firewall, replacement
 Members = t.Iterable[t.Mapping[str, t.Any]]
 
 
-def all_hosts(inputs: RunInputs, _run_module: RunModule, _earlier: PlanResult) -> PlanResult:
+def all_hosts(inputs: RunInputs, _run_module: RunModule, _plan: Plan) -> Plan:
     """List the hosts of the group, and the removed and retired hosts."""
     return {"all_hosts": list(dict.fromkeys([*inputs.groups[inputs.group], *inputs.leavers]))}
 
 
-def shrink(inputs: RunInputs, run_module: RunModule, _earlier: PlanResult) -> PlanResult:
+def shrink(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> Plan:
     """Plan the removal. Raise RaftError if it might remove a different member than intended."""
     leavers = inputs.servers(host for host in inputs.leavers if host not in inputs.wanted)
     urls = [member.url for member in inputs.servers(inputs.groups[inputs.group]).values()]

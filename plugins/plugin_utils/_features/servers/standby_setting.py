@@ -10,11 +10,11 @@ from ....module_utils._base.products import HOLDFAST, KINDS
 from ....module_utils._base.results import Inspection
 from ....module_utils._host.configuration import standby_reads
 from ..._plan.modules import ANONYMOUS, RunModule, raft_info
-from ..._plan.result import PlanResult
+from ..._plan.plan import Plan
 from ..._plan.run_inputs import RunInputs
 
 
-def plan_value(inputs: RunInputs, run_module: RunModule, initialized: bool) -> PlanResult:
+def plan_value(inputs: RunInputs, run_module: RunModule, initialized: bool) -> Plan:
     """Return the plan entry with that value, if a server needs it."""
     inspections = [inputs.registered(host).inspection for host in inputs.play_hosts]
     if not any(map(_needs_value, inspections)):

@@ -16,14 +16,14 @@ from ....module_utils._cluster.raft.membership import AUTOPILOT_LAG_S
 from ....module_utils._features.status.evidence import Evidence
 from ..._plan import zones
 from ..._plan.modules import RunModule, raft_info
-from ..._plan.result import ModuleResult, PlanResult
+from ..._plan.plan import ModuleResult, Plan
 from ..._plan.run_inputs import RunInputs
 from ..status.evidence import gather
 
 POLL_INTERVAL_S = 1.0
 
 
-def plan_switchover(inputs: RunInputs, run_module: RunModule, preflight: Preflight) -> PlanResult:
+def plan_switchover(inputs: RunInputs, run_module: RunModule, preflight: Preflight) -> Plan:
     """Describe the switchover that the inventory asks for, if any. Raise RaftError if it must not begin."""
     if error := zones.product_error(inputs, preflight["product"], preflight["versions"]):
         raise RaftError(error)
@@ -34,9 +34,9 @@ def plan_switchover(inputs: RunInputs, run_module: RunModule, preflight: Preflig
     }
 
 
-def check_after_unseal(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
+def check_after_unseal(inputs: RunInputs, run_module: RunModule, plan: Plan) -> ModuleResult:
     """Make the same checks for a cluster that had no leader when the run began."""
-    if earlier["voters"] or earlier["non_voters"]:
+    if plan["voters"] or plan["non_voters"]:
         roles = run_module("raft_peer", node_ids=[])["members"]
         _checked(inputs, run_module, roles, "The servers are unsealed, and their roles are unchanged")
     return {}

@@ -21,7 +21,7 @@ from ....module_utils._cluster.behaviour.model import Server
 from ....module_utils._cluster.contents.version_changes import differing_rows
 from ..._plan import installed
 from ..._plan.modules import RunModule
-from ..._plan.result import ModuleResult, PlanResult
+from ..._plan.plan import ModuleResult, Plan
 from ..._plan.run_inputs import RunInputs
 from ..snapshot import steps
 
@@ -68,7 +68,7 @@ def detect(inputs: RunInputs, starting: t.Iterable[str], running_versions: t.Ite
 
 def plan_safeguards(
     inputs: RunInputs, run_module: RunModule, preflight: Preflight, starting: list[str], restarting: list[str]
-) -> PlanResult:
+) -> Plan:
     """Plan the snapshot and the checks, if the version changes.
 
     The hosts `starting` start their servers at once. The hosts `restarting` follow when the cluster has a leader.
@@ -97,7 +97,7 @@ def plan_safeguards(
     return {**safeguards, **checks}
 
 
-def _plan_checks(inputs: RunInputs, change: VersionChange, preflight: Preflight, unseals_first: bool) -> PlanResult:
+def _plan_checks(inputs: RunInputs, change: VersionChange, preflight: Preflight, unseals_first: bool) -> Plan:
     """Plan the checks of the types and the differences. On a sealed cluster, they follow the unsealing if they can."""
     stays_sealed = inputs.check_mode or inputs.leave_sealed
     after_unseal = not preflight["has_leader"] and unseals_first and not stays_sealed
@@ -108,7 +108,7 @@ def _plan_checks(inputs: RunInputs, change: VersionChange, preflight: Preflight,
     return checks
 
 
-def _plan_type_check(inputs: RunInputs, change: VersionChange, preflight: Preflight, after_unseal: bool) -> PlanResult:
+def _plan_type_check(inputs: RunInputs, change: VersionChange, preflight: Preflight, after_unseal: bool) -> Plan:
     """Plan where and when the new version is asked for the types of the mounts and the seal."""
     if inputs.reboots or inputs.use_override(overrides.MOUNT_TYPES):  # A reboot starts the old version.
         return {}
@@ -130,9 +130,7 @@ def differing_version(inputs: RunInputs, change: VersionChange) -> str:
     return target.version if differs else ""
 
 
-def _plan_difference_check(
-    inputs: RunInputs, change: VersionChange, preflight: Preflight, after_unseal: bool
-) -> PlanResult:
+def _plan_difference_check(inputs: RunInputs, change: VersionChange, preflight: Preflight, after_unseal: bool) -> Plan:
     """Plan where and when the run looks for objects that the new version treats differently."""
     version = differing_version(inputs, change)
     if inputs.reboots or not version:
@@ -146,7 +144,7 @@ def _plan_difference_check(
     }
 
 
-def plan_program_checks(inputs: RunInputs, hosts: list[str]) -> PlanResult:
+def plan_program_checks(inputs: RunInputs, hosts: list[str]) -> Plan:
     """Plan the checks of unmanaged servers, whose program may have been replaced."""
     checks_types = bool(hosts) and not inputs.use_override(overrides.MOUNT_TYPES)
     accepts_differences = overrides.DIFFERENCES.name in inputs.override_names
@@ -157,7 +155,7 @@ def plan_program_checks(inputs: RunInputs, hosts: list[str]) -> PlanResult:
     }
 
 
-def plan_report(inputs: RunInputs, change: VersionChange, running_versions: t.Sequence[str] = ()) -> PlanResult:
+def plan_report(inputs: RunInputs, change: VersionChange, running_versions: t.Sequence[str] = ()) -> Plan:
     """Plan the report of the old versions, and of the policies that a new version of holdfast would widen."""
     if not change.hosts:
         return {}
@@ -168,9 +166,9 @@ def plan_report(inputs: RunInputs, change: VersionChange, running_versions: t.Se
     }
 
 
-def report_rollback_snapshot(inputs: RunInputs, _run_module: RunModule, earlier: PlanResult) -> ModuleResult:
+def report_rollback_snapshot(inputs: RunInputs, _run_module: RunModule, plan: Plan) -> ModuleResult:
     """Return a line that names both versions and the snapshot, with a warning if it was not saved."""
-    rollback = earlier["rollback_snapshot"]
+    rollback = plan["rollback_snapshot"]
     # After a reboot, the inventory's version is installed only if the old one does not come back.
     verb = "may change" if inputs.reboots else "changes"
     change = f"the version {verb} ({rollback['versions']})"

@@ -16,7 +16,7 @@ from ....module_utils._cluster.backup import history, names, record
 from ....module_utils._cluster.backup.history import Lineage
 from ..._plan import members
 from ..._plan.modules import RunModule, cluster_id_of, raft_info
-from ..._plan.result import ModuleResult
+from ..._plan.plan import ModuleResult
 from ..._plan.run_inputs import RunInputs
 
 

@@ -17,13 +17,13 @@ from ....module_utils._cluster.backup import history
 from ....module_utils._cluster.backup.names import ID_LENGTH, SnapshotName
 from ....module_utils._cluster.snapshot.overwriting import is_among
 from ..._plan.modules import RunModule, cluster_id_of
-from ..._plan.result import ModuleResult, PlanResult, Retention
+from ..._plan.plan import ModuleResult, Plan, Retention
 from ..._plan.run_inputs import RunInputs
 from ..._plan.validation import snapshot_given
 from . import histories
 
 
-def snapshot(inputs: RunInputs, run_module: RunModule, _earlier: PlanResult) -> PlanResult:
+def snapshot(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> Plan:
     """Choose the snapshot's file, and the older snapshots that count towards holdfast_snapshot_keep."""
     named_path = snapshot_given(inputs)
     if is_among(named_path, _credential_files(inputs)):
@@ -81,15 +81,15 @@ def _new_name(inputs: RunInputs, run_module: RunModule, asks_cluster: bool = Tru
     return SnapshotName(int(time.time()), cluster, cluster_id[:ID_LENGTH], history_id, ending=ending), current.doubt
 
 
-def report_snapshot(inputs: RunInputs, _run_module: RunModule, earlier: PlanResult) -> ModuleResult:
+def report_snapshot(inputs: RunInputs, _run_module: RunModule, plan: Plan) -> ModuleResult:
     """Describe the saved snapshot (`summary`, empty in check mode), and list the older ones to delete (`surplus`)."""
     saved = inputs.result
     summary = ""
     if "index" in saved:
-        summary = f"saved {earlier['snapshot_file']}: index {saved['index']}, {saved['size']} bytes of state"
+        summary = f"saved {plan['snapshot_file']}: index {saved['index']}, {saved['size']} bytes of state"
     elif "entries" in saved:
-        summary = f"saved {earlier['snapshot_file']}: {saved['entries']} entries"
-    return {"summary": summary, "surplus": _surplus(earlier["older"])}
+        summary = f"saved {plan['snapshot_file']}: {saved['entries']} entries"
+    return {"summary": summary, "surplus": _surplus(plan["older"])}
 
 
 def _surplus(retention: Retention) -> list[str]:

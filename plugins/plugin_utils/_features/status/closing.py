@@ -19,8 +19,8 @@ from ....module_utils._features.status.rules import diagnose
 from ..._plan import restore_record
 from ..._plan.changes import describe, of_run, summary_of, timeout_error
 from ..._plan.modules import ANONYMOUS, RunModule, raft_info
+from ..._plan.plan import ModuleResult, Options, Plan
 from ..._plan.playbook import Change, Repair
-from ..._plan.result import ModuleResult, Options, PlanResult
 from ..._plan.run_inputs import RunInputs, old_inputs
 from . import verdict
 from .evidence import gather
@@ -32,7 +32,7 @@ CUT_OFF = ("other_cluster", "removed", "not_joined", "old_address", "no_log")
 FAILED_STATUSES = (0, 500, 502, 503, 504)
 
 
-def plan_check(inputs: RunInputs, nodes: t.Mapping[str, Node]) -> PlanResult:
+def plan_check(inputs: RunInputs, nodes: t.Mapping[str, Node]) -> Plan:
     """Return the plan entries for the closing check. `nodes` has each host's status before the first change."""
     wanted = {host: node for host, node in nodes.items() if host in inputs.wanted}
     play_hosts = [host for host in inputs.wanted if host in inputs.play_hosts]
@@ -52,7 +52,7 @@ def plan_check(inputs: RunInputs, nodes: t.Mapping[str, Node]) -> PlanResult:
 def check_result(
     inputs: RunInputs,
     run_module: RunModule,
-    earlier: PlanResult,
+    plan: Plan,
     notes: t.Sequence[str] = (),
     next_steps: t.Sequence[str] = (),
 ) -> ModuleResult:
@@ -60,19 +60,19 @@ def check_result(
 
     The report has the changes, the `notes`, the cluster's state, and the commands in `next_steps`.
     """
-    if "before" not in earlier:
+    if "before" not in plan:
         raise RaftError(
             f"The plan of {inputs.playbook.name} has no changes to check. Run the playbook from its beginning"
         )
-    changes = of_run(inputs, earlier)
-    run = _describe_run(inputs, earlier, changes)
-    state_lines = [] if run.is_exempt else _wait(inputs, run_module, earlier, run, changes)
-    if restore_record.is_unfinished(inputs) and restore_record.is_finished_by(inputs, earlier):
+    changes = of_run(inputs, plan)
+    run = _describe_run(inputs, plan, changes)
+    state_lines = [] if run.is_exempt else _wait(inputs, run_module, plan, run, changes)
+    if restore_record.is_unfinished(inputs) and restore_record.is_finished_by(inputs, plan):
         restore_record.set_warning(inputs, False)
 
-    summary = summary_of(inputs, earlier)
+    summary = summary_of(inputs, plan)
     fingerprints = summary.get("fingerprints", [])
-    if "rotating" in earlier:  # A rekey has printed its reminders already.
+    if "rotating" in plan:  # A rekey has printed its reminders already.
         fingerprints = inputs.registered(inputs.play_hosts[0]).key_proof.get("fingerprints", [])
     if summary:
         state_lines = summary["said"].splitlines() if isinstance(summary["said"], str) else summary["said"]
@@ -90,26 +90,26 @@ def check_result(
 
 
 def _wait(
-    inputs: RunInputs, run_module: RunModule, earlier: PlanResult, run: verdict.Run, changes: t.Sequence[Change]
+    inputs: RunInputs, run_module: RunModule, plan: Plan, run: verdict.Run, changes: t.Sequence[Change]
 ) -> list[str]:
     """Wait for a state in which the run has succeeded, and describe it. Raise RaftError if none comes."""
     waiter = Waiter(0)
-    if inputs.registered(inputs.play_hosts[0]).summary.get("timed_out_at", 0) < earlier["made"]:
+    if inputs.registered(inputs.play_hosts[0]).summary.get("timed_out_at", 0) < plan["made"]:
         waiter = Waiter(inputs.wait_timeout)
     sends_token = inputs.playbook.closes_with_token
     if inputs.old_group and inputs.variables.flag("holdfast_back"):
         inputs = old_inputs(inputs)
-        earlier = t.cast(PlanResult, earlier["old_plan"])
+        plan = t.cast(Plan, plan["old_plan"])
         sends_token = False
 
     # The first attempt does not wait for a dead host. The later ones give a slow server its full time.
     options: Options = {
         "probe": sends_token and bool(run.started or run.updated),
-        "read_metrics": sends_token and _may_have_missed_a_restore(inputs, earlier, run),
+        "read_metrics": sends_token and _may_have_missed_a_restore(inputs, plan, run),
         "status_timeout": STATUS_TIMEOUT_S,
     }
     while True:
-        state = _read_state(inputs, run_module, earlier, sends_token, options)
+        state = _read_state(inputs, run_module, plan, sends_token, options)
         errors = verdict.find_errors(run, state)
         if not errors:
             return _state_lines(inputs.name, state)
@@ -128,53 +128,53 @@ def _state_lines(cluster: str, state: verdict.State) -> list[str]:
     return [heading, *state.not_serving.values()]
 
 
-def _may_have_missed_a_restore(inputs: RunInputs, earlier: PlanResult, run: verdict.Run) -> bool:
+def _may_have_missed_a_restore(inputs: RunInputs, plan: Plan, run: verdict.Run) -> bool:
     """Return whether the run has brought back a server that may keep old policies and transit keys in memory.
 
     OpenBao does that if it was down during a restore. Only the full diagnosis compares those with the leader's.
     """
     may_be_openbao = bool(inputs.release or inputs.service)
-    returned = [host for host in run.started if host not in earlier["before"]["serving"]]
+    returned = [host for host in run.started if host not in plan["before"]["serving"]]
     return may_be_openbao and bool(run.leaders_before) and bool(returned)
 
 
-def _describe_run(inputs: RunInputs, earlier: PlanResult, changes: t.Sequence[Change]) -> verdict.Run:
+def _describe_run(inputs: RunInputs, plan: Plan, changes: t.Sequence[Change]) -> verdict.Run:
     playbook = inputs.playbook
-    before = earlier["before"]
+    before = plan["before"]
     started: set[str] = set()
     updated: set[str] = set()
     for change in changes:
         started.update(change.started)
         updated.update(change.updated)
     gives_one_key = "holdfast_partial" in playbook.variables and inputs.variables.flag("holdfast_partial")
-    has_key_holders = "holdfast_leave_sealed" in playbook.variables and earlier["leave_sealed"]
+    has_key_holders = "holdfast_leave_sealed" in playbook.variables and plan["leave_sealed"]
     outcome = inputs.registered(inputs.play_hosts[0]).outcome
     return verdict.Run(
-        hosts=earlier["closing"],
+        hosts=plan["closing"],
         started=started,
         updated=updated.intersection(before["serving"]),
         leaders_before=before["leaders"],
         check_mode=inputs.check_mode,
-        unused_database="restored_file" in earlier and bool(outcome.get("unused_database")),
+        unused_database="restored_file" in plan and bool(outcome.get("unused_database")),
         leaves_sealed=gives_one_key or has_key_holders,
-        is_partial=_is_partial(inputs, earlier),
+        is_partial=_is_partial(inputs, plan),
         only_files=playbook.repairs is Repair.FILES,
     )
 
 
-def _is_partial(inputs: RunInputs, earlier: PlanResult) -> bool:
+def _is_partial(inputs: RunInputs, plan: Plan) -> bool:
     """Return whether the run is a repair that cannot bring a quorum of voters back by itself."""
     if inputs.playbook.repairs is not Repair.SERVERS:
         return inputs.playbook.repairs is Repair.FILES
-    voters = [host for host, member in earlier["members"].items() if not member["non_voter"]]
-    repaired = [host for host in voters if host in earlier["closing"] and host not in earlier.get("waiting", ())]
+    voters = [host for host, member in plan["members"].items() if not member["non_voter"]]
+    repaired = [host for host in voters if host in plan["closing"] and host not in plan.get("waiting", ())]
     return len(repaired) <= len(voters) / 2
 
 
 def _read_state(
-    inputs: RunInputs, run_module: RunModule, earlier: PlanResult, sends_token: bool, options: Options
+    inputs: RunInputs, run_module: RunModule, plan: Plan, sends_token: bool, options: Options
 ) -> verdict.State:
-    options = {**options, "url": earlier["api"]["url"]}
+    options = {**options, "url": plan["api"]["url"]}
     try:
         if sends_token:
             info = read_cluster(inputs, run_module, **options)
@@ -182,7 +182,7 @@ def _read_state(
             info = raft_info(run_module, **options, **ANONYMOUS)
     except RaftError as exc:
         return verdict.State(leader_error=f"its state cannot be read ({exc})")
-    return describe_state(gather(inputs, info, earlier))
+    return describe_state(gather(inputs, info, plan))
 
 
 def describe_state(evidence: Evidence) -> verdict.State:

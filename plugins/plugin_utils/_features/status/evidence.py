@@ -24,31 +24,31 @@ from ....module_utils._host.facts import certificates
 from ....module_utils._host.pki.x509 import describe_certificate
 from ..._plan import addresses, restore_record
 from ..._plan.inventory.values import RunVariables
-from ..._plan.result import MemberEntry, Options, PlanResult
+from ..._plan.plan import MemberEntry, Options, Plan
 from ..._plan.run_inputs import RunInputs
 
 
-def gather(inputs: RunInputs, info: ClusterInfo, earlier: PlanResult, with_reports: bool = False) -> Evidence:
+def gather(inputs: RunInputs, info: ClusterInfo, plan: Plan, with_reports: bool = False) -> Evidence:
     """Return the evidence about the servers that `info` describes.
 
     The results of raft_host_info are current in the playbook status, or if `with_reports` says so.
     """
     nodes = {node["url"]: from_mapping(Node, node) for node in info["nodes"]}
-    members = [member for member in earlier["members"].values() if member["url"] in nodes]
+    members = [member for member in plan["members"].values() if member["url"] in nodes]
     days = None
     if inputs.variables.has("holdfast_certificate_days"):
         days = inputs.variables.number("holdfast_certificate_days", 0)
     snapshot_target = ""
     if inputs.playbook.diagnoses and inputs.schedule:
         snapshot_target = inputs.schedule.to
-    retired_leaders = earlier.get("retired_leaders", ())
+    retired_leaders = plan.get("retired_leaders", ())
     retired = inputs.servers(inputs.leavers) if retired_leaders else {}
     controller = Controller(
         active_zone=inputs.active_zone,
-        descendants=earlier.get("descendants", {}),
-        history_doubt=earlier.get("history_doubt", ""),
+        descendants=plan.get("descendants", {}),
+        history_doubt=plan.get("history_doubt", ""),
         retired_leaders=retired_leaders,
-        retired_states=earlier.get("retired_states", {}),
+        retired_states=plan.get("retired_states", {}),
         retired={host: member.node_id for host, member in retired.items()},
         cluster_name=inputs.name,
         issues_certificates=inputs.paths.certificates.issued_by_us,
@@ -59,22 +59,22 @@ def gather(inputs: RunInputs, info: ClusterInfo, earlier: PlanResult, with_repor
         snapshot_target=snapshot_target,
         certificate_days=days,
         server_name=addresses.server_name(inputs),
-        missing_files=missing_files(earlier["api"]),
-        unfinished_restore=_unfinished_restore(inputs, earlier),
+        missing_files=missing_files(plan["api"]),
+        unfinished_restore=_unfinished_restore(inputs, plan),
         changes_cluster=inputs.playbook.changes is not None and not inputs.check_mode,
         can_shrink=not inputs.removed and not inputs.foreign(installs=False),
-        wrong_keys=earlier.get("wrong_keys", ()),
+        wrong_keys=plan.get("wrong_keys", ()),
         old_keys=inputs.paths.old_keys if glob.glob(f"{glob.escape(inputs.paths.old_keys)}/*") else "",
     )
     observed = Observation.from_dict(info["observed"])
     has_standby_reads = any(probe.serves_reads for probe in observed.probes.values())
     expected = [_expected(inputs, member, with_reports or inputs.playbook.diagnoses) for member in members]
     if has_standby_reads:
-        expected = [_with_standby_setting(inputs, earlier, server) for server in expected]
+        expected = [_with_standby_setting(inputs, plan, server) for server in expected]
     return Evidence(observed, [nodes[member["url"]] for member in members], expected, controller)
 
 
-def _with_standby_setting(inputs: RunInputs, earlier: PlanResult, server: Expected) -> Expected:
+def _with_standby_setting(inputs: RunInputs, plan: Plan, server: Expected) -> Expected:
     """Add the value of disable_standby_reads from the inventory, or else from the host."""
     variables = RunVariables(inputs.hostvars[server.host])
     value = None
@@ -86,15 +86,15 @@ def _with_standby_setting(inputs: RunInputs, earlier: PlanResult, server: Expect
     registered = inputs.registered(server.host)
     value = value or registered.inspection.get("standby_setting") or registered.host_info.get("standby_setting")
     if not value and registered.inspection and "standby_setting" not in registered.inspection:
-        value = earlier.get("standby_setting")  # This run has given a new server the value of its cluster.
+        value = plan.get("standby_setting")  # This run has given a new server the value of its cluster.
     return dataclasses.replace(server, standby_setting=value or "")
 
 
-def _unfinished_restore(inputs: RunInputs, earlier: PlanResult) -> str:
+def _unfinished_restore(inputs: RunInputs, plan: Plan) -> str:
     """Return the path of the record of an unfinished restore, or "" if there is none or this run finishes it."""
-    if "restored_file" in earlier or not restore_record.is_unfinished(inputs):
+    if "restored_file" in plan or not restore_record.is_unfinished(inputs):
         return ""
-    return "" if restore_record.is_finished_by(inputs, earlier) else restore_record.path_of(inputs)
+    return "" if restore_record.is_finished_by(inputs, plan) else restore_record.path_of(inputs)
 
 
 def _expected(inputs: RunInputs, member: MemberEntry, with_report: bool) -> Expected:

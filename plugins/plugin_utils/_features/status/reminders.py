@@ -19,7 +19,7 @@ import typing as t
 
 from ....module_utils._base import durable
 from ..._plan.modules import RunModule
-from ..._plan.result import ModuleResult, PlanResult
+from ..._plan.plan import ModuleResult, Plan
 from ..._plan.run_inputs import RunInputs
 from .key_summary import Backup
 
@@ -52,7 +52,7 @@ def find_due(inputs: RunInputs, backups: t.Iterable[Backup], cluster_id: str, ha
     return Reminders(lines, [] if current == recorded else sorted(current))
 
 
-def record(inputs: RunInputs, _run_module: RunModule, _earlier: PlanResult) -> ModuleResult:
+def record(inputs: RunInputs, _run_module: RunModule, _plan: Plan) -> ModuleResult:
     """Record the fingerprints in `result`. If that is impossible, the reminders are only repeated."""
     text = "".join(f"{fingerprint}\n" for fingerprint in inputs.result["fingerprints"])
     if not inputs.check_mode:

@@ -30,7 +30,7 @@ from ..._actions.controller import with_api_defaults
 from ..._plan import changes, command_line, restore_record, shell_file
 from ..._plan.inventory.values import flag
 from ..._plan.modules import ANONYMOUS, RunModule, cluster_id_of, raft_info
-from ..._plan.result import ModuleResult, Options, PlanResult
+from ..._plan.plan import ModuleResult, Options, Plan
 from ..._plan.run_inputs import RunInputs
 from . import key_summary, reminders, summary
 from .evidence import gather, missing_files, needed_files, uninspected, unread_elections, unread_snapshots
@@ -41,35 +41,35 @@ POLL_INTERVAL_S = 0.5
 LAGGING_RULES = ("unhealthy", "dead_member", "low_tolerance")
 
 
-def show(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -> ModuleResult:
+def show(inputs: RunInputs, run_module: RunModule, plan: Plan) -> ModuleResult:
     """Return the summary (`said`), any errors, and the new content of the shell file (`shell`) if it has to change.
 
     The closing check prints the summary, after the run's changes. With `ends_run`, the run does not get that far.
     If the logs of the hosts in `log_hosts` may explain a finding, the playbook reads them and repeats this step.
     """
-    info = earlier["info"] if earlier.get("settled") else _serving(inputs, run_module, earlier)
+    info = plan["info"] if plan.get("settled") else _serving(inputs, run_module, plan)
     # After a removal, the shell file may name a host that has left.
     writes_shell = inputs.playbook.builds or (
         inputs.playbook.removes_servers and os.path.isfile(inputs.paths.environment)
     )
-    evidence = gather(inputs, info, earlier, with_reports=flag(inputs.result.get("has_logs"), False))
-    commands = _commands(inputs, earlier)
+    evidence = gather(inputs, info, plan, with_reports=flag(inputs.result.get("has_logs"), False))
+    commands = _commands(inputs, plan)
     product = KINDS.get(evidence.product, HOLDFAST)
     shell = ""
     if writes_shell and not inputs.check_mode:
         shell_file.link_command(inputs.paths.home, _program(inputs, product))
-        shell = _shell(inputs, earlier, product)
+        shell = _shell(inputs, plan, product)
     keys, key_error = report_keys(inputs, run_module, info)
     due = reminders.Reminders([], []) if inputs.playbook.diagnoses else due_reminders(inputs, info)
     keys += due.lines
-    run = run_facts(inputs, earlier, bool(shell) or os.path.isfile(inputs.paths.environment))
+    run = run_facts(inputs, plan, bool(shell) or os.path.isfile(inputs.paths.environment))
     unchecked = []
     if inputs.playbook.diagnoses:
         unchecked = [
             *info["not_checked"],
             *unread_snapshots(evidence),
             *unread_elections(evidence),
-            *earlier.get("unproven_keys", ()),
+            *plan.get("unproven_keys", ()),
             *uninspected(inputs, evidence),
         ]
         keys, run = [], dataclasses.replace(run, environment="")  # It asks for nothing but the remedies of faults.
@@ -78,7 +78,7 @@ def show(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -> Modul
     )
     findings = diagnose(evidence) if summary.is_built(info, run) else []
     if inputs.check_mode:
-        findings = [finding for finding in findings if not _is_planned(finding, earlier)]
+        findings = [finding for finding in findings if not _is_planned(finding, plan)]
     problems = summary.problems(findings)
     next_steps = summary.next_steps(info, run, findings, commands)
     if inputs.playbook.creates_cluster and not summary.is_built(info, run) and command_line.is_imported_dry_run():
@@ -86,9 +86,9 @@ def show(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -> Modul
     lines = summary.lines(info, run, evidence, findings)
     if next_steps:
         lines += ["next:", *next_steps]
-    fails = bool(key_error or earlier.get("lost_token") or earlier.get("removal_error") or earlier.get("standby_error"))
+    fails = bool(key_error or plan.get("lost_token") or plan.get("removal_error") or plan.get("standby_error"))
     if fails:
-        lines = [*changes.describe(inputs, changes.of_run(inputs, earlier)), *lines]
+        lines = [*changes.describe(inputs, changes.of_run(inputs, plan)), *lines]
     if inputs.variables.flag("_hf_shown"):
         lines = [*summary.not_checked_lines(unchecked), *_new_findings(inputs, findings, commands)]
     result: ModuleResult = {
@@ -104,7 +104,7 @@ def show(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -> Modul
         "shell": shell,
         "shell_file": inputs.paths.environment,
     }
-    if not earlier.get("settled") and outage(evidence):
+    if not plan.get("settled") and outage(evidence):
         result["timed_out_at"] = time.time()  # The closing check does not wait a second time.
     if problems:
         causes = "; ".join(problem.cause for problem in problems)
@@ -134,11 +134,11 @@ def as_message(lines: list[str]) -> str | list[str]:
     return "\n".join(lines) if result_format == "yaml" else lines
 
 
-def _is_planned(finding: Finding, earlier: PlanResult) -> bool:
+def _is_planned(finding: Finding, plan: Plan) -> bool:
     """Return whether a finding only says that check mode has not joined or removed the servers."""
-    if finding.server in earlier.get("new_members", ()):
+    if finding.server in plan.get("new_members", ()):
         return True
-    return finding.rule == "unknown_member" and bool(earlier.get("leaving"))
+    return finding.rule == "unknown_member" and bool(plan.get("leaving"))
 
 
 def _new_findings(inputs: RunInputs, findings: t.Sequence[Finding], commands: Shell) -> list[str]:
@@ -151,32 +151,30 @@ def _new_findings(inputs: RunInputs, findings: t.Sequence[Finding], commands: Sh
     return lines or ["the full diagnosis, as in the playbook status, finds nothing else"]
 
 
-def _serving(inputs: RunInputs, run_module: RunModule, earlier: PlanResult) -> ClusterInfo:
+def _serving(inputs: RunInputs, run_module: RunModule, plan: Plan) -> ClusterInfo:
     """Read the cluster's state once it serves requests, or cannot for lack of unsealed servers.
 
     If it never does, the closing check reports that. Raise RaftError if other work comes first, which needs a leader.
     """
     for _round in Waiter(inputs.wait_timeout).rounds(POLL_INTERVAL_S):
         info = read_cluster(inputs, run_module, read_metrics=False)
-        cause = "" if inputs.check_mode else outage(gather(inputs, info, earlier))
+        cause = "" if inputs.check_mode else outage(gather(inputs, info, plan))
         if not cause:
-            return _with_settled_health(inputs, run_module, earlier, info)
+            return _with_settled_health(inputs, run_module, plan, info)
     if flag(inputs.result.get("check_follows"), False):
         return info
-    raise changes.timeout_error(inputs.name, [cause], changes.of_run(inputs, earlier))
+    raise changes.timeout_error(inputs.name, [cause], changes.of_run(inputs, plan))
 
 
-def _with_settled_health(
-    inputs: RunInputs, run_module: RunModule, earlier: PlanResult, info: ClusterInfo
-) -> ClusterInfo:
+def _with_settled_health(inputs: RunInputs, run_module: RunModule, plan: Plan, info: ClusterInfo) -> ClusterInfo:
     """Return `info`, or a later state if autopilot may not have caught up with this run's changes."""
 
     def is_settled(state: ClusterInfo) -> bool:
-        return not any(finding.rule in LAGGING_RULES for finding in diagnose(gather(inputs, state, earlier)))
+        return not any(finding.rule in LAGGING_RULES for finding in diagnose(gather(inputs, state, plan)))
 
     if inputs.check_mode or is_settled(info):
         return info
-    has_changed = any(change.started or change.updated for change in changes.of_run(inputs, earlier))
+    has_changed = any(change.started or change.updated for change in changes.of_run(inputs, plan))
     if not has_changed and not restore_record.is_unfinished(inputs):
         return info
     for _round in Waiter(min(HEALTH_LAG_S, inputs.wait_timeout)).rounds(POLL_INTERVAL_S):
@@ -186,9 +184,9 @@ def _with_settled_health(
     return info
 
 
-def _commands(inputs: RunInputs, earlier: PlanResult) -> Shell:
+def _commands(inputs: RunInputs, plan: Plan) -> Shell:
     """Return the way to run playbooks and modules on this cluster, with the options of the current run."""
-    api = {name: value for name, value in earlier["api"].items() if value}
+    api = {name: value for name, value in plan["api"].items() if value}
 
     def module_options(module: str, arguments: t.Mapping[str, t.Any]) -> Options:
         trust = {"leader_ca_cert_file": api["ca_cert"]} if module == "raft_join" and "ca_cert" in api else {}
@@ -269,13 +267,13 @@ def read_cluster(inputs: RunInputs, run_module: RunModule, **options: t.Any) -> 
     return raft_info(run_module, **{**options, **ANONYMOUS})
 
 
-def run_facts(inputs: RunInputs, earlier: PlanResult, has_shell: bool) -> summary.Run:
+def run_facts(inputs: RunInputs, plan: Plan, has_shell: bool) -> summary.Run:
     """Collect the facts about this run for its summary.
 
     `has_shell` is true if the shell file exists or will be written.
     """
-    api = earlier["api"]
-    outdated = [*earlier.get("waiting", ()), *earlier.get("restarting", ())]
+    api = plan["api"]
+    outdated = [*plan.get("waiting", ()), *plan.get("restarting", ())]
     finishes_upgrade = inputs.playbook.upgrades and inputs.variables.flag("holdfast_finish_upgrade")
     return summary.Run(
         name=inputs.name,
@@ -284,14 +282,14 @@ def run_facts(inputs: RunInputs, earlier: PlanResult, has_shell: bool) -> summar
         missing=missing_files(api),
         token_apart=(api["token_file"], api["token_command"]) != (api["shares_file"], api["shares_command"]),
         has_keys=os.path.isfile(inputs.paths.keys.shares_file),
-        newborn=not earlier.get("initialized", True),
-        has_stale_standbys=bool(earlier.get("standby_error")),
+        newborn=not plan.get("initialized", True),
+        has_stale_standbys=bool(plan.get("standby_error")),
         check_mode=inputs.check_mode,
         # With holdfast_restart=false, these wait for the rolling_restart playbook.
         waiting=[host for host in outdated if inputs.registered(host).inspection.get("restart")],
         service=inputs.service,
         environment=inputs.paths.environment if has_shell and not command_line.is_awx_job(inputs.variables) else "",
-        before=earlier.get("versions", ()),
+        before=plan.get("versions", ()),
         # OpenBao and Vault cannot roll back once the new version has been leader.
         finished=finishes_upgrade or bool(inputs.release or inputs.service),
         ui=inputs.playbook.shows_ui and _has_ui(inputs),
@@ -328,9 +326,9 @@ def _program(inputs: RunInputs, product: Product) -> str:
     return f"{inputs.variables.path('holdfast_node_prefix', f'/opt/{product.word}')}/current/bin/{product.program}"
 
 
-def _shell(inputs: RunInputs, earlier: PlanResult, product: Product) -> str:
+def _shell(inputs: RunInputs, plan: Plan, product: Product) -> str:
     """Return the content of the shell file, or an empty string if the file is up to date."""
-    api = earlier["api"]
+    api = plan["api"]
     render = functools.partial(shell_file.render, inputs.paths.home, program=_program(inputs, product))
     texts = [render(api)]
     if not api["token_file"] and not api["token_command"]:  # This run has its own token, maybe from that very file.

@@ -17,7 +17,7 @@ from ....module_utils._features.status.connections import cluster_url
 from ....module_utils._features.status.evidence import Observation
 from ..._plan.inventory.hosts import api_address
 from ..._plan.modules import ANONYMOUS, RunModule
-from ..._plan.result import PlanResult
+from ..._plan.plan import Plan
 from ..._plan.run_inputs import RunInputs
 from ..snapshot import histories
 from . import key_summary, leaders, summary
@@ -25,7 +25,7 @@ from .evidence import gather
 from .show import STATUS_TIMEOUT_S, read_cluster, run_facts, seal_key_options, stored_keys
 
 
-def status(inputs: RunInputs, run_module: RunModule, _earlier: PlanResult) -> PlanResult:
+def status(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> Plan:
     """Read the cluster's state, try the stored keys, and choose the hosts to inspect.
 
     A host that has not responded is left out, because it would only cause another wait.
@@ -36,7 +36,7 @@ def status(inputs: RunInputs, run_module: RunModule, _earlier: PlanResult) -> Pl
     info = read_cluster(
         inputs, run_module, status_timeout=None if has_own_timeout else STATUS_TIMEOUT_S, read_snapshot=True, **keys
     )
-    entries: PlanResult = {"info": info, "settled": True}
+    entries: Plan = {"info": info, "settled": True}
     if retired := [host for host in inputs.leavers if host not in inputs.wanted]:
         leader_urls = [node["url"] for node in info["nodes"] if node["is_leader"]]
         leading = [host for host, member in inputs.members.items() if member.url in leader_urls]

@@ -6,7 +6,7 @@ from __future__ import annotations
 import typing as t
 
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.values import RunVariables
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import ModuleResult
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.run_inputs import RunInputs
 from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.declarations import PLAYBOOKS
 from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.runner import find_step

@@ -19,7 +19,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._features.restore im
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers import build, shrink
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.snapshot import steps as snapshot
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status import steps as status
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.result import ModuleResult
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import ModuleResult
 from ansible_collections.holdfast.raft.tests.unit.plugins.guards import (
     OVERRIDES,
     all_checks_except,

@@ -123,7 +123,7 @@ class Departures(t.TypedDict):
     member_urls: list[str]  # the advertised API addresses
 
 
-class PlanResult(t.TypedDict, total=False):
+class Plan(t.TypedDict, total=False):
     """The plan that a playbook follows, in the variable holdfast_plan.
 
     Lists of strings name inventory hosts, unless a comment differs.
@@ -340,10 +340,10 @@ class PlanResult(t.TypedDict, total=False):
     lost_token: bool
 
 
-def kept(earlier: PlanResult) -> PlanResult:
+def kept(plan: Plan) -> Plan:
     """Return an earlier plan without its time and without the keys that Ansible adds to a task's result."""
-    names = set(PlanResult.__annotations__) - {"made", "warnings"}
-    return t.cast(PlanResult, {name: value for name, value in earlier.items() if name in names})
+    names = set(Plan.__annotations__) - {"made", "warnings"}
+    return t.cast(Plan, {name: value for name, value in plan.items() if name in names})
 
 
 # The names of some keys up to version 0.4.0. A user's copy of a playbook would skip its plays without them.
