@@ -16,6 +16,7 @@ from ..plugin_utils._actions.progress import showing_meters
 from ..plugin_utils._features.drill.sandbox_host import SandboxHost
 from ..plugin_utils._features.migrate import action as migration
 from ..plugin_utils._features.migrate.clusters import Clusters
+from ..plugin_utils._features.migrate.plan import MigrationPlan
 from ..plugin_utils._plan.plan import Plan
 from ..plugin_utils._plan.run_inputs import RunInputs
 from .cluster_plan import ActionModule as PlanAction
@@ -37,7 +38,7 @@ class ActionModule(PlanAction):
             return run_module(self, values, module, tolerate, **options)
 
         with showing_meters():
-            return migration.run_step(inputs, name, plan, run, self._open_copy)
+            return migration.run_step(inputs, name, t.cast(MigrationPlan, plan), run, self._open_copy)
 
 
 def _open_copy(action: ActionModule, task_vars: Values, clusters: Clusters, snapshot: str, task: Values) -> Values:

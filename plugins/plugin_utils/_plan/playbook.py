@@ -15,10 +15,10 @@ from ...module_utils._base.overrides import Check
 from .inventory.overrides import OVERRIDE_VARIABLES
 from .inventory.variables import COMMON_VARIABLES
 from .modules import RunModule
-from .plan import Plan
 
 InputsT = t.TypeVar("InputsT")  # This is always RunInputs, whose file imports this one.
-Step = t.Callable[[InputsT, RunModule, Plan], t.Mapping[str, t.Any]]
+FeaturePlan = t.Any  # This is Plan, or a feature's extension of it.
+Step = t.Callable[[InputsT, RunModule, FeaturePlan], t.Mapping[str, t.Any]]
 
 
 class Lock(enum.Enum):
@@ -79,7 +79,7 @@ class Playbook(t.Generic[InputsT]):
     written_paths: t.Callable[[InputsT], list[str]] | None = None
     # A function that lists what a run has changed, for its report and its closing check. Only a playbook that leaves
     # the cluster as it is, or is meant to take it out of service, has none.
-    changes: t.Callable[[InputsT, Plan], t.Iterable[Change]] | None = None
+    changes: t.Callable[[InputsT, FeaturePlan], t.Iterable[Change]] | None = None
     repairs: Repair = Repair.NOTHING
 
     closes_with_token: bool = True  # It needs a token anyway, so its closing check may use one.

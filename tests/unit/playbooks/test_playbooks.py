@@ -8,8 +8,6 @@ import re
 import yaml
 from framework import ROOT
 
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
-
 PLAYBOOKS = sorted((ROOT / "playbooks").glob("*.yml")) + sorted((ROOT / "playbooks" / "steps").glob("*.yml"))
 HOSTS = re.compile(
     r"\{\{ lookup\('holdfast\.raft\.cluster_hosts', holdfast_group \| default\('', true\)(, planned='\w+')?\) \}\}"
@@ -35,13 +33,6 @@ def test_controller_tasks_never_become_another_user() -> None:
     ]
     assert found
     assert [name for name, after in found if "ansible_become: false" not in after] == []
-
-
-def test_playbooks_read_only_keys_that_the_plan_declares() -> None:
-    text = "".join(path.read_text() for path in (ROOT / "playbooks").rglob("*.yml"))
-    read = {*re.findall(r"holdfast_plan\.(\w+)", text), *re.findall(r"planned='(\w+)'", text)}
-    assert "restarting" in read
-    assert read - set(Plan.__annotations__) == set()
 
 
 def test_a_lost_host_ends_a_build_in_every_play_that_has_only_some_hosts() -> None:

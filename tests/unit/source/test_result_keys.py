@@ -9,10 +9,8 @@ import pytest
 from framework import ROOT
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base import results
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
 
 TYPES_BY_NAME = {
-    "plan": Plan,
     "host_info": results.HostInfo,
     "info": results.ClusterInfo,
     "inspection": results.Inspection,

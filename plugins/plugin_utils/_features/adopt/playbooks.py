@@ -7,13 +7,13 @@
 from __future__ import annotations
 
 from ....module_utils._base import overrides
-from ..._plan import changes, validation, written_paths
+from ..._plan import validation, written_paths
 from ..._plan.playbook import Playbook
 from ..._plan.run_inputs import RunInputs
 from ..._plan.validation import SCHEDULE_RULES
 from ..servers import restarts
 from ..servers.playbooks import BUILD, BUILD_VARIABLES, SERVER_RULES
-from . import export, rules, steps
+from . import changes, export, rules, steps
 
 ADOPT = Playbook[RunInputs](
     "adopt",

@@ -26,6 +26,7 @@ from ..servers import build, restarts
 from ..snapshot import steps
 from ..status import closing, summary
 from ..status.evidence import gather
+from .plan import AdoptionPlan
 
 # With another value, a server would lose its data, its keys or its place in the cluster. Nobody can accept these.
 IDENTITY = re.compile(r"cluster_addr|seal\..*|storage\.raft\.(path|node_id)|unit\.(User|Group)")
@@ -45,7 +46,7 @@ class NewInventory(t.NamedTuple):
     audit: dict[str, t.Any]
 
 
-def read(inputs: RunInputs, _run_module: RunModule, _plan: Plan) -> Plan:
+def read(inputs: RunInputs, _run_module: RunModule, _plan: Plan) -> AdoptionPlan:
     """Choose the task: writing the inventory, adopting the servers, or undoing that."""
     if inputs.service:
         return {"adoption": ""}
@@ -56,7 +57,7 @@ def _direction(inputs: RunInputs) -> str:
     return "undo" if inputs.variables.flag("holdfast_undo_adoption") else "adopt"
 
 
-def adopt(inputs: RunInputs, run_module: RunModule, plan: Plan) -> Plan:
+def adopt(inputs: RunInputs, run_module: RunModule, plan: AdoptionPlan) -> AdoptionPlan:
     """Plan a build that switches the units. Raise RaftError with every reason against it."""
     direction = _direction(inputs)
     reports = {host: inputs.registered(host).inspection["adoption"] for host in inputs.wanted}
@@ -90,23 +91,17 @@ def adopt(inputs: RunInputs, run_module: RunModule, plan: Plan) -> Plan:
     warnings = [*build_plan["warnings"], *_lines_by_message(notes)]
     if switching and sum(member["voter"] for member in info["members"]) < QUORUM_WITHOUT_PAUSE:
         warnings.append("The cluster has fewer than three voters, so it serves no requests during a restart")
+    entries: AdoptionPlan = {"adoption": direction}
     if direction == "undo":
         returned = [host for host, report in reports.items() if report["stage"] != "managed"]
-        return {
-            **build_plan,
-            "adoption": direction,
-            "returned": returned,
-            "audited": False,
-            "serves": False,
-            "warnings": warnings,
-        }
+        return {**build_plan, **entries, "returned": returned, "audited": False, "serves": False, "warnings": warnings}
     if switching and any(member.url.startswith("http:") for member in inputs.members.values()):
         warnings.append("The servers' API has no TLS, so tokens and unseal keys cross the network unencrypted")
     if switching and not has_begun:
         path = steps.rollback_path(inputs, run_module, "adoption")
         build_plan["rollback_snapshot"] = {"path": path, "versions": "", "obstacle": ""}
         build_plan["saving_first"] = switching[:1]
-    return {**build_plan, "adoption": direction, "warnings": warnings}
+    return {**build_plan, **entries, "warnings": warnings}
 
 
 def judge(report: Adoption, direction: str, accepted: t.Collection[str]) -> tuple[list[str], list[str]]:
@@ -202,7 +197,7 @@ def _status_errors(inputs: RunInputs, info: ClusterInfo) -> list[str]:
     return errors
 
 
-def require_snapshot(inputs: RunInputs, _run_module: RunModule, plan: Plan) -> ModuleResult:
+def require_snapshot(inputs: RunInputs, _run_module: RunModule, plan: AdoptionPlan) -> ModuleResult:
     """Return a line that names the snapshot from before the adoption. Raise RaftError if it was not saved."""
     path = plan["rollback_snapshot"]["path"]
     if inputs.check_mode:
@@ -213,7 +208,7 @@ def require_snapshot(inputs: RunInputs, _run_module: RunModule, plan: Plan) -> M
     return {"line": f"this snapshot was saved first: {path}"}
 
 
-def check_result(inputs: RunInputs, run_module: RunModule, plan: Plan) -> ModuleResult:
+def check_result(inputs: RunInputs, run_module: RunModule, plan: AdoptionPlan) -> ModuleResult:
     """Run the closing check, and add what the operator still has to do to its report."""
     next_steps = []
     if plan["adoption"] == "undo":
@@ -230,7 +225,7 @@ def check_result(inputs: RunInputs, run_module: RunModule, plan: Plan) -> Module
     return closing.check_result(inputs, run_module, plan, notes, next_steps)
 
 
-def _notes_of_undo(inputs: RunInputs, plan: Plan) -> list[str]:
+def _notes_of_undo(inputs: RunInputs, plan: AdoptionPlan) -> list[str]:
     notes = []
     if managed := [host for host in inputs.wanted if host not in plan["returned"]]:
         notes.append(f"added after the adoption, and still managed: {', '.join(managed)}")

@@ -7,11 +7,11 @@
 from __future__ import annotations
 
 from ....module_utils._base import overrides
-from ..._plan import addresses, changes, validation, zones
+from ..._plan import addresses, validation, zones
 from ..._plan.playbook import Playbook, Repair
 from ..._plan.run_inputs import RunInputs
 from ..servers.playbooks import BUILD
-from . import rules, steps
+from . import changes, rules, steps
 
 RENEW_CERTIFICATES = Playbook[RunInputs](
     "renew_certificates",

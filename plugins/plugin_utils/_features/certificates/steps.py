@@ -14,14 +14,15 @@ from ..._plan.modules import RunModule
 from ..._plan.plan import Plan
 from ..._plan.run_inputs import RunInputs
 from ..servers.options import ca_name, pki_options
+from ..servers.plan import BuildPlan
 
 
-def hosts(inputs: RunInputs, _run_module: RunModule, _plan: Plan) -> Plan:
+def hosts(inputs: RunInputs, _run_module: RunModule, _plan: Plan) -> BuildPlan:
     """Plan which hosts to inspect: none, unless the collection issues their certificates."""
     return {} if _issues(inputs) else {"managed_hosts": [], "unmanaged_hosts": []}
 
 
-def renew(inputs: RunInputs, _run_module: RunModule, _plan: Plan) -> Plan:
+def renew(inputs: RunInputs, _run_module: RunModule, _plan: Plan) -> BuildPlan:
     """Plan the renewal for the hosts that have a certificate.
 
     Raise RaftError if a certificate would change in another way too.

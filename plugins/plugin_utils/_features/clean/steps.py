@@ -25,15 +25,17 @@ from ..._plan.plan import ModuleResult, Plan
 from ..._plan.playbook import Change
 from ..._plan.run_inputs import RETIRED, RunInputs
 from ..servers import firewall
+from ..snapshot.plan import SnapshotPlan
+from .plan import CleanPlan
 
 
-def all_hosts(inputs: RunInputs, _run_module: RunModule, _plan: Plan) -> Plan:
+def all_hosts(inputs: RunInputs, _run_module: RunModule, _plan: Plan) -> CleanPlan:
     """List the cluster's hosts, including retired ones."""
     retired = [host for host in inputs.leavers if host in inputs.groups.get(RETIRED, ())]
     return {"all_hosts": list(dict.fromkeys([*inputs.groups[inputs.group], *retired]))}
 
 
-def clean(inputs: RunInputs, run_module: RunModule, plan: Plan) -> Plan:
+def clean(inputs: RunInputs, run_module: RunModule, plan: CleanPlan) -> CleanPlan:
     """Find out whether the key file on the controller belongs to the cluster, while its servers still respond."""
     path = inputs.paths.keys.shares_file
     addresses = [member.url.rstrip("/") for member in inputs.servers(inputs.groups[inputs.group]).values()]
@@ -56,7 +58,7 @@ def clean(inputs: RunInputs, run_module: RunModule, plan: Plan) -> Plan:
     }
 
 
-def list_controller_files(inputs: RunInputs, run_module: RunModule, plan: Plan) -> ModuleResult:
+def list_controller_files(inputs: RunInputs, run_module: RunModule, plan: CleanPlan) -> ModuleResult:
     """List the files to delete from the controller after the servers are removed.
 
     Raise RaftError if a server that needs the keys is still running, for example one from another group or directory.
@@ -198,7 +200,7 @@ def _is_from_before_adoption(inputs: RunInputs, key_file: str) -> bool:
     return is_adopted and not inputs.paths.keys.owners and not key_file.startswith(f"{inputs.paths.secrets}/")
 
 
-def list_snapshot_keys(inputs: RunInputs, _run_module: RunModule, plan: Plan) -> ModuleResult:
+def list_snapshot_keys(inputs: RunInputs, _run_module: RunModule, plan: SnapshotPlan) -> ModuleResult:
     """List the key files to save for the last snapshot of a decommissioned cluster.
 
     Raise RaftError if its seal key is missing.

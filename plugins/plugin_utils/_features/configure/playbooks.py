@@ -6,10 +6,9 @@
 
 from __future__ import annotations
 
-from ..._plan import changes
 from ..._plan.playbook import Home, Playbook
 from ..._plan.run_inputs import RunInputs
-from . import rules, shipped_policies
+from . import changes, rules, shipped_policies
 
 CONFIG_VARIABLES = (
     "holdfast_config",

@@ -16,9 +16,10 @@ from ..._plan.plan import Options, Plan
 from ..._plan.run_inputs import RunInputs
 from ..._plan.validation import snapshot_given
 from ..snapshot import histories
+from .plan import DrillPlan
 
 
-def read_drill(inputs: RunInputs, _run_module: RunModule, _plan: Plan) -> Plan:
+def read_drill(inputs: RunInputs, _run_module: RunModule, _plan: Plan) -> DrillPlan:
     """List the hosts that could run the drill. Raise RaftError if this kind of cluster allows none.
 
     In a workflow, only say so, because that must not prevent its upgrades.
@@ -31,19 +32,19 @@ def read_drill(inputs: RunInputs, _run_module: RunModule, _plan: Plan) -> Plan:
     raise RaftError(reason)
 
 
-def read_recovery(inputs: RunInputs, _run_module: RunModule, _plan: Plan) -> Plan:
+def read_recovery(inputs: RunInputs, _run_module: RunModule, _plan: Plan) -> DrillPlan:
     """List the hosts that could open a snapshot. Raise RaftError if this kind of cluster does not allow that."""
     if reason := _obstacle(inputs, verdict="No snapshot can be opened", verb="Use"):
         raise RaftError(reason)
     return {"inspecting": _candidates(inputs)}
 
 
-def plan_drill(inputs: RunInputs, run_module: RunModule, plan: Plan) -> Plan:
+def plan_drill(inputs: RunInputs, run_module: RunModule, plan: DrillPlan) -> DrillPlan:
     """Plan the drill. In an AWX workflow, it tries the snapshot that an earlier job has saved."""
     return _plan_sandbox(inputs, run_module, plan, inputs.variables.path("holdfast_result_snapshot"))
 
 
-def plan_recovery(inputs: RunInputs, run_module: RunModule, plan: Plan) -> Plan:
+def plan_recovery(inputs: RunInputs, run_module: RunModule, plan: DrillPlan) -> DrillPlan:
     """Plan the recovery of items. A snapshot that the workflow has just saved would lack a deleted secret."""
     return _plan_sandbox(inputs, run_module, plan, workflow_snapshot="")
 
@@ -66,7 +67,7 @@ def _obstacle(inputs: RunInputs, verdict: str, verb: str) -> str:
     return ""
 
 
-def _plan_sandbox(inputs: RunInputs, run_module: RunModule, plan: Plan, workflow_snapshot: str) -> Plan:
+def _plan_sandbox(inputs: RunInputs, run_module: RunModule, plan: DrillPlan, workflow_snapshot: str) -> DrillPlan:
     """Choose the host, and the options of raft_drill that hold no secret.
 
     The cluster need not respond, and no token is needed.

@@ -14,11 +14,11 @@ from ....module_utils._base.errors import RaftError, Refused
 from ....module_utils._features.drill.report import FAILED, PASSED
 from ..._actions.controller import Values
 from ..._plan.modules import RunModule
-from ..._plan.plan import Plan
 from ..._plan.run_inputs import RunInputs
 from ..drill import inputs as drill_inputs
 from ..drill.sandbox_host import SandboxHost
 from .clusters import Clusters
+from .plan import MigrationPlan
 from .stages import Migration
 
 # The report needs them in check mode too.
@@ -33,7 +33,7 @@ def in_check_mode(inputs: RunInputs, module: str) -> bool:
 def run_step(
     inputs: RunInputs,
     name: str,
-    plan: Plan,
+    plan: MigrationPlan,
     run: RunModule,
     opener: t.Callable[[Clusters, str, Values], Values],
 ) -> Values:

@@ -16,11 +16,12 @@ from ....module_utils._base.products import KINDS
 from ....module_utils._cluster.snapshot import compatibility, conversion
 from ....module_utils._features.migrate import findings, tls12
 from ..._plan.modules import raft_info
-from ..._plan.plan import Options, Plan
+from ..._plan.plan import Options
 from ..restore import steps
 from . import activity, converter, rules
 from .audit import AuditMove
 from .clusters import Clusters, token_of
+from .plan import MigrationPlan
 from .trial import OpenCopy, Trial
 
 
@@ -51,7 +52,7 @@ class Examination:
         self._notes: list[str] = []
         self._known_secrets: Options | None = None
 
-    def result(self) -> Plan:
+    def result(self) -> MigrationPlan:
         """Return the lines of the report, and `refusal` with the reasons against the move, or an empty one."""
         clusters = self._clusters
         old = self._clusters.old

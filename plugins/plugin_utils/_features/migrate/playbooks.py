@@ -6,12 +6,12 @@
 
 from __future__ import annotations
 
-from ..._plan import changes, validation, written_paths
+from ..._plan import validation, written_paths
 from ..._plan.playbook import Playbook
 from ..._plan.run_inputs import RunInputs
 from ..restore import steps as restore
 from ..restore.playbooks import RESTORE
-from . import steps
+from . import changes, steps
 
 MIGRATE = Playbook[RunInputs](
     "migrate",

@@ -30,12 +30,13 @@ from ....module_utils._features.migrate import logins
 from ....module_utils._features.migrate import record as inventories
 from ..._plan import command_line
 from ..._plan.modules import raft_info
-from ..._plan.plan import ModuleResult, Options, Plan
+from ..._plan.plan import ModuleResult, Options
 from ..._plan.run_inputs import RunInputs
 from ..restore import steps
 from . import activity, record, rules
 from .clusters import Clusters, token_of
 from .examination import Examination, converts, merged
+from .plan import MigrationPlan
 from .trial import OpenCopy
 
 SNAPSHOT_ATTEMPTS = 3
@@ -45,7 +46,7 @@ POLL_INTERVAL_S = 0.5
 class Migration:
     """One run of the playbook migrate. Each public method is a step, and returns its entries for the plan."""
 
-    def __init__(self, clusters: Clusters, plan: Plan, open_copy: OpenCopy) -> None:
+    def __init__(self, clusters: Clusters, plan: MigrationPlan, open_copy: OpenCopy) -> None:
         self._clusters = clusters
         self._old = clusters.old
         self._new = clusters.new
@@ -66,7 +67,7 @@ class Migration:
         """Return whether the migration has reached the stage that this run aims at."""
         return self._record.stage == ("returned" if self._back else "done")
 
-    def plan(self) -> Plan:
+    def plan(self) -> MigrationPlan:
         """Check the run, and prepare the servers for continuing an interrupted one."""
         stage = self._record.stage
         old = self._old
@@ -100,12 +101,12 @@ class Migration:
             return {}
         return {"stopping": sealed_hosts, "starting": sealed_hosts}
 
-    def _examine(self) -> Plan:
+    def _examine(self) -> MigrationPlan:
         """Examine both clusters, and report what moves and what forbids the move."""
         self.changed = self._new.check_mode
         return Examination(self._clusters, self._open_copy).result()
 
-    def save(self) -> Plan:
+    def save(self) -> MigrationPlan:
         """Create the canaries, save the snapshot and the inventory for the proof, and have the old cluster stopped."""
         clusters = self._clusters
         progress = self._record
@@ -173,7 +174,7 @@ class Migration:
     def _index(self) -> int:
         return max(int(node["committed_index"] or 0) for node in self._clusters.nodes(self._old).values())
 
-    def restore(self) -> Plan:
+    def restore(self) -> MigrationPlan:
         """Convert the snapshot and restore it into the new cluster, once all old servers have stopped."""
         progress = self._record
         if progress.stage not in ("stopping", "stopped"):
@@ -193,7 +194,7 @@ class Migration:
             return self._send()
         return {}
 
-    def _send(self) -> Plan:
+    def _send(self) -> MigrationPlan:
         """Restore the snapshot.
 
         After an interruption, the new cluster may be sealed, with its own keys or with the old cluster's.
@@ -259,16 +260,17 @@ class Migration:
         follower_ids = [ids[host] for host in ids if host != self._first]
         clusters.on_new("raft_peer", node_ids=follower_ids, state="absent", **token)
 
-    def unseal(self) -> Plan:
+    def unseal(self) -> MigrationPlan:
         """Unseal the new cluster with the old cluster's keys, and plan the replacement of its stored keys."""
         if self._record.stage in ("restored", "proven"):
             with self._or_go_back():
                 self._open(self._clusters.filled)
         if self._record.stage != "restored":
             return {}
-        return {**steps.restore(self._new, self._clusters.on_new, {}), "keys_due": True}
+        entries: MigrationPlan = {"keys_due": True}
+        return {**steps.restore(self._new, self._clusters.on_new, {}), **entries}
 
-    def prove(self) -> Plan:
+    def prove(self) -> MigrationPlan:
         """Compare the new cluster with the inventory of the old one."""
         progress = self._record
         summary = []
@@ -290,7 +292,7 @@ class Migration:
                 self._advance("proven")
         return {"summary": summary}
 
-    def settle(self) -> Plan:
+    def settle(self) -> MigrationPlan:
         """Have the new cluster completed if the move is proven, or stopped if the run goes back."""
         progress = self._record
         if progress.stage == "proven" and self._first:
@@ -303,7 +305,7 @@ class Migration:
         record.write(self._new.paths.out_of_service, progress.run_id)
         return {"stopping": self._new.wanted}
 
-    def _join(self) -> Plan:
+    def _join(self) -> MigrationPlan:
         """Have the servers that lack the snapshot emptied and joined."""
         clusters = self._clusters
         new = self._new
@@ -317,9 +319,10 @@ class Migration:
         api = steps.restore(new, clusters.on_new, {})["api"]
         rejoin_plan = steps.rejoin(new, ids, followers, new.members[self._first].url, api)
         # An interrupted run has joined the rest.
-        return {**rejoin_plan, "emptied": [host for host in followers if ids[host] not in members]}
+        entries: MigrationPlan = {"emptied": [host for host in followers if ids[host] not in members]}
+        return {**rejoin_plan, **entries}
 
-    def release(self) -> Plan:
+    def release(self) -> MigrationPlan:
         """Have the old cluster started if the run goes back, once all servers with a copy of its data have stopped."""
         if self._record.stage not in record.GOING_BACK:
             return {}
@@ -328,7 +331,7 @@ class Migration:
         _remove(self._old.paths.out_of_service)
         return {"starting": self._old.wanted}
 
-    def end(self) -> Plan:
+    def end(self) -> MigrationPlan:
         """Remove the canaries from the cluster that serves, and say what the operator must do next."""
         clusters = self._clusters
         progress = self._record
@@ -400,7 +403,7 @@ class Migration:
             f"to go back, without the writes since now: {command_line.for_this_inventory(back, new.variables)}",
         ]
 
-    def plays(self) -> Plan:
+    def plays(self) -> MigrationPlan:
         """Return the hosts of the plays that have work at this stage, so that no other play is announced."""
         stage = self._record.stage
         hosts = [] if self._new.check_mode else self._new.wanted

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The plan for a migration. The steps that change the clusters are in migrate_stages.py."""
+"""The plan for a migration. The steps that change the clusters are in stages.py."""
 
 from __future__ import annotations
 
@@ -14,9 +14,10 @@ from ..._plan.run_inputs import RunInputs, old_inputs
 from ..restore import steps
 from . import rules
 from .clusters import as_restore
+from .plan import MigrationPlan
 
 
-def both_clusters(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> Plan:
+def both_clusters(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> MigrationPlan:
     """Read the old cluster from the inventory. Raise RaftError if the two clusters do not allow a migration."""
     old = old_inputs(inputs)
     if error := rules.inventory_error(old, as_restore(inputs, old)):
@@ -25,7 +26,7 @@ def both_clusters(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> Plan
     return {"old_plan": dict(old.described()), "old_home": old.paths.home, "all_hosts": [*inputs.wanted, *old.wanted]}
 
 
-def plan_token(inputs: RunInputs, run_module: RunModule, plan: Plan) -> Plan:
+def plan_token(inputs: RunInputs, run_module: RunModule, plan: MigrationPlan) -> MigrationPlan:
     """Find the token that the new cluster accepts after the move, as the playbook restore does."""
     restore_plan = steps.restore(as_restore(inputs, old_inputs(inputs)), run_module, {})
     if not restore_plan["has_token"]:
@@ -33,9 +34,9 @@ def plan_token(inputs: RunInputs, run_module: RunModule, plan: Plan) -> Plan:
             f"The data has moved, but {inputs.name} cannot be read with its token. Unseal it if necessary, or set "
             "holdfast_token_file"
         )
-    return {
-        **restore_plan,
+    entries: MigrationPlan = {
         "empty_cluster_id": plan.get("empty_cluster_id", ""),
         "moved": plan.get("moved", []),
         "was_finished": plan.get("was_finished", False),
     }
+    return {**restore_plan, **entries}

@@ -28,6 +28,7 @@ from ..restore.standbys import keeps_cluster_keys
 from ..snapshot import histories
 from ..status import leaders
 from . import old_servers, saved_snapshots
+from .plan import RebuildPlan
 
 MANUAL = "docs/operate/rebuild.md"
 
@@ -80,7 +81,7 @@ def check_source(inputs: RunInputs) -> str:
     return check_snapshot_file(inputs) if is_named or validation.snapshot_given(inputs) else ""
 
 
-def choose_snapshot(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> Plan:
+def choose_snapshot(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> RebuildPlan:
     """Say where the snapshot comes from. Raise RaftError unless the old cluster is gone."""
     _check_old_cluster(inputs, run_module)
     wanted = inputs.variables.text("holdfast_restore_from", choice.LATEST)
@@ -122,7 +123,7 @@ def _check_old_cluster(inputs: RunInputs, run_module: RunModule) -> None:
         )
 
 
-def plan_phases(inputs: RunInputs, run_module: RunModule, plan: Plan) -> Plan:
+def plan_phases(inputs: RunInputs, run_module: RunModule, plan: RebuildPlan) -> RebuildPlan:
     """Try the saved keys on the snapshot, and plan the phases that are left. `result` is that of fetching it."""
     path = inputs.result.get("path") or plan["restored_file"]
     notes = old_servers.check_former_addresses(inputs, run_module, path)

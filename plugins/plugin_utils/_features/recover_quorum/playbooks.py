@@ -7,13 +7,13 @@
 from __future__ import annotations
 
 from ....module_utils._base import overrides
-from ..._plan import addresses, changes, validation, written_paths, zones
+from ..._plan import addresses, validation, written_paths, zones
 from ..._plan.cluster_settings import check_one_cluster
 from ..._plan.playbook import Playbook
 from ..._plan.run_inputs import RunInputs
 from ..servers.playbooks import BUILD
 from ..snapshot.playbooks import SNAPSHOT
-from . import rules, steps
+from . import changes, rules, steps
 
 RECOVER_QUORUM = Playbook[RunInputs](
     "recover_quorum",

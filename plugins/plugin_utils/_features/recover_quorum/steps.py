@@ -29,6 +29,7 @@ from ..servers import build, firewall, ports, version_change
 from ..snapshot import histories
 from ..status import leaders
 from . import failover, recovery
+from .plan import RecoveryPlan
 
 FIRST_WITH_COMMAND = (0, 3)  # the first holdfast version with `operator raft recover`
 CLUSTER_PORT = 8201
@@ -46,12 +47,12 @@ REPORTED = (
 )
 
 
-def all_hosts(inputs: RunInputs, _run_module: RunModule, _plan: Plan) -> Plan:
+def all_hosts(inputs: RunInputs, _run_module: RunModule, _plan: Plan) -> RecoveryPlan:
     """List the hosts of the group and those in holdfast_remove."""
     return {"all_hosts": _host_names(inputs)}
 
 
-def recover(inputs: RunInputs, run_module: RunModule, plan: Plan) -> Plan:
+def recover(inputs: RunInputs, run_module: RunModule, plan: RecoveryPlan) -> RecoveryPlan:
     """Plan the recovery, or raise RaftError.
 
     A second call, after the servers were stopped, chooses again from their final logs.
@@ -71,7 +72,7 @@ def recover(inputs: RunInputs, run_module: RunModule, plan: Plan) -> Plan:
         raise RaftError(f"{exc}. The servers were stopped, and their data is unchanged") from None
 
 
-def plan_joins(inputs: RunInputs, run_module: RunModule, plan: Plan) -> Plan:
+def plan_joins(inputs: RunInputs, run_module: RunModule, plan: RecoveryPlan) -> RecoveryPlan:
     """Wait for a leader, and compare its membership with the plan.
 
     Raise RaftError if they differ or the key holders are needed.
@@ -121,7 +122,7 @@ def plan_joins(inputs: RunInputs, run_module: RunModule, plan: Plan) -> Plan:
     }
 
 
-def check_members(inputs: RunInputs, run_module: RunModule, plan: Plan) -> ModuleResult:
+def check_members(inputs: RunInputs, run_module: RunModule, plan: RecoveryPlan) -> ModuleResult:
     """Raise RaftError unless each server is a member, and the hosts reach each member at its cluster address."""
     verified = plan_joins(inputs, run_module, plan)
     info = raft_info(run_module, url=plan["asked"], probe=False)
@@ -150,7 +151,7 @@ def check_members(inputs: RunInputs, run_module: RunModule, plan: Plan) -> Modul
     return {}
 
 
-def start_history(inputs: RunInputs, run_module: RunModule, plan: Plan) -> ModuleResult:
+def start_history(inputs: RunInputs, run_module: RunModule, plan: RecoveryPlan) -> ModuleResult:
     """Record that the recovered cluster's snapshots belong to a new history."""
     # The controller tells the two sides apart by their addresses. The end of the run reports a failure to write them.
     with contextlib.suppress(OSError):
@@ -200,11 +201,11 @@ def _host_names(inputs: RunInputs) -> list[str]:
     return list(dict.fromkeys([*inputs.groups[inputs.group], *inputs.removed]))
 
 
-def _first_plan(inputs: RunInputs, run_module: RunModule) -> Plan:
+def _first_plan(inputs: RunInputs, run_module: RunModule) -> RecoveryPlan:
     hosts = _hosts(inputs)
     leading = _find_leaders(inputs, run_module, hosts)
     decision = recovery.decide_among(hosts, leading, inputs.variables.flag("holdfast_recover_despite_quorum"))
-    work: Plan = {
+    work: RecoveryPlan = {
         "all_hosts": _host_names(inputs),
         **_work(inputs, hosts, decision),
         **_network(inputs, hosts, decision),
@@ -232,7 +233,7 @@ def _first_plan(inputs: RunInputs, run_module: RunModule) -> Plan:
     }
 
 
-def _network(inputs: RunInputs, hosts: t.Sequence[recovery.Host], decision: recovery.Decision) -> Plan:
+def _network(inputs: RunInputs, hosts: t.Sequence[recovery.Host], decision: recovery.Decision) -> RecoveryPlan:
     """Return the plan entries for the firewall rules and the port check."""
     staying = {host.name: host.node_id for host in hosts if not host.lost and decision.stage != "finished"}
     opening = firewall.managed(inputs, list(staying), new=False)
@@ -394,7 +395,7 @@ def _former_members(decision: recovery.Decision) -> list[str]:
     return [] if decision.stage == "recover" else [host.name for host in decision.emptied]
 
 
-def _work(inputs: RunInputs, hosts: t.Sequence[recovery.Host], decision: recovery.Decision) -> Plan:
+def _work(inputs: RunInputs, hosts: t.Sequence[recovery.Host], decision: recovery.Decision) -> RecoveryPlan:
     """Return the hosts of each task, and the messages. In check mode, no task has hosts."""
     survivor = decision.survivor
     warnings = _warnings(inputs, hosts, decision)
@@ -414,8 +415,7 @@ def _work(inputs: RunInputs, hosts: t.Sequence[recovery.Host], decision: recover
         starting = [host.name for host in hosts if host.installed and not host.lost]
         if decision.stage == "recover":
             recovering = [survivor.name]
-    return {
-        **inputs.named({host.name: host.node_id for host in hosts}),
+    entries: RecoveryPlan = {
         "stage": decision.stage,
         "history": _history(decision),
         "survivor": {
@@ -433,6 +433,7 @@ def _work(inputs: RunInputs, hosts: t.Sequence[recovery.Host], decision: recover
         "asked": [inputs.members[host].url for host in starting],
         "recovery_warnings": warnings,
     }
+    return {**inputs.named({host.name: host.node_id for host in hosts}), **entries}
 
 
 def _warnings(inputs: RunInputs, hosts: t.Sequence[recovery.Host], decision: recovery.Decision) -> list[str]:

@@ -6,13 +6,13 @@
 
 from __future__ import annotations
 
-from ..._plan import changes, validation
+from ..._plan import validation
 from ..._plan.playbook import Home, Playbook
 from ..._plan.run_inputs import RunInputs
 from ..drill import steps as drill
 from ..drill.playbooks import DRILL
 from ..drill.rules import check_drill
-from . import rules
+from . import changes, rules
 
 RECOVER_SECRETS = Playbook[RunInputs](
     "recover_secrets",

@@ -7,10 +7,10 @@
 from __future__ import annotations
 
 from ....module_utils._base import overrides
-from ..._plan import changes, validation, written_paths
+from ..._plan import validation, written_paths
 from ..._plan.playbook import Playbook
 from ..._plan.run_inputs import RunInputs
-from . import rules, steps
+from . import changes, rules, steps
 
 REKEY = Playbook[RunInputs](
     "rekey",

@@ -17,14 +17,15 @@ from ..servers.options import new_cluster
 from ..servers.shrink import leaving
 from ..status.reminders import Reminders
 from ..status.show import due_reminders, report_keys
+from .plan import RekeyPlan
 
 
-def hosts(inputs: RunInputs, _run_module: RunModule, _plan: Plan) -> Plan:
+def hosts(inputs: RunInputs, _run_module: RunModule, _plan: Plan) -> RekeyPlan:
     """Plan which hosts a rekey connects to: none, unless it also gives the servers a new static seal key."""
     return {} if inputs.rotates_seal_key else {"managed_hosts": [], "unmanaged_hosts": []}
 
 
-def rekey(inputs: RunInputs, run_module: RunModule, plan: Plan) -> Plan:
+def rekey(inputs: RunInputs, run_module: RunModule, plan: RekeyPlan) -> RekeyPlan:
     """Plan a rekey: the number, threshold and PGP keys of the new unseal keys, and any rotation of the static seal key.
 
     Each rekey writes PGP-encrypted keys to a new directory, so that no key holder's file is overwritten.
@@ -34,11 +35,11 @@ def rekey(inputs: RunInputs, run_module: RunModule, plan: Plan) -> Plan:
         key_options[name] = inputs.variables.number(f"holdfast_{name}", 0)  # 0 keeps the current number.
     if key_options["share_dir"]:
         key_options["share_dir"] += time.strftime("/%Y%m%dT%H%M%SZ", time.gmtime())
-    rotation: Plan = _rotation(inputs, run_module, plan) if inputs.rotates_seal_key else {"rotating": []}
+    rotation: RekeyPlan = _rotation(inputs, run_module, plan) if inputs.rotates_seal_key else {"rotating": []}
     return {"new_cluster": key_options, "snapshots": inputs.paths.snapshots, **rotation}
 
 
-def prove_keys(inputs: RunInputs, run_module: RunModule, plan: Plan) -> ModuleResult:
+def prove_keys(inputs: RunInputs, run_module: RunModule, plan: RekeyPlan) -> ModuleResult:
     """Return the summary of a rekey: where the old and new keys are, and whether the cluster accepts the new ones.
 
     The cluster's status is read without a token, because the token may not be allowed to read the membership.
@@ -66,7 +67,7 @@ def prove_keys(inputs: RunInputs, run_module: RunModule, plan: Plan) -> ModuleRe
     return {"summary": [*summary, *key_lines, *due.lines], "key_fault": key_error, "fingerprints": due.fingerprints}
 
 
-def _rotation(inputs: RunInputs, run_module: RunModule, plan: Plan) -> Plan:
+def _rotation(inputs: RunInputs, run_module: RunModule, plan: RekeyPlan) -> RekeyPlan:
     """Plan the rotation of the seal key, or the rest of one that was interrupted.
 
     Raise RaftError if it could not be finished.
@@ -103,4 +104,9 @@ def _rotation(inputs: RunInputs, run_module: RunModule, plan: Plan) -> Plan:
         )
     resumed = proofs["previous_seal_key_needed"]
     retired = [inputs.previous_seal_key] if resumed else [inputs.previous_seal_key, inputs.seal_key]
-    return {**restarts, "rotating": inputs.wanted, "saved": inputs.paths.unsaved("rekey", retired), "resumed": resumed}
+    entries: RekeyPlan = {
+        "rotating": inputs.wanted,
+        "saved": inputs.paths.unsaved("rekey", retired),
+        "resumed": resumed,
+    }
+    return {**restarts, **entries}

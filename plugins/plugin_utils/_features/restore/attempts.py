@@ -21,12 +21,13 @@ from ..._plan.run_inputs import RunInputs
 from ..snapshot import histories
 from ..status import closing
 from . import alternatives
+from .plan import RestorePlan
 from .standbys import without_lost_servers
 
 LIFETIME_S = 86400  # A later restore is no repetition, because clients have used the cluster since.
 
 
-def begin_restore(inputs: RunInputs, _run_module: RunModule, plan: Plan) -> ModuleResult:
+def begin_restore(inputs: RunInputs, _run_module: RunModule, plan: RestorePlan) -> ModuleResult:
     """Choose the backup's name, and note it unless an earlier attempt at this restore has saved a backup."""
     cluster_id = plan["source"]["cluster_id"]
     directory = inputs.paths.snapshots
@@ -80,7 +81,7 @@ def forget_attempt(inputs: RunInputs, _run_module: RunModule, _plan: Plan) -> Mo
     return {}
 
 
-def first_backup(inputs: RunInputs, plan: Plan) -> str:
+def first_backup(inputs: RunInputs, plan: RestorePlan) -> str:
     """Return the path of the backup from before the first attempt at this restore, or an empty string."""
     attempt = _unfinished(inputs, plan)
     return backup_of(inputs, attempt) if attempt else ""
@@ -104,18 +105,18 @@ def keep_history(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> Modul
     return {"history": ""}
 
 
-def check_result(inputs: RunInputs, run_module: RunModule, plan: Plan) -> ModuleResult:
+def check_result(inputs: RunInputs, run_module: RunModule, plan: RestorePlan) -> ModuleResult:
     """Run the closing check. Once that has passed, a later restore of the same snapshot is no repetition."""
     result = closing.check_result(inputs, run_module, plan)
     return {**result, "warnings": [*result.get("warnings", ()), *restore_record.remove(inputs)]}
 
 
-def _snapshot(plan: Plan) -> str:
+def _snapshot(plan: RestorePlan) -> str:
     """Return the snapshot as the operator has named it. `latest` may mean another file in a repeated run."""
     return plan["source"]["snapshot"] or plan["restored_file"]
 
 
-def _unfinished(inputs: RunInputs, plan: Plan) -> Attempt | None:
+def _unfinished(inputs: RunInputs, plan: RestorePlan) -> Attempt | None:
     """Return the unfinished attempt at this restore, if it has saved its backup. Until then, it changed nothing."""
     attempt = restore_record.read(inputs)
     if attempt and attempt.snapshot == _snapshot(plan) and restore_record.age(inputs, attempt) < LIFETIME_S:

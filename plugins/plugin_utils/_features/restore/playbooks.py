@@ -7,10 +7,10 @@
 from __future__ import annotations
 
 from ....module_utils._base import overrides
-from ..._plan import changes, validation, written_paths, zones
+from ..._plan import validation, written_paths, zones
 from ..._plan.playbook import Playbook
 from ..._plan.run_inputs import RunInputs
-from . import attempts, rules, steps
+from . import attempts, changes, rules, steps
 
 RESTORE = Playbook[RunInputs](
     "restore",

@@ -21,11 +21,13 @@ from ....module_utils._cluster.snapshot.stalls import OUTAGE_S
 from ....module_utils._features.status import remedies
 from ....module_utils._features.status.evidence import Evidence, ServerFacts
 from ....module_utils._features.status.startup import restart_obstacles
-from ..._plan import changes, command_line
+from ..._plan import command_line
 from ..._plan.modules import RunModule, raft_info
-from ..._plan.plan import ModuleResult, Plan, kept
+from ..._plan.plan import ModuleResult, kept
 from ..._plan.run_inputs import RunInputs
 from ..status.evidence import gather
+from . import changes
+from .plan import RestorePlan
 
 
 class Restarts(t.NamedTuple):
@@ -53,7 +55,7 @@ def without_lost_servers(inputs: RunInputs, run_module: RunModule) -> RunModule:
     return functools.partial(run_module, url=urls) if lost_urls and urls else run_module
 
 
-def warn_of_standbys(inputs: RunInputs, run_module: RunModule, plan: Plan) -> ModuleResult:
+def warn_of_standbys(inputs: RunInputs, run_module: RunModule, plan: RestorePlan) -> ModuleResult:
     """Warn before the upload of the standbys that the run can neither reseal nor restart."""
     stale = inputs.result.get("stale", {})
     key_error = inputs.result.get("key_error", "")
@@ -71,13 +73,13 @@ def warn_of_standbys(inputs: RunInputs, run_module: RunModule, plan: Plan) -> Mo
     return {"warnings": [warning]}
 
 
-def plan_standby_restarts(inputs: RunInputs, run_module: RunModule, plan: Plan) -> Plan:
+def plan_standby_restarts(inputs: RunInputs, run_module: RunModule, plan: RestorePlan) -> RestorePlan:
     """Choose the standbys to restart, and describe those that keep the old state."""
     stale = inputs.result.get("stale", {})
     hosts, obstacles, remedy, serve_old_state = _choose_restarts(
         inputs, run_module, plan, stale, inputs.result.get("key_error", "")
     )
-    entries: Plan = {"restarting_standbys": hosts, "standby_error": "", "standby_remedy": remedy}
+    entries: RestorePlan = {"restarting_standbys": hosts, "standby_error": "", "standby_remedy": remedy}
     if obstacles and not serve_old_state:
         entries["warnings"] = [f"This run could not restart {describe(obstacles)}. {remedy}"]
     elif obstacles:
@@ -88,7 +90,9 @@ def plan_standby_restarts(inputs: RunInputs, run_module: RunModule, plan: Plan) 
     return {**kept(plan), **entries}
 
 
-def _choose_restarts(inputs: RunInputs, run_module: RunModule, plan: Plan, stale: Standbys, key_error: str) -> Restarts:
+def _choose_restarts(
+    inputs: RunInputs, run_module: RunModule, plan: RestorePlan, stale: Standbys, key_error: str
+) -> Restarts:
     """Return the restarts that make the `stale` standbys load the restored data."""
     if not stale and not plan["restarts_all"]:
         return Restarts([], {}, "")
@@ -124,7 +128,7 @@ def _choose_restarts(inputs: RunInputs, run_module: RunModule, plan: Plan, stale
     return Restarts(hosts, obstacles, remedy, serve_old_state)
 
 
-def _inspect(inputs: RunInputs, run_module: RunModule, plan: Plan) -> Evidence:
+def _inspect(inputs: RunInputs, run_module: RunModule, plan: RestorePlan) -> Evidence:
     """Return the state of the servers, with the reports that their hosts have just given."""
     token = {name: plan["api"][name] for name in ("token_file", "token_command")}
     info = raft_info(

@@ -25,17 +25,18 @@ from ....module_utils._cluster.snapshot.stalls import OUTAGE_S
 from ..._plan import command_line
 from ..._plan.inventory.registered import Registered
 from ..._plan.modules import RunModule, cluster_id_of, raft_info
-from ..._plan.plan import ModuleResult, Options, Plan, SnapshotSource
+from ..._plan.plan import ModuleResult, Options
 from ..._plan.run_inputs import RunInputs
 from ..._plan.validation import snapshot_given
 from ..servers import failure
 from ..snapshot import histories
 from ..status import leaders
 from . import attempts
+from .plan import RestorePlan, SnapshotSource
 from .standbys import keeps_cluster_keys, without_lost_servers
 
 
-def plan_start(inputs: RunInputs, run_module: RunModule, plan: Plan) -> Plan:
+def plan_start(inputs: RunInputs, run_module: RunModule, plan: RestorePlan) -> RestorePlan:
     """Plan the restore, and notice an interrupted one that has changed the keys but not the token."""
     restore_plan = restore(inputs, run_module, plan)
     if restore_plan["resumed"] or not restore_plan["replaces_keys"]:
@@ -51,10 +52,10 @@ def plan_start(inputs: RunInputs, run_module: RunModule, plan: Plan) -> Plan:
     return {**restore_plan, "resumed": True, "warnings": [warning]}
 
 
-def restore(inputs: RunInputs, run_module: RunModule, plan: Plan) -> Plan:
+def restore(inputs: RunInputs, run_module: RunModule, plan: RestorePlan) -> RestorePlan:
     """Plan a snapshot restore, including which token to use.
 
-    This runs both before and after the restore; `earlier` is the previous plan.
+    This runs both before and after the restore; `plan` is the previous one.
 
     The given token may belong to another cluster, or the restored data may not contain it. In that case the root token
     that is stored with the unseal keys is tried.
@@ -178,7 +179,7 @@ def _rejects_keys(inputs: RunInputs, run_module: RunModule, shares_file: str, to
     return not proofs.get("failed") and proofs["shares"]["status"] == "wrong"
 
 
-def report_restore(inputs: RunInputs, _run_module: RunModule, plan: Plan) -> ModuleResult:
+def report_restore(inputs: RunInputs, _run_module: RunModule, plan: RestorePlan) -> ModuleResult:
     """Return a restore's backup file, and the file in which to save the replaced unseal keys.
 
     This contacts no server, because nothing may fail between the restore and the storing of the valid keys.
@@ -219,7 +220,7 @@ def _may_save_keys(inputs: RunInputs, stem: str) -> bool:
         return False
 
 
-def plan_report(inputs: RunInputs, run_module: RunModule, plan: Plan) -> Plan:
+def plan_report(inputs: RunInputs, run_module: RunModule, plan: RestorePlan) -> RestorePlan:
     """Plan the tasks after a restore, and warn if the snapshot's own cluster still runs on retired hosts.
 
     Two leaders stop a run only before it has changed anything.
@@ -236,7 +237,7 @@ def plan_report(inputs: RunInputs, run_module: RunModule, plan: Plan) -> Plan:
     }
 
 
-def plan_repair(inputs: RunInputs, run_module: RunModule, plan: Plan) -> Plan:
+def plan_repair(inputs: RunInputs, run_module: RunModule, plan: RestorePlan) -> RestorePlan:
     """Plan the repair of the followers that the restore in `result` has left behind.
 
     Raise RaftError if the operator has to do it.
@@ -276,10 +277,9 @@ def node_ids(inputs: RunInputs, result_of: t.Callable[[Registered], t.Mapping[st
     }
 
 
-def rejoin(inputs: RunInputs, ids: dict[str, str], hosts: list[str], leader: str, api: Options) -> Plan:
+def rejoin(inputs: RunInputs, ids: dict[str, str], hosts: list[str], leader: str, api: Options) -> RestorePlan:
     """Return the entries with which steps/rejoin.yml empties `hosts`, and joins them to the address `leader`."""
-    return {
-        **inputs.named(ids),
+    entries: RestorePlan = {
         "api": api,
         "rejoining": hosts,
         "emptied": hosts,
@@ -291,6 +291,7 @@ def rejoin(inputs: RunInputs, ids: dict[str, str], hosts: list[str], leader: str
         "voters": [ids[host] for host in hosts if not inputs.members[host].non_voter],
         "non_voters": [ids[host] for host in hosts if inputs.members[host].non_voter],
     }
+    return {**inputs.named(ids), **entries}
 
 
 def _token_options(api: Options) -> Options:

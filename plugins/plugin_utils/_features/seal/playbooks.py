@@ -6,11 +6,11 @@
 
 from __future__ import annotations
 
-from ..._plan import changes, validation
+from ..._plan import validation
 from ..._plan.playbook import Home, Lock, Playbook, Repair
 from ..._plan.run_inputs import RunInputs
 from ..status import closing
-from . import steps
+from . import changes, steps
 
 SEAL = Playbook[RunInputs](
     "seal",

@@ -26,9 +26,10 @@ from ..configure.rules import check_new_mounts
 from ..status import leaders
 from . import election, firewall, ports, replacement, restarts, seal_check, standby_setting, switchover, version_change
 from .options import ca_key, new_cluster, pki_options, preflight_hosts, preflight_options, server_versions
+from .plan import BuildPlan
 
 
-def build(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> Plan:
+def build(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> BuildPlan:
     """Plan build, grow, upgrade or rotate_certificates. Raise RaftError if the run could not be finished."""
     may_restart = inputs.variables.flag("holdfast_restart", True)
     _check_data_directories(inputs, may_restart)
@@ -84,7 +85,7 @@ def build(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> Plan:
     }
 
 
-def grow(inputs: RunInputs, run_module: RunModule, plan: Plan) -> Plan:
+def grow(inputs: RunInputs, run_module: RunModule, plan: BuildPlan) -> BuildPlan:
     """Plan a build that never initializes a cluster."""
     build_plan = build(inputs, run_module, plan)
     if not build_plan["initialized"]:
@@ -136,7 +137,7 @@ def _closed_ports(inputs: RunInputs, hosts: list[Options]) -> Options:
     }
 
 
-def _network(inputs: RunInputs, preflight: Preflight, switches_over: bool) -> Plan:
+def _network(inputs: RunInputs, preflight: Preflight, switches_over: bool) -> BuildPlan:
     """Return the plan entries for the firewall rules and the port check."""
     play_hosts = [host for host in inputs.wanted if host in inputs.play_hosts]
     opening = firewall.managed(inputs, play_hosts, new=not preflight["initialized"])
@@ -237,7 +238,7 @@ def _seal_key_due(inputs: RunInputs, preflight: Preflight) -> bool:
     return True
 
 
-def rolling_restart(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> Plan:
+def rolling_restart(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> BuildPlan:
     """Plan a restart of every server. Raise RaftError if the cluster is not ready for it."""
     service = inputs.service
     reboots = inputs.reboots
@@ -317,20 +318,19 @@ def check_recovery(inputs: RunInputs, run_module: RunModule, hosts: list[Options
     }
 
 
-def _restart_entries(inputs: RunInputs, preflight: Preflight) -> Plan:
+def _restart_entries(inputs: RunInputs, preflight: Preflight) -> BuildPlan:
     """Return the plan entries that are needed to restart servers and to show the summary.
 
     Servers that this collection did not install are matched to members by address, whatever their node IDs are.
     """
     seconds = REBOOT_LOCK_S if inputs.reboots else RESTART_LOCK_S
-    entries: Plan = {
+    entries: BuildPlan = {
         "initialized": preflight["initialized"],
         "settled": preflight["settled"],
         "versions": preflight["versions"],
         "restarting": preflight["restarting"],
         "waiting": preflight["waiting"],
         "fresh": preflight["fresh"],
-        **inputs.named(preflight["called"]),
         "api": inputs.api(root_token=not preflight["initialized"]),
         "turn": {
             "holder": holder(inputs.paths.home),
@@ -344,7 +344,7 @@ def _restart_entries(inputs: RunInputs, preflight: Preflight) -> Plan:
         entries["info"] = preflight["info"]
     if "warnings" in preflight:
         entries["warnings"] = preflight["warnings"]
-    return entries
+    return {**inputs.named(preflight["called"]), **entries}
 
 
 def _describe_run(inputs: RunInputs) -> str:
@@ -354,7 +354,7 @@ def _describe_run(inputs: RunInputs) -> str:
     return f"a playbook of {inputs.variables.text('_hf_user', 'somebody')} on {os.uname().nodename}"
 
 
-def _membership(inputs: RunInputs, preflight: Preflight) -> Plan:
+def _membership(inputs: RunInputs, preflight: Preflight) -> BuildPlan:
     """Return the plan entries for initializing, unsealing and joining servers.
 
     If the unseal keys are missing, none of these steps is planned: raft_preflight has already refused the run if any
@@ -433,7 +433,7 @@ def _joins_at_once(inputs: RunInputs, api: Options) -> bool:
     return server_versions(inputs) == [HOLDFAST.name] and not (api["shares_command"] or api["token_command"])
 
 
-def instruct_key_holders(inputs: RunInputs, _run_module: RunModule, plan: Plan) -> ModuleResult:
+def instruct_key_holders(inputs: RunInputs, _run_module: RunModule, plan: BuildPlan) -> ModuleResult:
     """Tell the operator how the key holders unseal a cluster that raft_bootstrap has just initialized."""
     files = ", ".join(inputs.result.get("share_files") or ())
     if files:

@@ -21,9 +21,10 @@ from ....module_utils._cluster.raft.removed import READING, SEALED, UNKNOWN, UNS
 from ..._plan import command_line
 from ..._plan.inventory.hosts import api_address
 from ..._plan.modules import RunModule, cluster_id_of
-from ..._plan.plan import Departure, Departures, ModuleResult, Plan, kept
+from ..._plan.plan import ModuleResult, kept
 from ..._plan.run_inputs import RETIRED, RunInputs
 from ..status import leaders
+from .plan import Departure, Departures, ShrinkPlan
 
 
 def find(inputs: RunInputs, run_module: RunModule, info: ClusterInfo, removals: removal.RemovalPlan) -> Departures:
@@ -79,7 +80,7 @@ def _is_hidden(member: MemberStatus, node: NodeStatus | None) -> bool:
     return bool(member["healthy"]) and not has_answer
 
 
-def warn_of_logins(inputs: RunInputs, _run_module: RunModule, plan: Plan) -> ModuleResult:
+def warn_of_logins(inputs: RunInputs, _run_module: RunModule, plan: ShrinkPlan) -> ModuleResult:
     """Warn before the removal of each host that the run cannot log in to."""
     warnings = []
     for server in plan["departures"]["servers"]:
@@ -94,7 +95,7 @@ def warn_of_logins(inputs: RunInputs, _run_module: RunModule, plan: Plan) -> Mod
     return {"warnings": warnings}
 
 
-def plan_report(inputs: RunInputs, run_module: RunModule, plan: Plan) -> ModuleResult:
+def plan_report(inputs: RunInputs, run_module: RunModule, plan: ShrinkPlan) -> ModuleResult:
     """Seal the removed servers that still answer reads, and decide whether the removal is complete."""
     departures = plan["departures"]
     outcomes = _seal(inputs, run_module, plan)
@@ -110,11 +111,11 @@ def plan_report(inputs: RunInputs, run_module: RunModule, plan: Plan) -> ModuleR
                 errors.append(note.text)
             else:
                 warnings.append(f"WARNING: {note.text}")
-    entries: Plan = {"sealed_leavers": sealed, "removal_warnings": warnings, "removal_error": "\n".join(errors)}
+    entries: ShrinkPlan = {"sealed_leavers": sealed, "removal_warnings": warnings, "removal_error": "\n".join(errors)}
     return {**kept(plan), **entries, "changed": bool(sealed)}
 
 
-def _seal(inputs: RunInputs, run_module: RunModule, plan: Plan) -> dict[str, Outcome]:
+def _seal(inputs: RunInputs, run_module: RunModule, plan: ShrinkPlan) -> dict[str, Outcome]:
     """Return the outcome at each address of a removed server."""
     departures = plan["departures"]
     urls = list(dict.fromkeys(server["url"] for server in departures["servers"] if server["url"]))
@@ -136,7 +137,7 @@ class _Note(t.NamedTuple):
     is_error: bool = False
 
 
-def _judge(inputs: RunInputs, plan: Plan, server: Departure, outcome: Outcome) -> t.Iterator[_Note]:
+def _judge(inputs: RunInputs, plan: ShrinkPlan, server: Departure, outcome: Outcome) -> t.Iterator[_Note]:
     """Yield what the operator has to know about one server's host, and then about its API."""
     name = server["name"]
     should_stop = name in plan["wiped"] and bool(inputs.registered(name).login)
@@ -162,7 +163,7 @@ def _judge(inputs: RunInputs, plan: Plan, server: Departure, outcome: Outcome) -
         yield _Note(f"{name} ran before its removal, and may still serve: {outcome.reason}. {advice}")
 
 
-def _judge_host(inputs: RunInputs, plan: Plan, server: Departure, outcome: Outcome) -> _Note | None:
+def _judge_host(inputs: RunInputs, plan: ShrinkPlan, server: Departure, outcome: Outcome) -> _Note | None:
     """Return the reason why a host was not wiped, or its unmanaged service not stopped. Return None if it was."""
     host = server["name"]
     registered = inputs.registered(host)

@@ -15,8 +15,9 @@ from ..._plan.plan import ModuleResult, Plan
 from ..._plan.run_inputs import RunInputs
 from ..status import leaders
 from ..status.show import POLL_INTERVAL_S
+from .plan import BuildPlan
 
-WITHOUT_LEADER: Plan = {
+WITHOUT_LEADER: BuildPlan = {
     "joining": [],
     "voters": [],
     "non_voters": [],
@@ -27,7 +28,7 @@ WITHOUT_LEADER: Plan = {
 }
 
 
-def plan_election(inputs: RunInputs, preflight: Preflight) -> Plan:
+def plan_election(inputs: RunInputs, preflight: Preflight) -> BuildPlan:
     """Return the plan entries that say whether the run can count on a leader."""
     is_repair = preflight["initialized"] and not preflight["has_leader"] and not preflight["joining"]
     if not is_repair or _is_quorum(inputs, set(inputs.play_hosts)):

@@ -14,8 +14,8 @@ from ....module_utils._host.network.backend import Rule
 from ....module_utils._host.network.routes import is_loopback
 from ....module_utils._host.network.rules import FIREWALLS
 from ..._plan.inventory.values import flag
-from ..._plan.plan import FirewallPlan
 from ..._plan.run_inputs import RunInputs
+from .plan import FirewallPlan
 
 SETTING = "holdfast_firewall"
 

@@ -7,14 +7,14 @@
 from __future__ import annotations
 
 from ....module_utils._base import overrides
-from ..._plan import addresses, changes, validation, zones
+from ..._plan import addresses, validation, zones
 from ..._plan.inventory.variables import RELEASE_VARIABLES, role_variables
 from ..._plan.playbook import Playbook, Repair
 from ..._plan.run_inputs import RunInputs
 from ..._plan.validation import SCHEDULE_RULES
 from ..configure.playbooks import CONFIG_VARIABLES
 from ..configure.rules import check_config
-from . import build, departures, election, restarts, rules, shrink, switchover
+from . import build, changes, departures, election, restarts, rules, shrink, switchover
 
 SERVER_VARIABLES = (
     *role_variables(),

@@ -20,9 +20,10 @@ from ....module_utils._host.network.routes import is_loopback
 from ....module_utils._host.network.rules import FIREWALLS
 from ....module_utils._http.client import Settings
 from ..._plan.modules import RunModule
-from ..._plan.plan import ModuleResult, Plan, PortCheck
+from ..._plan.plan import ModuleResult
 from ..._plan.run_inputs import RunInputs
 from . import firewall
+from .plan import NetworkPlan, PortCheck
 
 API, CLUSTER = 0, 1  # the positions in a server's pair of addresses
 
@@ -62,7 +63,7 @@ def _targets(inputs: RunInputs, origin: str, joining: t.Collection[str]) -> list
     return [url for url in urls if not is_loopback(endpoint(url)[0])]
 
 
-def check_ports(inputs: RunInputs, _run_module: RunModule, plan: Plan) -> ModuleResult:
+def check_ports(inputs: RunInputs, _run_module: RunModule, plan: NetworkPlan) -> ModuleResult:
     """Raise RaftError if a port is closed that the run needs. Return warnings about the other closed ports."""
     checked = plan["port_checks"]
     opened = plan["firewall"]["node_ids"]

@@ -15,11 +15,12 @@ import typing as t
 from ....module_utils._base.errors import RaftError
 from ....module_utils._base.results import ClusterInfo
 from ..._plan.modules import RunModule, raft_info
-from ..._plan.plan import ModuleResult, Plan, kept
+from ..._plan.plan import ModuleResult, kept
 from ..._plan.run_inputs import RunInputs
+from .plan import BuildPlan
 
 
-def hand_over(inputs: RunInputs, restarting: t.Sequence[str]) -> Plan:
+def hand_over(inputs: RunInputs, restarting: t.Sequence[str]) -> BuildPlan:
     """Plan that a server with the new configuration leads before the last one restarts, and the rollback if none can.
 
     A change of the version or the seal cannot be undone that way, and holdfast_node reports no `change` for it.
@@ -50,7 +51,7 @@ def dead_mounts(info: ClusterInfo) -> list[str]:
     return [mount["path"] for mount in info["observed"]["dead_mounts"]]
 
 
-def check_mounts(_inputs: RunInputs, run_module: RunModule, plan: Plan) -> ModuleResult:
+def check_mounts(_inputs: RunInputs, run_module: RunModule, plan: BuildPlan) -> ModuleResult:
     """Raise RaftError if a mount served requests when the plan was made, and no longer does."""
     failed = [path for path in dead_mounts(raft_info(run_module)) if path not in plan["dead_mounts"]]
     if failed:
@@ -58,7 +59,7 @@ def check_mounts(_inputs: RunInputs, run_module: RunModule, plan: Plan) -> Modul
     return {}
 
 
-def plan_rollback(inputs: RunInputs, run_module: RunModule, plan: Plan) -> Plan:
+def plan_rollback(inputs: RunInputs, run_module: RunModule, plan: BuildPlan) -> BuildPlan:
     """Plan the rollback after the failed handover in `result`.
 
     Raise RaftError if the configuration is not the cause.
@@ -78,7 +79,7 @@ def plan_rollback(inputs: RunInputs, run_module: RunModule, plan: Plan) -> Plan:
     return {**kept(plan), "undoing": plan["undoable"], "fault": message}
 
 
-def plan_rollback_unless_denied(inputs: RunInputs, run_module: RunModule, plan: Plan) -> Plan:
+def plan_rollback_unless_denied(inputs: RunInputs, run_module: RunModule, plan: BuildPlan) -> BuildPlan:
     """Plan the rollback, but go on without the handover if the token may not ask the leader to step down."""
     if inputs.result["stepping_down"] and inputs.result["denied"]:
         return {

@@ -14,11 +14,12 @@ from ....module_utils._base.products import HOLDFAST
 from ....module_utils._base.results import HostInfo, Preflight
 from ....module_utils._host.seal.key_service import KEY_SERVICES
 from ..._plan.modules import RunModule
-from ..._plan.plan import ModuleResult, Plan
+from ..._plan.plan import ModuleResult
 from ..._plan.run_inputs import RunInputs
+from .plan import BuildPlan
 
 
-def plan_test(inputs: RunInputs, preflight: Preflight) -> Plan:
+def plan_test(inputs: RunInputs, preflight: Preflight) -> BuildPlan:
     """Choose the hosts that try their seal. Raise RaftError if the API has shown that a restart would fail."""
     unsealed = [host for host in preflight["restarting"] if host not in preflight["unsealing"]]
     hosts = [host for host in unsealed if not _gets_new_seal(inputs, host)]
@@ -41,7 +42,7 @@ def _gets_new_seal(inputs: RunInputs, host: str) -> bool:
     return bool(seal.get("changes")) and not inputs.reboots
 
 
-def check_seals(inputs: RunInputs, _run_module: RunModule, plan: Plan) -> ModuleResult:
+def check_seals(inputs: RunInputs, _run_module: RunModule, plan: BuildPlan) -> ModuleResult:
     """Raise RaftError unless the seal works on each tested host. Where it could not be tried, the API decides."""
     errors = {}
     for host in plan["testing_seal"]:

@@ -19,16 +19,17 @@ from ..._plan.run_inputs import RunInputs
 from ..status import leaders
 from ..status.evidence import from_mapping
 from . import departures, firewall, replacement
+from .plan import ShrinkPlan
 
 Members = t.Iterable[t.Mapping[str, t.Any]]
 
 
-def all_hosts(inputs: RunInputs, _run_module: RunModule, _plan: Plan) -> Plan:
+def all_hosts(inputs: RunInputs, _run_module: RunModule, _plan: Plan) -> ShrinkPlan:
     """List the hosts of the group, and the removed and retired hosts."""
     return {"all_hosts": list(dict.fromkeys([*inputs.groups[inputs.group], *inputs.leavers]))}
 
 
-def shrink(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> Plan:
+def shrink(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> ShrinkPlan:
     """Plan the removal. Raise RaftError if it might remove a different member than intended."""
     leavers = inputs.servers(host for host in inputs.leavers if host not in inputs.wanted)
     urls = [member.url for member in inputs.servers(inputs.groups[inputs.group]).values()]

@@ -16,14 +16,15 @@ from ....module_utils._cluster.raft.membership import AUTOPILOT_LAG_S
 from ....module_utils._features.status.evidence import Evidence
 from ..._plan import zones
 from ..._plan.modules import RunModule, raft_info
-from ..._plan.plan import ModuleResult, Plan
+from ..._plan.plan import ModuleResult
 from ..._plan.run_inputs import RunInputs
 from ..status.evidence import gather
+from .plan import BuildPlan
 
 POLL_INTERVAL_S = 1.0
 
 
-def plan_switchover(inputs: RunInputs, run_module: RunModule, preflight: Preflight) -> Plan:
+def plan_switchover(inputs: RunInputs, run_module: RunModule, preflight: Preflight) -> BuildPlan:
     """Describe the switchover that the inventory asks for, if any. Raise RaftError if it must not begin."""
     if error := zones.product_error(inputs, preflight["product"], preflight["versions"]):
         raise RaftError(error)
@@ -34,7 +35,7 @@ def plan_switchover(inputs: RunInputs, run_module: RunModule, preflight: Preflig
     }
 
 
-def check_after_unseal(inputs: RunInputs, run_module: RunModule, plan: Plan) -> ModuleResult:
+def check_after_unseal(inputs: RunInputs, run_module: RunModule, plan: BuildPlan) -> ModuleResult:
     """Make the same checks for a cluster that had no leader when the run began."""
     if plan["voters"] or plan["non_voters"]:
         roles = run_module("raft_peer", node_ids=[])["members"]

@@ -24,6 +24,7 @@ from ..._plan.modules import RunModule
 from ..._plan.plan import ModuleResult, Plan
 from ..._plan.run_inputs import RunInputs
 from ..snapshot import steps
+from .plan import BuildPlan
 
 
 class VersionChange(t.NamedTuple):
@@ -68,7 +69,7 @@ def detect(inputs: RunInputs, starting: t.Iterable[str], running_versions: t.Ite
 
 def plan_safeguards(
     inputs: RunInputs, run_module: RunModule, preflight: Preflight, starting: list[str], restarting: list[str]
-) -> Plan:
+) -> BuildPlan:
     """Plan the snapshot and the checks, if the version changes.
 
     The hosts `starting` start their servers at once. The hosts `restarting` follow when the cluster has a leader.
@@ -88,16 +89,15 @@ def plan_safeguards(
     elif not can_save_now and not unseals_first:
         obstacle = "no leader responds"
 
-    safeguards = plan_report(inputs, change, preflight["versions"])
-    safeguards["rollback_snapshot"] = {"path": path, "versions": change.describe(), "obstacle": obstacle}
+    safeguards: BuildPlan = {"rollback_snapshot": {"path": path, "versions": change.describe(), "obstacle": obstacle}}
     if can_save_now or obstacle:
         safeguards["saving_first"] = change.hosts[:1]
     else:
         safeguards["saving_after_unseal"] = change.hosts[:1]
-    return {**safeguards, **checks}
+    return {**plan_report(inputs, change, preflight["versions"]), **safeguards, **checks}
 
 
-def _plan_checks(inputs: RunInputs, change: VersionChange, preflight: Preflight, unseals_first: bool) -> Plan:
+def _plan_checks(inputs: RunInputs, change: VersionChange, preflight: Preflight, unseals_first: bool) -> BuildPlan:
     """Plan the checks of the types and the differences. On a sealed cluster, they follow the unsealing if they can."""
     stays_sealed = inputs.check_mode or inputs.leave_sealed
     after_unseal = not preflight["has_leader"] and unseals_first and not stays_sealed
@@ -108,7 +108,7 @@ def _plan_checks(inputs: RunInputs, change: VersionChange, preflight: Preflight,
     return checks
 
 
-def _plan_type_check(inputs: RunInputs, change: VersionChange, preflight: Preflight, after_unseal: bool) -> Plan:
+def _plan_type_check(inputs: RunInputs, change: VersionChange, preflight: Preflight, after_unseal: bool) -> BuildPlan:
     """Plan where and when the new version is asked for the types of the mounts and the seal."""
     if inputs.reboots or inputs.use_override(overrides.MOUNT_TYPES):  # A reboot starts the old version.
         return {}
@@ -130,7 +130,9 @@ def differing_version(inputs: RunInputs, change: VersionChange) -> str:
     return target.version if differs else ""
 
 
-def _plan_difference_check(inputs: RunInputs, change: VersionChange, preflight: Preflight, after_unseal: bool) -> Plan:
+def _plan_difference_check(
+    inputs: RunInputs, change: VersionChange, preflight: Preflight, after_unseal: bool
+) -> BuildPlan:
     """Plan where and when the run looks for objects that the new version treats differently."""
     version = differing_version(inputs, change)
     if inputs.reboots or not version:
@@ -144,7 +146,7 @@ def _plan_difference_check(inputs: RunInputs, change: VersionChange, preflight: 
     }
 
 
-def plan_program_checks(inputs: RunInputs, hosts: list[str]) -> Plan:
+def plan_program_checks(inputs: RunInputs, hosts: list[str]) -> BuildPlan:
     """Plan the checks of unmanaged servers, whose program may have been replaced."""
     checks_types = bool(hosts) and not inputs.use_override(overrides.MOUNT_TYPES)
     accepts_differences = overrides.DIFFERENCES.name in inputs.override_names
@@ -166,7 +168,7 @@ def plan_report(inputs: RunInputs, change: VersionChange, running_versions: t.Se
     }
 
 
-def report_rollback_snapshot(inputs: RunInputs, _run_module: RunModule, plan: Plan) -> ModuleResult:
+def report_rollback_snapshot(inputs: RunInputs, _run_module: RunModule, plan: BuildPlan) -> ModuleResult:
     """Return a line that names both versions and the snapshot, with a warning if it was not saved."""
     rollback = plan["rollback_snapshot"]
     # After a reboot, the inventory's version is installed only if the old one does not come back.

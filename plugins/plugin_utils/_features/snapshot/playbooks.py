@@ -7,11 +7,11 @@
 from __future__ import annotations
 
 from ....module_utils._base import overrides
-from ..._plan import changes, written_paths
+from ..._plan import written_paths
 from ..._plan.playbook import Lock, Playbook, Repair
 from ..._plan.run_inputs import RunInputs
 from ..._plan.validation import SCHEDULE_RULES
-from . import rules, steps
+from . import changes, rules, steps
 
 SNAPSHOT = Playbook[RunInputs](
     "snapshot",

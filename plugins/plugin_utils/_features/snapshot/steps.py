@@ -17,13 +17,14 @@ from ....module_utils._cluster.backup import history
 from ....module_utils._cluster.backup.names import ID_LENGTH, SnapshotName
 from ....module_utils._cluster.snapshot.overwriting import is_among
 from ..._plan.modules import RunModule, cluster_id_of
-from ..._plan.plan import ModuleResult, Plan, Retention
+from ..._plan.plan import ModuleResult, Plan
 from ..._plan.run_inputs import RunInputs
 from ..._plan.validation import snapshot_given
 from . import histories
+from .plan import Retention, SnapshotPlan
 
 
-def snapshot(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> Plan:
+def snapshot(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> SnapshotPlan:
     """Choose the snapshot's file, and the older snapshots that count towards holdfast_snapshot_keep."""
     named_path = snapshot_given(inputs)
     if is_among(named_path, _credential_files(inputs)):
@@ -81,7 +82,7 @@ def _new_name(inputs: RunInputs, run_module: RunModule, asks_cluster: bool = Tru
     return SnapshotName(int(time.time()), cluster, cluster_id[:ID_LENGTH], history_id, ending=ending), current.doubt
 
 
-def report_snapshot(inputs: RunInputs, _run_module: RunModule, plan: Plan) -> ModuleResult:
+def report_snapshot(inputs: RunInputs, _run_module: RunModule, plan: SnapshotPlan) -> ModuleResult:
     """Describe the saved snapshot (`summary`, empty in check mode), and list the older ones to delete (`surplus`)."""
     saved = inputs.result
     summary = ""

@@ -26,6 +26,7 @@ from ..._plan import addresses, restore_record
 from ..._plan.inventory.values import RunVariables
 from ..._plan.plan import MemberEntry, Options, Plan
 from ..._plan.run_inputs import RunInputs
+from .plan import StatusPlan
 
 
 def gather(inputs: RunInputs, info: ClusterInfo, plan: Plan, with_reports: bool = False) -> Evidence:
@@ -41,14 +42,15 @@ def gather(inputs: RunInputs, info: ClusterInfo, plan: Plan, with_reports: bool 
     snapshot_target = ""
     if inputs.playbook.diagnoses and inputs.schedule:
         snapshot_target = inputs.schedule.to
-    retired_leaders = plan.get("retired_leaders", ())
+    status_plan = t.cast(StatusPlan, plan)  # Other playbooks lack its keys.
+    retired_leaders = status_plan.get("retired_leaders", ())
     retired = inputs.servers(inputs.leavers) if retired_leaders else {}
     controller = Controller(
         active_zone=inputs.active_zone,
-        descendants=plan.get("descendants", {}),
-        history_doubt=plan.get("history_doubt", ""),
+        descendants=status_plan.get("descendants", {}),
+        history_doubt=status_plan.get("history_doubt", ""),
         retired_leaders=retired_leaders,
-        retired_states=plan.get("retired_states", {}),
+        retired_states=status_plan.get("retired_states", {}),
         retired={host: member.node_id for host, member in retired.items()},
         cluster_name=inputs.name,
         issues_certificates=inputs.paths.certificates.issued_by_us,
@@ -63,7 +65,7 @@ def gather(inputs: RunInputs, info: ClusterInfo, plan: Plan, with_reports: bool 
         unfinished_restore=_unfinished_restore(inputs, plan),
         changes_cluster=inputs.playbook.changes is not None and not inputs.check_mode,
         can_shrink=not inputs.removed and not inputs.foreign(installs=False),
-        wrong_keys=plan.get("wrong_keys", ()),
+        wrong_keys=status_plan.get("wrong_keys", ()),
         old_keys=inputs.paths.old_keys if glob.glob(f"{glob.escape(inputs.paths.old_keys)}/*") else "",
     )
     observed = Observation.from_dict(info["observed"])

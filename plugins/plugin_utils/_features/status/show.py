@@ -34,6 +34,7 @@ from ..._plan.plan import ModuleResult, Options, Plan
 from ..._plan.run_inputs import RunInputs
 from . import key_summary, reminders, summary
 from .evidence import gather, missing_files, needed_files, uninspected, unread_elections, unread_snapshots
+from .plan import StatusPlan
 
 STATUS_TIMEOUT_S = 1.5  # A dead host must not delay the playbook status for long.
 POLL_INTERVAL_S = 0.5
@@ -41,7 +42,7 @@ POLL_INTERVAL_S = 0.5
 LAGGING_RULES = ("unhealthy", "dead_member", "low_tolerance")
 
 
-def show(inputs: RunInputs, run_module: RunModule, plan: Plan) -> ModuleResult:
+def show(inputs: RunInputs, run_module: RunModule, plan: StatusPlan) -> ModuleResult:
     """Return the summary (`said`), any errors, and the new content of the shell file (`shell`) if it has to change.
 
     The closing check prints the summary, after the run's changes. With `ends_run`, the run does not get that far.

@@ -22,10 +22,11 @@ from ..._plan.run_inputs import RunInputs
 from ..snapshot import histories
 from . import key_summary, leaders, summary
 from .evidence import gather
+from .plan import StatusPlan
 from .show import STATUS_TIMEOUT_S, read_cluster, run_facts, seal_key_options, stored_keys
 
 
-def status(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> Plan:
+def status(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> StatusPlan:
     """Read the cluster's state, try the stored keys, and choose the hosts to inspect.
 
     A host that has not responded is left out, because it would only cause another wait.
@@ -36,7 +37,7 @@ def status(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> Plan:
     info = read_cluster(
         inputs, run_module, status_timeout=None if has_own_timeout else STATUS_TIMEOUT_S, read_snapshot=True, **keys
     )
-    entries: Plan = {"info": info, "settled": True}
+    entries: StatusPlan = {"info": info, "settled": True}
     if retired := [host for host in inputs.leavers if host not in inputs.wanted]:
         leader_urls = [node["url"] for node in info["nodes"] if node["is_leader"]]
         leading = [host for host, member in inputs.members.items() if member.url in leader_urls]
@@ -54,7 +55,8 @@ def status(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> Plan:
     if inputs.seal_key and not stored.seal_key:
         unproven.append(f"the seal key: {inputs.seal_key} is not on this controller")
     entries["unproven_keys"] = unproven
-    evidence = gather(inputs, info, {**inputs.described(), **entries})
+    plan: StatusPlan = {**inputs.described(), **entries}
+    evidence = gather(inputs, info, plan)
     exists = summary.is_built(info, run_facts(inputs, inputs.described(), has_shell=False))
     urls = [url for url in map(cluster_url, evidence.servers) if url]
     entries["cluster_urls"] = urls if len(urls) > 1 else []

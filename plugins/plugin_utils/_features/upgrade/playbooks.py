@@ -6,12 +6,13 @@
 
 from __future__ import annotations
 
-from ..._plan import changes, validation, written_paths
+from ..._plan import validation, written_paths
 from ..._plan.playbook import Playbook, Repair
 from ..._plan.run_inputs import RunInputs
 from ..servers import build
 from ..servers.playbooks import BUILD, BUILD_RULES, BUILD_VARIABLES
 from ..snapshot.playbooks import SNAPSHOT
+from . import changes
 
 UPGRADE = Playbook[RunInputs](
     "upgrade",

@@ -1,0 +1,26 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The changes that a run of renew_certificates or rotate_certificates has made. No I/O."""
+
+from __future__ import annotations
+
+import typing as t
+
+from ..._plan.changes import changed_hosts, has_changed
+from ..._plan.playbook import Change
+from ..._plan.run_inputs import RunInputs
+from ..servers.changes import of_build
+from ..servers.plan import BuildPlan
+
+
+def of_rotation(inputs: RunInputs, plan: BuildPlan) -> t.Iterator[Change]:
+    yield from of_build(inputs, plan)
+    if has_changed(inputs, "_hf_rotated"):
+        yield Change("replaced the CA of the cluster port", updated=inputs.wanted)
+
+
+def of_renewal(inputs: RunInputs, plan: BuildPlan) -> t.Iterator[Change]:
+    if renewed := changed_hosts(inputs, plan["installing"], "_holdfast_node_seen"):
+        yield Change(f"renewed the certificates of {', '.join(renewed)}", updated=renewed)

@@ -1,0 +1,24 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The keys of the plan that belong to recover_quorum."""
+
+from __future__ import annotations
+
+from ..._plan.plan import Options
+from ..servers.plan import JoinPlan, NetworkPlan
+
+
+class RecoveryPlan(NetworkPlan, JoinPlan, total=False):
+    stage: str  # see Decision in recovery.py
+    survivor: Options  # its node_id and cluster address, and the node IDs of the absent members
+    history: str  # the ID of the snapshots' new history, or empty if the run starts none
+    survivors: list[str]  # the lines of the table
+    stopping: list[str]
+    recovering: list[str]  # the survivor, unless an earlier run has recovered it
+    emptied: list[str]
+    starting: list[str]
+    former_members: list[str]  # the old members that are back with their data
+    fencing: list[str]  # the hosts whose firewall must keep the lost members out before a server starts
+    recovery_warnings: list[str]

@@ -1,0 +1,58 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The keys of the plan that belong to restore."""
+
+from __future__ import annotations
+
+import typing as t
+
+from ..._plan.plan import Options
+from ..servers.plan import JoinPlan
+
+
+class SnapshotSource(t.TypedDict):
+    """The options of snapshot_fetch for a restore, and the host that runs it.
+
+    `snapshot` is empty if the file is on the controller.
+    """
+
+    snapshot: str
+    cluster_id: str
+    lineage: str
+    rebuilt: bool
+    host: str
+
+
+class RestorePlan(JoinPlan, total=False):
+    source: SnapshotSource
+    resumed: bool  # An interrupted run continues.
+    snapshots: str
+    directories: list[str]  # the directories that the run needs on the controller
+    can_save: bool  # False in check mode, if the directory for the snapshot does not exist yet.
+    checks_standbys: bool  # The cluster is an OpenBao with a leader.
+    roles_before: dict[str, list[str]]  # the node IDs by role, or nothing if a restore keeps the roles
+    restore_token: Options  # token_file and token_command
+    dump_api: Options  # ca_cert, shares_file and shares_command for raft_dump
+    other_shares: str  # the key file that belongs to the snapshot
+    replaces_keys: bool
+    unsealing: bool
+    forced: bool
+    allows_newer_token: bool
+    backup: bool
+    dump_backup_dir: str  # empty if the current state cannot be saved
+    has_token: bool
+    own_token: bool  # The cluster accepts the token that the operator gave.
+    kept_token: bool  # The stored root token is used instead.
+    replaced_token: bool
+    # steps/rejoin.yml
+    rejoining: list[str]
+    emptied: list[str]
+    reopened: list[str]  # These keep their data, and are restarted and unsealed.
+    # steps/reload_standbys.yml
+    reloading: list[str]  # the wanted hosts, if standbys may have the state from before a restore
+    has_stale_standbys: bool
+    restarts_all: bool  # A takeover needs a restart of all servers, or of none.
+    restarting_standbys: list[str]  # those that cannot be resealed, but restarted
+    standby_remedy: str

@@ -1,0 +1,140 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The changes that a run of build, grow, rolling_restart or shrink has made. No I/O."""
+
+from __future__ import annotations
+
+import typing as t
+
+from ..._plan.changes import changed_hosts, has_changed, in_run, result_of, summary_of, unsealed_hosts
+from ..._plan.playbook import Change
+from ..._plan.run_inputs import RunInputs
+from ..configure.changes import of_configure
+from ..snapshot.changes import of_schedule
+from .plan import BuildPlan, NetworkPlan, ShrinkPlan
+
+
+def of_build(inputs: RunInputs, plan: BuildPlan) -> t.Iterator[Change]:
+    """Yield the changes of the plays of build.yml."""
+    if inputs.variables.flag("_hf_rebuilt"):
+        yield Change("restored the snapshot on new servers", started=inputs.wanted)
+    yield from _of_certificates(inputs, plan)
+    yield from _of_installations(inputs, plan)
+    if not plan["initialized"]:
+        yield Change("initialized the cluster")
+    yield from _of_membership(inputs, plan)
+    yield from of_restarts(inputs, plan)
+    old_seal = plan["before"].get("seal_type")
+    new_seal = summary_of(inputs, plan).get("seal_type")
+    if old_seal and new_seal and old_seal != new_seal:
+        yield Change(f"migrated the seal from {old_seal} to {new_seal}")
+    if has_changed(inputs, "_hf_audited"):
+        yield Change("changed the audit devices")
+    yield from of_firewalls(inputs, plan)
+    yield from of_configure(inputs, plan)
+    yield from of_schedule(inputs, plan)
+
+    # A server must serve at the end even if it has unsealed itself, or no task has reported a change for it.
+    due_hosts = []
+    for host in in_run(plan, [*plan["installing"], *plan["unsettled"]]):
+        was_unsealed = host in plan["before"]["unsealed"]
+        is_due = plan["members"][host]["url"] in plan["asked"] and host not in plan["waiting"]
+        if is_due and not was_unsealed:
+            due_hosts.append(host)
+    yield Change("", started=due_hosts, updated=in_run(plan, plan["installing"]))
+
+
+def _of_certificates(inputs: RunInputs, plan: BuildPlan) -> t.Iterator[Change]:
+    if not plan.get("certificates_due"):
+        return
+    issued = result_of(inputs, "_hf_issued").get("issued", {})
+    if "ca.pem" in issued:
+        is_new = not plan.get("initialized", True)
+        yield Change(f"{'created' if is_new else 'changed'} the CA in {plan['certificate_dir']}")
+    if hosts := [host for host in inputs.wanted if f"{host}.pem" in issued]:
+        yield Change(f"issued certificates for {', '.join(hosts)}")
+
+
+def _of_installations(inputs: RunInputs, plan: BuildPlan) -> t.Iterator[Change]:
+    """Yield what the role has done on the hosts. On a host that restarts later, its result is that of the restart."""
+    hosts_by_action: dict[str, list[str]] = {"installed": [], "updated the files of": [], "started": []}
+    for host in in_run(plan, plan["installing"]):
+        inspection = inputs.registered(host).inspection
+        steps = inspection.get("done", [])
+        if not steps or host in plan.get("restarting", ()):
+            continue
+        if not inspection.get("storage"):
+            hosts_by_action["installed"].append(host)
+            continue
+        if set(steps) - {"start", "restart"}:
+            hosts_by_action["updated the files of"].append(host)
+        if {"start", "restart"} & set(steps):
+            hosts_by_action["started"].append(host)
+    for action, hosts in hosts_by_action.items():
+        if hosts:
+            yield Change(f"{action} {', '.join(hosts)}")
+
+
+def _unsealed_by_build(inputs: RunInputs, plan: BuildPlan, hosts: t.Sequence[str]) -> list[str]:
+    """Return the hosts that raft_unseal has unsealed, and the one that raft_bootstrap has unsealed before it."""
+    unsealed = unsealed_hosts(inputs, plan)
+    if not plan["initialized"] or plan["leave_sealed"] or not has_changed(inputs, "_hf_bootstrap"):
+        return unsealed
+    before = plan["before"]
+    if inputs.check_mode:  # raft_unseal was skipped.
+        return [host for host in hosts if host in before["sealed"]]
+    for host in hosts:
+        if plan["members"][host]["url"] == plan["first"] and host not in before["unsealed"]:
+            unsealed.append(host)
+    return [host for host in hosts if host in unsealed]
+
+
+def _of_membership(inputs: RunInputs, plan: BuildPlan) -> t.Iterator[Change]:
+    """Yield the unsealing, the joins and the changes of roles."""
+    hosts = in_run(plan, plan["unsettled"])
+    if hosts and (unsealed := _unsealed_by_build(inputs, plan, hosts)):
+        yield Change(f"unsealed {', '.join(unsealed)}")
+
+    joined = changed_hosts(inputs, hosts, "_hf_joined")
+    if not plan["leave_sealed"]:  # With retry_join, a server has joined before that task.
+        joined = [host for host in hosts if host in joined or host in plan["new_members"]]
+    changes_roles = bool(changed_hosts(inputs, hosts, "_hf_votes")) and not joined
+    if inputs.check_mode:  # The join predicts changes of roles too, but nothing for a server that does not run yet.
+        changes_roles = not set(joined) <= set(plan["new_members"])
+        joined = in_run(plan, plan["new_members"])
+    if joined:
+        yield Change(f"joined {', '.join(joined)}")
+    if plan["switchover"]:
+        yield Change(f"moved the votes to the zone {inputs.active_zone}", updated=plan["unsettled"])
+    elif changes_roles:
+        yield Change("changed the members' roles")
+
+
+def of_firewalls(inputs: RunInputs, plan: NetworkPlan) -> t.Iterator[Change]:
+    has_opened_ports = changed_hosts(inputs, plan["connecting"], "_hf_firewall")
+    if has_opened_ports or changed_hosts(inputs, plan["pruning"], "_hf_pruned"):
+        yield Change("changed firewall rules")
+
+
+def of_restarts(inputs: RunInputs, plan: BuildPlan) -> t.Iterator[Change]:
+    if restarted := in_run(plan, plan.get("restarting", ())):
+        reboots = "holdfast_reboot" in inputs.playbook.variables and inputs.reboots
+        yield Change(f"{'rebooted' if reboots else 'restarted'} {', '.join(restarted)}", started=restarted)
+
+
+def of_shrink(inputs: RunInputs, plan: ShrinkPlan) -> t.Iterator[Change]:
+    if plan["leaving"]:
+        yield Change(f"removed {', '.join(plan['leaving'])} from the cluster")
+    result_name = "_hf_disabled" if inputs.service else "_holdfast_node_seen"
+    finished = [host for host in plan["wiped"] if not inputs.registered(host).result(result_name).get("failed")]
+    if stopped := changed_hosts(inputs, finished, result_name):
+        yield Change(f"{'stopped' if inputs.service else 'wiped'} {', '.join(stopped)}")
+    if sealed := plan.get("sealed_leavers"):
+        yield Change(f"sealed {', '.join(sealed)}")
+    if unscheduled := changed_hosts(inputs, plan["wiped"], "_hf_unscheduled"):
+        yield Change(f"removed the snapshot job of {', '.join(unscheduled)}")
+    has_closed_ports = changed_hosts(inputs, plan["wiped"], "_hf_closed")
+    if has_closed_ports or changed_hosts(inputs, plan["pruning"], "_hf_pruned"):
+        yield Change("changed firewall rules")
