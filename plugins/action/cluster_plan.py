@@ -27,7 +27,7 @@ from ..plugin_utils._plan.policies import with_needed_policies
 from ..plugin_utils._plan.run_inputs import RunInputs
 from ..plugin_utils._plan.task_variables import TaskVariables
 from ..plugin_utils._playbooks.declarations import find_playbook, variables_of_run
-from ..plugin_utils._playbooks.runner import is_first_step, returns_plan, run_step, take_lock
+from ..plugin_utils._playbooks.runner import find_step, is_first_step, run_step
 
 # Every playbook begins with this plugin, which Ansible imports before it starts any worker. These modules run for each
 # server.
@@ -38,6 +38,7 @@ class ActionModule(Action):
     """Runs one planning step on the controller."""
 
     spec: t.ClassVar[Values] = SPEC
+    begins_playbooks = True
 
     run = uses_proxy(Action.run)
 
@@ -52,6 +53,7 @@ class ActionModule(Action):
         # A rebuild replaces some variables, even those of the command line.
         replaced = variables["_hf_replaced"] if "_hf_replaced" in task_vars else {}
         import_variables = self._task.get_play().get_vars()
+        task_variables = TaskVariables(task_vars, import_variables, self._loader, self._templar, self._display.warning)
         inputs = RunInputs(
             playbook=playbook,
             variables=RunVariables(variables).overridden(**replaced),
@@ -64,16 +66,13 @@ class ActionModule(Action):
             result=options.get("result", {}),
             as_written=lambda host: as_written.variables_of(task_vars["hostvars"], self._loader, host),
             import_names=list(import_variables),
+            unseen_settings=task_variables.unseen_settings,
+            warn=warn_unwrapped,
         )
-        self._variables = TaskVariables(task_vars, import_variables, self._loader, self._templar, self._display.warning)
         self._generated = GeneratedFiles()
         try:
-            if is_first_step(inputs.playbook, options["step"], plan):
-                self._variables.check(inputs, variables_of_run(inputs))
-                with self._generated.paused():
-                    take_lock(inputs)
-                if warning := installed.warning(inputs, self._generated.paths()):
-                    warn_unwrapped(warning)
+            if self.begins_playbooks and is_first_step(playbook, options["step"], plan):
+                task_variables.check(inputs, variables_of_run(inputs))
             controller_values = use_controller(self, task_vars)
             step_result = self._run_step(inputs, options["step"], plan, controller_values)
             return {"changed": False, **with_released_keys(step_result)}
@@ -89,12 +88,9 @@ class ActionModule(Action):
 
     def _run_step(self, inputs: RunInputs, name: str, plan: Plan, values: Values) -> Values:
         def run(module: str, tolerate: bool = False, **options: t.Any) -> Values:
-            api = inputs.api() if returns_plan(name) else plan["api"]
+            api = inputs.api() if find_step(inputs.playbook, name).stage else plan["api"]
             token = inputs.variables.text("holdfast_token")
             arguments = with_api_defaults(module, options, {**api, "token": token})
             return run_module(self, values, module, tolerate, **arguments)
 
-        unseen_settings = ""
-        if name == "plan" and inputs.playbook.creates_cluster:
-            unseen_settings = self._variables.unseen_settings(inputs)
-        return run_step(inputs, name, plan, run, self._generated.paths(), unseen_settings, self._display.warning)
+        return run_step(inputs, name, plan, run, self._generated)

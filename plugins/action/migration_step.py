@@ -26,6 +26,7 @@ class ActionModule(PlanAction):
     """Runs the step, and returns the plan for the tasks that follow it."""
 
     spec: t.ClassVar[Values] = SPEC
+    begins_playbooks = False
 
     def _run(self, task_vars: Values) -> Values:
         # The steps move this action to the controller. Its copy keeps the connection to the task's host.

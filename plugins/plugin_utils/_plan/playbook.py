@@ -18,7 +18,6 @@ from .modules import RunModule
 
 InputsT = t.TypeVar("InputsT")  # This is always RunInputs, whose file imports this one.
 FeaturePlan = t.Any  # This is Plan, or a feature's extension of it.
-Step = t.Callable[[InputsT, RunModule, FeaturePlan], t.Mapping[str, t.Any]]
 
 
 class Lock(enum.Enum):
@@ -53,6 +52,22 @@ class Change(t.NamedTuple):
     updated: t.Sequence[str] = ()  # These must serve at the end if they did before.
 
 
+class Stage(enum.Enum):
+    """The point in a playbook at which a step makes a new plan."""
+
+    READ = enum.auto()  # at the beginning
+    PLAN = enum.auto()  # after the hosts are inspected, and before the first change
+    REVISE = enum.auto()  # later
+
+
+@dataclasses.dataclass(frozen=True)
+class Step(t.Generic[InputsT]):
+    """A step of cluster_plan. With a `stage`, its function returns the entries of a new plan."""
+
+    function: t.Callable[[InputsT, RunModule, FeaturePlan], t.Mapping[str, t.Any]]
+    stage: Stage | None = None
+
+
 @dataclasses.dataclass(frozen=True)
 class Playbook(t.Generic[InputsT]):
     """The declaration of a playbook. The defaults are the safe ones, for a playbook that changes the cluster."""
@@ -72,7 +87,6 @@ class Playbook(t.Generic[InputsT]):
     has_limit_rule: bool = False  # It also needs every host, but refuses --limit with a rule of its own.
     # The ACL policies that its token needs, without the prefix holdfast-.
     policies: tuple[str, ...] = ()
-    # Its own steps of cluster_plan. `read`, and those whose names begin with `plan`, return a new plan.
     steps: t.Mapping[str, Step[InputsT]] = dataclasses.field(default_factory=dict)
     first_step: str = "read"
     # A function that lists the paths where it writes keys or snapshots.

@@ -56,6 +56,8 @@ class RunInputs:
     used_overrides: list[Check] = dataclasses.field(default_factory=list)
     as_written: t.Callable[[str], Variables] = lambda _host: {}
     import_names: t.Collection[str] = ()
+    unseen_settings: t.Callable[[RunInputs], str] = lambda _inputs: ""  # Describes those that an import does not get.
+    warn: t.Callable[[str], None] = lambda _text: None  # Prints at once, so that the text also comes before an error.
     _settings: dict[str, Variables] = dataclasses.field(default_factory=dict, init=False, repr=False)
 
     @functools.cached_property

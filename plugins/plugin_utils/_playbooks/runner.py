@@ -14,10 +14,11 @@ from .._features.restore import standbys
 from .._features.servers import failure, ports, restarts, rollback, seal_check, version_change
 from .._features.status import closing, leaders, reminders, show
 from .._plan import cluster_settings, installed, jobs, lock, written_paths
+from .._plan.inventory.generated import GeneratedFiles
 from .._plan.inventory.overrides import FORCE_WARNING
 from .._plan.modules import RunModule
-from .._plan.plan import Plan
-from .._plan.playbook import Lock, Playbook, Step
+from .._plan.plan import ModuleResult, Plan
+from .._plan.playbook import Lock, Playbook, Stage, Step
 from .._plan.run_inputs import RunInputs, old_inputs
 from .._plan.validation import first_error
 
@@ -28,19 +29,19 @@ def _add_nothing(_inputs: RunInputs, _run_module: RunModule, _plan: Plan) -> Pla
 
 # Every playbook has these steps.
 SHARED_STEPS: dict[str, Step[RunInputs]] = {
-    "read": _add_nothing,
-    "check_ports": ports.check_ports,
-    "check_mounts": restarts.check_mounts,
-    "check_seals": seal_check.check_seals,
-    "report_rollback_snapshot": version_change.report_rollback_snapshot,
-    "show": show.show,
-    "check_result": closing.check_result,
-    "record_reminders": reminders.record,
-    "warn_of_standbys": standbys.warn_of_standbys,
-    "plan_standby_restarts": standbys.plan_standby_restarts,
-    "locate_rolled_back": rollback.locate,
-    "find_logs": failure.find_logs,
-    "fail": failure.fail,
+    "read": Step(_add_nothing, Stage.READ),
+    "check_ports": Step(ports.check_ports),
+    "check_mounts": Step(restarts.check_mounts),
+    "check_seals": Step(seal_check.check_seals),
+    "report_rollback_snapshot": Step(version_change.report_rollback_snapshot),
+    "show": Step(show.show_and_record),
+    "check_result": Step(closing.check_result),
+    "record_reminders": Step(reminders.record),
+    "warn_of_standbys": Step(standbys.warn_of_standbys),
+    "plan_standby_restarts": Step(standbys.plan_standby_restarts, Stage.REVISE),
+    "locate_rolled_back": Step(rollback.locate),
+    "find_logs": Step(failure.find_logs),
+    "fail": Step(failure.fail),
 }
 # Step names of earlier versions. Each means the first of its new names that the playbook has, or else does nothing.
 RELEASED_STEPS = {
@@ -60,29 +61,26 @@ RELEASED_STEPS = {
     "ports": ("check_ports",),
     "report_adoption": ("check_result",),
 }
+RELEASED_STAGES = {"plan": Stage.PLAN, "verify": Stage.REVISE}
 
 
 def find_step(playbook: Playbook[RunInputs], name: str) -> Step[RunInputs]:
-    """Return the function of a playbook's step. Raise RaftError if it has no such step."""
+    """Return a playbook's step. Raise RaftError if it has no such step."""
     steps = {**SHARED_STEPS, **playbook.steps}
     for candidate in (name, *RELEASED_STEPS.get(name, ())):
         if candidate in steps:
             return steps[candidate]
     if name in RELEASED_STEPS:
-        return _add_nothing
+        return Step(_add_nothing, RELEASED_STAGES.get(name))
     raise RaftError(f"The playbook {playbook.name} has no step {name}. Use one of these: {', '.join(steps)}")
-
-
-def returns_plan(name: str) -> bool:
-    """Return whether a step returns a new plan. The other steps use the existing one."""
-    return name in ("read", "verify") or name.startswith("plan")
 
 
 def is_first_step(playbook: Playbook[RunInputs], name: str, plan: Plan) -> bool:
     """Return whether a step begins its playbook. The earlier plan may be from another import of the same playbook."""
-    if name in ("read", playbook.first_step):
+    stage = find_step(playbook, name).stage
+    if stage is Stage.READ or name == playbook.first_step:
         return True
-    return returns_plan(name) and plan.get("playbook") != playbook.name
+    return stage is not None and plan.get("playbook") != playbook.name
 
 
 def take_lock(inputs: RunInputs) -> None:
@@ -99,57 +97,60 @@ def take_lock(inputs: RunInputs) -> None:
 
 
 def run_step(
-    inputs: RunInputs,
-    name: str,
-    plan: Plan,
-    run_module: RunModule,
-    generated: t.Collection[str] = (),
-    unseen_settings: str = "",
-    warn: t.Callable[[str], None] = lambda _text: None,
-) -> dict[str, t.Any]:
-    """Run a step with its checks, and return its result. Raise RaftError if the playbook must stop.
+    inputs: RunInputs, name: str, plan: Plan, run_module: RunModule, generated: GeneratedFiles
+) -> ModuleResult:
+    """Run a step with its checks, and return its result. Raise RaftError if the playbook must stop."""
+    step = find_step(inputs.playbook, name)
+    is_first = is_first_step(inputs.playbook, name, plan)
+    if is_first:
+        with generated.paused():
+            take_lock(inputs)
 
-    `generated` has the files that the inventory's lookups have created. `unseen_settings` describes the user's settings
-    that this playbook does not get. `warn` prints a warning at once, so that it also comes before an error.
-    """
+    _validate(inputs, run_module, step.stage, is_first, generated.paths())
+    closing_plan = _plan_closing_check(inputs, run_module, step.stage, {} if is_first else plan)
+
+    result = dict(step.function(inputs, run_module, plan))
+    if step.stage is Stage.PLAN:
+        _protect_new_keys(inputs, run_module, t.cast(Plan, result))
+
+    if notices := _override_notices(inputs, is_first):
+        result["warnings"] = [*result.get("warnings", ()), *notices]
+    return {**inputs.described(), **closing_plan, **result} if step.stage else result
+
+
+def _validate(
+    inputs: RunInputs, run_module: RunModule, stage: Stage | None, is_first: bool, generated: set[str]
+) -> None:
+    """Raise RaftError if the run must not begin. Later steps skip this, because the run changes the checked files."""
     playbook = inputs.playbook
-    step = find_step(playbook, name)
-    if name in ("read", "plan"):
+    if is_first and (warning := installed.warning(inputs, generated)):
+        inputs.warn(warning)
+    if stage in (Stage.READ, Stage.PLAN):
         # This comes first, because describing the servers also templates the variables that this playbook does not use.
         jobs.check_generated(inputs, run_module, generated)
         if playbook.sends_secrets:
             installed.check_generated(inputs, generated)
         jobs.check_home(inputs, run_module)
-    # Later steps do not validate again, because the run itself changes the files that are checked.
-    if is_first_step(playbook, name, plan):
+    if is_first:
         if warning := cluster_settings.warning(inputs):
-            warn(warning)
+            inputs.warn(warning)
         if error := first_error(inputs):
             raise RaftError(error)
         if playbook.written_paths:
             installed.check(inputs, playbook.written_paths(inputs))
-    if name == "plan" and playbook.builds:
+    if stage is Stage.PLAN and playbook.builds:
         cluster_settings.check_new_servers(inputs)
-    if name == "plan" and playbook.creates_cluster:
-        _check_new_cluster(inputs, run_module, unseen_settings)
-    closing_plan: Plan = {}
-    if "before" in plan and not is_first_step(playbook, name, plan):
-        closing_plan = {"before": plan["before"], "closing": plan["closing"]}
-    elif name == ("plan" if "plan" in playbook.steps else "read"):
-        closing_plan = _inspect_servers(inputs, run_module)
-    result = dict(step(inputs, run_module, plan))
-    if notices := _override_notices(inputs, is_first_step(playbook, name, plan)):
-        result["warnings"] = [*result.get("warnings", ()), *notices]
-    if name == "plan" and result.get("seal_key_due"):
+    if stage is Stage.PLAN and playbook.creates_cluster:
+        _check_new_cluster(inputs, run_module)
+
+
+def _protect_new_keys(inputs: RunInputs, run_module: RunModule, plan: Plan) -> None:
+    """Raise RaftError if the keys that a plan creates would be lost. Mark a job's home for those of a new cluster."""
+    if plan.get("seal_key_due"):
         installed.check(inputs, [inputs.seal_key])
-    if name == "plan" and under_runner():
-        jobs.check_planned_keys(inputs, t.cast(Plan, result))
-        jobs.mark_new_home(inputs, run_module, t.cast(Plan, result))
-    if name == "show" and not result["key_fault"]:
-        jobs.record_members(inputs, run_module, is_new=not plan.get("initialized", True))
-    if returns_plan(name):
-        return {**inputs.described(), **closing_plan, **result}
-    return result
+    if under_runner():
+        jobs.check_planned_keys(inputs, plan)
+        jobs.mark_new_home(inputs, run_module, plan)
 
 
 def _override_notices(inputs: RunInputs, is_first: bool) -> list[str]:
@@ -160,12 +161,17 @@ def _override_notices(inputs: RunInputs, is_first: bool) -> list[str]:
     return notices
 
 
-def _inspect_servers(inputs: RunInputs, run_module: RunModule) -> Plan:
+def _plan_closing_check(inputs: RunInputs, run_module: RunModule, stage: Stage | None, plan: Plan) -> Plan:
     """Read the servers' status before the first change, and return the plan entries for the closing check.
 
     Raise RaftError if two servers lead, and the playbook does not allow that.
     """
+    if "before" in plan:
+        return {"before": plan["before"], "closing": plan["closing"]}
     playbook = inputs.playbook
+    has_plan_stage = any(step.stage is Stage.PLAN for step in playbook.steps.values())
+    if stage is not (Stage.PLAN if has_plan_stage else Stage.READ):
+        return {}
     hosts = list(inputs.wanted)
     # With holdfast_remove, a playbook that only reads can still use one of the sides.
     if playbook.needs_one_leader and playbook.lock is Lock.ALWAYS:
@@ -179,9 +185,9 @@ def _inspect_servers(inputs: RunInputs, run_module: RunModule) -> Plan:
     return closing.plan_check(inputs, nodes) if playbook.changes else {}
 
 
-def _check_new_cluster(inputs: RunInputs, run_module: RunModule, unseen_settings: str) -> None:
+def _check_new_cluster(inputs: RunInputs, run_module: RunModule) -> None:
     """Raise RaftError for the mistakes that stop a new cluster, and of which an existing one is only warned."""
-    if unseen_settings:
+    if unseen_settings := inputs.unseen_settings(inputs):
         error = f"{unseen_settings}. A new cluster is not built without them, so nothing was changed"
     else:
         error = installed.write_error(inputs, written_paths.of_new_cluster(inputs))

@@ -13,6 +13,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._features.recover_qu
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.restore import steps as restore
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.variables import SETTINGS, known
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import with_released_keys
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.playbook import Stage
 from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks import runner
 from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.declarations import PLAYBOOKS, find_playbook
 
@@ -54,7 +55,8 @@ def calls_of(name):
         if task.get("register") == "holdfast_plan":
             planned_playbook = playbook
         calls.append((playbook, task[PLAN_MODULE].get("step", "read")))
-        assert runner.returns_plan(calls[-1][1]) == (task.get("register") == "holdfast_plan"), task["name"]
+        returns_plan = runner.find_step(PLAYBOOKS[playbook], calls[-1][1]).stage is not None
+        assert returns_plan == (task.get("register") == "holdfast_plan"), task["name"]
     return calls
 
 
@@ -110,12 +112,18 @@ def test_unknown_names_are_refused():
 
 
 def test_released_step_names_keep_their_meaning():
-    assert runner.find_step(PLAYBOOKS["restore"], "verify") is restore.plan_repair
-    assert runner.find_step(PLAYBOOKS["recover_quorum"], "end") is recover_quorum.check_members
-    assert runner.find_step(PLAYBOOKS["seal"], "end")(None, None, {}) == {}
+    assert runner.find_step(PLAYBOOKS["restore"], "verify").function is restore.plan_repair
+    assert runner.find_step(PLAYBOOKS["recover_quorum"], "end").function is recover_quorum.check_members
+    assert runner.find_step(PLAYBOOKS["seal"], "end").function(None, None, {}) == {}
     declared = {step for playbook in PLAYBOOKS.values() for step in (*playbook.steps, *runner.SHARED_STEPS)}
     assert {step for steps in runner.RELEASED_STEPS.values() for step in steps} <= declared
 
 
 def test_renamed_keys_keep_their_released_names():
     assert with_released_keys({"all_hosts": ["n1"], "everybody": []}) == {"all_hosts": ["n1"], "everybody": ["n1"]}
+
+
+@pytest.mark.parametrize("playbook", PLAYBOOKS)
+def test_the_documented_steps_have_their_stages(playbook):
+    stages = {"read": Stage.READ, "plan": Stage.PLAN, "verify": Stage.REVISE, "show": None, "end": None}
+    assert {name: runner.find_step(PLAYBOOKS[playbook], name).stage for name in stages} == stages

@@ -15,9 +15,9 @@ from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup impo
 from ansible_collections.holdfast.raft.plugins.module_utils._features.snapshot import job, job_state
 from ansible_collections.holdfast.raft.plugins.modules import snapshot_fetch, snapshot_history
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.drill import inputs
-from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks import runner
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status import show
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_snapshot_site import HOUR, ID, NOW, Site
-from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import run_inputs, step
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import run_inputs, run_step, step
 
 SCHEDULE = {"to": ":s3:backups"}
 SNAPSHOT_FACTS = {"product": "holdfast", "seal_type": "shamir", "secret_shares": 1, "secret_threshold": 1}
@@ -69,7 +69,7 @@ class World:
         monkeypatch.setattr(os, "fsync", lambda _descriptor: None)
         monkeypatch.setattr(job.shutil, "disk_usage", lambda _path: types.SimpleNamespace(free=10**12, total=10**12))
         monkeypatch.setattr(snapshot_history.module_base, "cluster_of", lambda module: module)
-        monkeypatch.setitem(runner.SHARED_STEPS, "show", lambda *_arguments: {"key_fault": ""})
+        monkeypatch.setattr(show, "show", lambda *_arguments: {"key_fault": ""})
         self.live = self.new_side(self.new_directory(), self.new_directory())
         self.build(self.live, initialized=False)
         self.other_home = shutil.copytree(self.live.home, self.directory / "other-home")
@@ -102,7 +102,7 @@ class World:
         return step(playbook, name)(self.plan(side, playbook, **variables), side.module, earlier or {})
 
     def build(self, side, initialized=True):
-        runner.run_step(self.plan(side, "build"), "show", {"initialized": initialized}, side.module)
+        run_step(self.plan(side, "build"), "show", {"initialized": initialized}, side.module)
 
     def files(self):
         return set(self.target if self.is_scheduled else os.listdir(self.live.snapshots))

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from ....module_utils._base import overrides
 from ..._plan import validation, written_paths
-from ..._plan.playbook import Playbook
+from ..._plan.playbook import Playbook, Stage, Step
 from ..._plan.run_inputs import RunInputs
 from ..._plan.validation import SCHEDULE_RULES
 from ..servers import restarts
@@ -31,12 +31,12 @@ ADOPT = Playbook[RunInputs](
     policies=("members", "snapshot", "status"),
     steps={
         **BUILD.steps,
-        "read": steps.read,
-        "write_inventory": export.write_inventory,
-        "plan": steps.adopt,
-        "report_rollback_snapshot": steps.require_snapshot,
-        "plan_rollback": restarts.plan_rollback,
-        "check_result": steps.check_result,
+        "read": Step(steps.read, Stage.READ),
+        "write_inventory": Step(export.write_inventory),
+        "plan": Step(steps.adopt, Stage.PLAN),
+        "report_rollback_snapshot": Step(steps.require_snapshot),
+        "plan_rollback": Step(restarts.plan_rollback, Stage.REVISE),
+        "check_result": Step(steps.check_result),
     },
     written_paths=written_paths.of_snapshot,
     builds=True,

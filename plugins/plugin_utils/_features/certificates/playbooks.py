@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from ....module_utils._base import overrides
 from ..._plan import addresses, validation, zones
-from ..._plan.playbook import Playbook, Repair
+from ..._plan.playbook import Playbook, Repair, Stage, Step
 from ..._plan.run_inputs import RunInputs
 from ..servers.playbooks import BUILD
 from . import changes, rules, steps
@@ -16,7 +16,7 @@ from . import changes, rules, steps
 RENEW_CERTIFICATES = Playbook[RunInputs](
     "renew_certificates",
     includes=(BUILD,),
-    steps={"read": steps.hosts, "plan": steps.renew},
+    steps={"read": Step(steps.hosts, Stage.READ), "plan": Step(steps.renew, Stage.PLAN)},
     sends_secrets=False,
     needs_one_leader=False,
     changes=changes.of_renewal,

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from ..._plan import validation, written_paths
 from ..._plan.inventory.variables import role_variables
-from ..._plan.playbook import Playbook
+from ..._plan.playbook import Playbook, Stage, Step
 from ..._plan.run_inputs import RunInputs
 from ..snapshot.playbooks import SNAPSHOT
 from . import rules, steps
@@ -34,10 +34,10 @@ CLEAN = Playbook[RunInputs](
         "single servers, use the playbook shrink with holdfast_remove"
     ),
     steps={
-        "read": steps.all_hosts,
-        "plan": steps.clean,
-        "list_controller_files": steps.list_controller_files,
-        "report_clean": steps.report_clean,
+        "read": Step(steps.all_hosts, Stage.READ),
+        "plan": Step(steps.clean, Stage.PLAN),
+        "list_controller_files": Step(steps.list_controller_files),
+        "report_clean": Step(steps.report_clean),
     },
     written_paths=written_paths.of_clean,
     sends_secrets=False,
@@ -55,7 +55,7 @@ DECOMMISSION = Playbook[RunInputs](
         rules.check_old_keys_directory,
     ),
     policies=("snapshot",),
-    steps={"list_snapshot_keys": steps.list_snapshot_keys},
+    steps={"list_snapshot_keys": Step(steps.list_snapshot_keys)},
     written_paths=written_paths.of_decommission,
     sends_secrets=False,
 )

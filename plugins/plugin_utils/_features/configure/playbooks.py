@@ -6,7 +6,7 @@
 
 from __future__ import annotations
 
-from ..._plan.playbook import Home, Playbook
+from ..._plan.playbook import Home, Playbook, Step
 from ..._plan.run_inputs import RunInputs
 from . import changes, rules, shipped_policies
 
@@ -27,6 +27,6 @@ POLICIES = Playbook[RunInputs](
     "policies",
     home=Home.OWN_OR_EMPTY,
     sends_secrets=False,
-    steps={"warn_of_lost_rights": shipped_policies.warn_of_lost_rights},
+    steps={"warn_of_lost_rights": Step(shipped_policies.warn_of_lost_rights)},
     changes=changes.of_policies,
 )

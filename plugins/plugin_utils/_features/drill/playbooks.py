@@ -9,7 +9,7 @@ from __future__ import annotations
 from ....module_utils._base import overrides
 from ..._plan import validation
 from ..._plan.inventory.variables import RELEASE_VARIABLES
-from ..._plan.playbook import Home, Lock, Playbook
+from ..._plan.playbook import Home, Lock, Playbook, Stage, Step
 from ..._plan.run_inputs import RunInputs
 from . import rules, steps
 
@@ -31,7 +31,7 @@ DRILL = Playbook[RunInputs](
         "holdfast_drill_from",
     ),
     rules=(rules.check_drill, validation.check_schedule),
-    steps={"read": steps.read_drill, "plan": steps.plan_drill},
+    steps={"read": Step(steps.read_drill, Stage.READ), "plan": Step(steps.plan_drill, Stage.PLAN)},
     sends_secrets=False,
     needs_one_leader=False,
 )

@@ -7,7 +7,7 @@
 from __future__ import annotations
 
 from ..._plan import validation, written_paths
-from ..._plan.playbook import Playbook
+from ..._plan.playbook import Playbook, Stage, Step
 from ..._plan.run_inputs import RunInputs
 from ..restore import steps as restore
 from ..restore.playbooks import RESTORE
@@ -26,7 +26,11 @@ MIGRATE = Playbook[RunInputs](
     includes=(RESTORE,),
     rules=(validation.check_schedule,),
     has_limit_rule=True,
-    steps={"read": steps.both_clusters, "report_restore": restore.report_restore, "plan_token": steps.plan_token},
+    steps={
+        "read": Step(steps.both_clusters, Stage.READ),
+        "report_restore": Step(restore.report_restore),
+        "plan_token": Step(steps.plan_token, Stage.REVISE),
+    },
     written_paths=written_paths.of_migration,
     proves_keys=True,
     changes=changes.of_migration,

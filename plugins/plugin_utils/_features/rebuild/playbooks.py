@@ -9,7 +9,7 @@ from __future__ import annotations
 from ....module_utils._base import overrides
 from ..._plan import validation, written_paths
 from ..._plan.cluster_settings import check_one_cluster
-from ..._plan.playbook import Playbook
+from ..._plan.playbook import Playbook, Stage, Step
 from ..._plan.run_inputs import RunInputs
 from ..restore.playbooks import RESTORE
 from ..servers.playbooks import BUILD, BUILD_RULES
@@ -25,10 +25,10 @@ REBUILD = Playbook[RunInputs](
     has_limit_rule=True,
     policies=("members", "status"),
     steps={
-        "plan": steps.choose_snapshot,
-        "plan_phases": steps.plan_phases,
-        "check_empty": steps.check_empty,
-        "start_history": steps.start_history,
+        "plan": Step(steps.choose_snapshot, Stage.PLAN),
+        "plan_phases": Step(steps.plan_phases, Stage.REVISE),
+        "check_empty": Step(steps.check_empty),
+        "start_history": Step(steps.start_history),
     },
     written_paths=written_paths.of_new_cluster,
     needs_one_leader=False,

@@ -9,7 +9,7 @@ from __future__ import annotations
 from ....module_utils._base import overrides
 from ..._plan import addresses, validation, written_paths, zones
 from ..._plan.cluster_settings import check_one_cluster
-from ..._plan.playbook import Playbook
+from ..._plan.playbook import Playbook, Stage, Step
 from ..._plan.run_inputs import RunInputs
 from ..servers.playbooks import BUILD
 from ..snapshot.playbooks import SNAPSHOT
@@ -50,11 +50,11 @@ RECOVER_QUORUM = Playbook[RunInputs](
     ),
     policies=("members", "snapshot"),
     steps={
-        "read": steps.all_hosts,
-        "plan": steps.recover,
-        "plan_joins": steps.plan_joins,
-        "check_members": steps.check_members,
-        "start_history": steps.start_history,
+        "read": Step(steps.all_hosts, Stage.READ),
+        "plan": Step(steps.recover, Stage.PLAN),
+        "plan_joins": Step(steps.plan_joins, Stage.REVISE),
+        "check_members": Step(steps.check_members),
+        "start_history": Step(steps.start_history),
     },
     written_paths=written_paths.of_snapshot,
     removes_servers=True,

@@ -7,7 +7,7 @@
 from __future__ import annotations
 
 from ..._plan import validation
-from ..._plan.playbook import Home, Playbook
+from ..._plan.playbook import Home, Playbook, Stage, Step
 from ..._plan.run_inputs import RunInputs
 from ..drill import steps as drill
 from ..drill.playbooks import DRILL
@@ -26,7 +26,7 @@ RECOVER_SECRETS = Playbook[RunInputs](
     ),
     includes=(DRILL,),
     rules=(rules.check_items, check_drill, validation.check_schedule),
-    steps={"read": drill.read_recovery, "plan": drill.plan_recovery},
+    steps={"read": Step(drill.read_recovery, Stage.READ), "plan": Step(drill.plan_recovery, Stage.PLAN)},
     sends_secrets=False,
     changes=changes.of_secret_recovery,
 )

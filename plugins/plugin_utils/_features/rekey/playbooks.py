@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from ....module_utils._base import overrides
 from ..._plan import validation, written_paths
-from ..._plan.playbook import Playbook
+from ..._plan.playbook import Playbook, Stage, Step
 from ..._plan.run_inputs import RunInputs
 from . import changes, rules, steps
 
@@ -31,7 +31,11 @@ REKEY = Playbook[RunInputs](
         validation.check_schedule,
     ),
     policies=("rekey",),
-    steps={"read": steps.hosts, "plan": steps.rekey, "prove_keys": steps.prove_keys},
+    steps={
+        "read": Step(steps.hosts, Stage.READ),
+        "plan": Step(steps.rekey, Stage.PLAN),
+        "prove_keys": Step(steps.prove_keys),
+    },
     written_paths=written_paths.of_rekey,
     proves_keys=True,
     changes=changes.of_rekey,

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from ....module_utils._base import overrides
 from ..._plan import validation, written_paths, zones
-from ..._plan.playbook import Playbook
+from ..._plan.playbook import Playbook, Stage, Step
 from ..._plan.run_inputs import RunInputs
 from . import attempts, changes, rules, steps
 
@@ -43,14 +43,14 @@ RESTORE = Playbook[RunInputs](
     ),
     policies=("restore",),
     steps={
-        "plan": steps.plan_start,
-        "plan_repair": steps.plan_repair,
-        "plan_report": steps.plan_report,
-        "report_restore": steps.report_restore,
-        "begin_restore": attempts.begin_restore,
-        "forget_attempt": attempts.forget_attempt,
-        "keep_history": attempts.keep_history,
-        "check_result": attempts.check_result,
+        "plan": Step(steps.plan_start, Stage.PLAN),
+        "plan_repair": Step(steps.plan_repair, Stage.REVISE),
+        "plan_report": Step(steps.plan_report, Stage.REVISE),
+        "report_restore": Step(steps.report_restore),
+        "begin_restore": Step(attempts.begin_restore),
+        "forget_attempt": Step(attempts.forget_attempt),
+        "keep_history": Step(attempts.keep_history),
+        "check_result": Step(attempts.check_result),
     },
     written_paths=written_paths.of_restore,
     proves_keys=True,

@@ -7,7 +7,7 @@
 from __future__ import annotations
 
 from ..._plan import validation
-from ..._plan.playbook import Home, Lock, Playbook, Repair
+from ..._plan.playbook import Home, Lock, Playbook, Repair, Stage, Step
 from ..._plan.run_inputs import RunInputs
 from ..status import closing
 from . import changes, steps
@@ -17,7 +17,7 @@ SEAL = Playbook[RunInputs](
     lock=Lock.NEVER,
     home=Home.ANY,
     policies=("seal",),
-    steps={"report_seal": steps.report_seal},
+    steps={"report_seal": Step(steps.report_seal)},
     sends_secrets=False,
     needs_one_leader=False,
 )
@@ -29,9 +29,9 @@ UNSEAL = Playbook[RunInputs](
     rules=(validation.check_in_service,),
     # A user's copy of 0.5.0's unseal.yml calls wait_for_leader.
     steps={
-        "read": steps.without_lost_site,
-        "check_result": steps.check_unseal,
-        "wait_for_leader": closing.check_result,
+        "read": Step(steps.without_lost_site, Stage.READ),
+        "check_result": Step(steps.check_unseal),
+        "wait_for_leader": Step(closing.check_result),
     },
     sends_secrets=False,
     needs_one_leader=False,

@@ -9,7 +9,7 @@ from __future__ import annotations
 from ....module_utils._base import overrides
 from ..._plan import addresses, validation, zones
 from ..._plan.inventory.variables import RELEASE_VARIABLES, role_variables
-from ..._plan.playbook import Playbook, Repair
+from ..._plan.playbook import Playbook, Repair, Stage, Step
 from ..._plan.run_inputs import RunInputs
 from ..._plan.validation import SCHEDULE_RULES
 from ..configure.playbooks import CONFIG_VARIABLES
@@ -71,11 +71,11 @@ BUILD = Playbook[RunInputs](
     rules=(*BUILD_RULES, check_config, validation.check_token_password),
     policies=("members",),
     steps={
-        "plan": build.build,
-        "check_election": election.check_election,
-        "check_switchover": switchover.check_after_unseal,
-        "instruct_key_holders": build.instruct_key_holders,
-        "plan_rollback": restarts.plan_rollback_unless_denied,
+        "plan": Step(build.build, Stage.PLAN),
+        "check_election": Step(election.check_election),
+        "check_switchover": Step(switchover.check_after_unseal),
+        "instruct_key_holders": Step(build.instruct_key_holders),
+        "plan_rollback": Step(restarts.plan_rollback_unless_denied, Stage.REVISE),
     },
     creates_cluster=True,
     builds=True,
@@ -91,7 +91,7 @@ GROW = Playbook[RunInputs](
     overrides=BUILD.overrides,
     rules=(*BUILD_RULES, validation.check_ca_is_present, validation.check_token_password),
     policies=("members",),
-    steps={**BUILD.steps, "plan": build.grow},
+    steps={**BUILD.steps, "plan": Step(build.grow, Stage.PLAN)},
     builds=True,
     proves_keys=True,
     shows_ui=True,
@@ -116,7 +116,10 @@ ROLLING_RESTART = Playbook[RunInputs](
         validation.check_token_password,
     ),
     policies=("members",),
-    steps={"plan": build.rolling_restart, "plan_rollback": restarts.plan_rollback},
+    steps={
+        "plan": Step(build.rolling_restart, Stage.PLAN),
+        "plan_rollback": Step(restarts.plan_rollback, Stage.REVISE),
+    },
     changes=changes.of_restarts,
     repairs=Repair.SERVERS,
 )
@@ -133,10 +136,10 @@ SHRINK = Playbook[RunInputs](
     rules=(validation.check_service_is_known, validation.check_removed_hosts, validation.check_removed_hosts_cluster),
     policies=("members",),
     steps={
-        "read": shrink.all_hosts,
-        "plan": shrink.shrink,
-        "warn_of_logins": departures.warn_of_logins,
-        "plan_report": departures.plan_report,
+        "read": Step(shrink.all_hosts, Stage.READ),
+        "plan": Step(shrink.shrink, Stage.PLAN),
+        "warn_of_logins": Step(departures.warn_of_logins),
+        "plan_report": Step(departures.plan_report, Stage.REVISE),
     },
     sends_secrets=False,
     removes_servers=True,

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from ....module_utils._base import overrides
 from ..._plan import written_paths
-from ..._plan.playbook import Lock, Playbook, Repair
+from ..._plan.playbook import Lock, Playbook, Repair, Stage, Step
 from ..._plan.run_inputs import RunInputs
 from ..._plan.validation import SCHEDULE_RULES
 from . import changes, rules, steps
@@ -24,7 +24,7 @@ SNAPSHOT = Playbook[RunInputs](
     ),
     overrides=(overrides.OVERWRITE_FILE,),
     policies=("snapshot",),
-    steps={"plan": steps.snapshot, "report_snapshot": steps.report_snapshot},
+    steps={"plan": Step(steps.snapshot, Stage.PLAN), "report_snapshot": Step(steps.report_snapshot)},
     first_step="plan",
     written_paths=written_paths.of_snapshot,
     sends_secrets=False,

@@ -7,7 +7,7 @@
 from __future__ import annotations
 
 from ..._plan import validation, zones
-from ..._plan.playbook import Home, Lock, Playbook
+from ..._plan.playbook import Home, Lock, Playbook, Stage, Step
 from ..._plan.run_inputs import RunInputs
 from . import steps
 
@@ -18,7 +18,7 @@ STATUS = Playbook[RunInputs](
     variables=("holdfast_data_dir", "holdfast_snapshot_schedule", "holdfast_status_fail", "holdfast_certificate_days"),
     rules=(validation.check_schedule, zones.check_active_zone),
     policies=("status",),
-    steps={"plan": steps.status},
+    steps={"plan": Step(steps.status, Stage.PLAN)},
     first_step="plan",
     sends_secrets=False,
     diagnoses=True,

@@ -27,7 +27,7 @@ from ....module_utils._features.status.finding import Finding, Shell
 from ....module_utils._features.status.rules import diagnose
 from ....module_utils._http.proxy.connect import has_routes
 from ..._actions.controller import with_api_defaults
-from ..._plan import changes, command_line, restore_record, shell_file
+from ..._plan import changes, command_line, jobs, restore_record, shell_file
 from ..._plan.inventory.values import flag
 from ..._plan.modules import ANONYMOUS, RunModule, cluster_id_of, raft_info
 from ..._plan.plan import ModuleResult, Options, Plan
@@ -40,6 +40,14 @@ STATUS_TIMEOUT_S = 1.5  # A dead host must not delay the playbook status for lon
 POLL_INTERVAL_S = 0.5
 # The rules that rely only on autopilot, which is wrong for some seconds after a restore or a restart.
 LAGGING_RULES = ("unhealthy", "dead_member", "low_tolerance")
+
+
+def show_and_record(inputs: RunInputs, run_module: RunModule, plan: StatusPlan) -> ModuleResult:
+    """Return the result of `show`, and record the servers in the cluster's home unless that has wrong keys."""
+    result = show(inputs, run_module, plan)
+    if not result["key_fault"]:
+        jobs.record_members(inputs, run_module, is_new=not plan.get("initialized", True))
+    return result
 
 
 def show(inputs: RunInputs, run_module: RunModule, plan: StatusPlan) -> ModuleResult:

@@ -12,8 +12,12 @@ from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import 
 from ansible_collections.holdfast.raft.plugins.plugin_utils._ansible.as_written import Template
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import cluster_settings
 from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.declarations import PLAYBOOKS
-from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.runner import run_step
-from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import JUDGED, Servers, run_inputs
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import (
+    JUDGED,
+    Servers,
+    run_inputs,
+    run_step,
+)
 
 CHOICE = "-e holdfast_group=production or -e holdfast_group=test"
 

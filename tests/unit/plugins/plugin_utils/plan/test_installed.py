@@ -15,8 +15,12 @@ from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.key_st
 from ansible_collections.holdfast.raft.plugins.module_utils._host.pki import store
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import installed
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory import paths
-from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.runner import run_step
-from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import JUDGED, Servers, run_inputs
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import (
+    JUDGED,
+    Servers,
+    run_inputs,
+    run_step,
+)
 
 OWN = "ansible_collections/holdfast/raft"
 REFUSAL = "inside (an|the) installed collection"
@@ -47,7 +51,11 @@ def plan_build(initialized, unseen_settings="", **variables):
         raft_info={"nodes": [{"initialized": initialized}]}, raft_preflight={**JUDGED, "initialized": initialized}
     )
     return run_step(
-        run_inputs("build", **variables), "plan", {"playbook": "build"}, servers, unseen_settings=unseen_settings
+        run_inputs("build", **variables),
+        "plan",
+        {"playbook": "build"},
+        servers,
+        unseen_settings=lambda _inputs: unseen_settings,
     )
 
 

@@ -9,11 +9,12 @@ import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base import ephemeral
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status import show
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import jobs, validation
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.cache import DEFAULT_CACHE, prepare_cache
-from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks import runner
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.playbook import Stage, Step
 from ansible_collections.holdfast.raft.tests.unit.plugins.guards import record_owners
-from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import URLS, Servers, run_inputs
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import URLS, Servers, run_inputs, run_step
 
 LOST = "/runner/lost"
 OTHERS = ["https://other:8200"]
@@ -186,29 +187,30 @@ def test_a_job_may_use_a_copy_of_the_ca_but_not_rotate_it(job, tmp_path, monkeyp
 
 
 @pytest.fixture
-def run_step(monkeypatch):
+def run_checks(monkeypatch):
     """Provide a function that runs the checks around a step with a preset result, while no server responds."""
 
-    def run(job_plan, name, result=(), generated=()):
-        monkeypatch.setattr(runner, "find_step", lambda *names: lambda *arguments: result)
-        return runner.run_step(job_plan, name, {"playbook": job_plan.playbook.name}, servers(False, ""), generated)
+    def run(inputs, name, result=(), generated=()):
+        monkeypatch.setitem(inputs.playbook.steps, "plan", Step(lambda *arguments: result, Stage.PLAN))
+        monkeypatch.setattr(show, "show", lambda *arguments: result)
+        return run_step(inputs, name, {"playbook": inputs.playbook.name}, servers(False, ""), generated)
 
     return run
 
 
 @pytest.mark.parametrize("step", ["read", "plan"])
-def test_a_job_is_checked_before_and_after_the_hosts_are_inspected(job, run_step, step):
-    run_step(job("build"), step)
+def test_a_job_is_checked_before_and_after_the_hosts_are_inspected(job, run_checks, step):
+    run_checks(job("build"), step)
     with pytest.raises(RaftError, match="has none of the files"):
-        run_step(job("build", hosts=STOPPED), step)
+        run_checks(job("build", hosts=STOPPED), step)
     with pytest.raises(RaftError, match="has generated"):
-        run_step(job("build"), step, generated=[LOST])
+        run_checks(job("build"), step, generated=[LOST])
 
 
-def test_the_keys_of_a_plan_are_checked(job, run_step):
+def test_the_keys_of_a_plan_are_checked(job, run_checks):
     build = job("build", holdfast_home=LOST, holdfast_seal={"static": {}}, holdfast_allow_ephemeral=True)
     with pytest.raises(RaftError, match="only the keys of a new cluster"):
-        run_step(build, "plan", {"initialized": True, "seal_key_due": True})
+        run_checks(build, "plan", {"initialized": True, "seal_key_due": True})
 
 
 @pytest.mark.parametrize(
@@ -221,8 +223,10 @@ def test_the_keys_of_a_plan_are_checked(job, run_step):
         ("status", "show", {"key_fault": ""}, False),
     ],
 )
-def test_a_home_is_marked_for_a_new_cluster_or_with_valid_keys(job, run_step, tmp_path, playbook, step, result, marked):
-    run_step(job(playbook), step, result)
+def test_a_home_is_marked_for_a_new_cluster_or_with_valid_keys(
+    job, run_checks, tmp_path, playbook, step, result, marked
+):
+    run_checks(job(playbook), step, result)
     assert (tmp_path / "cluster.json").exists() == marked
 
 

@@ -9,9 +9,8 @@ import typing as t
 import pytest
 
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import first_error
-from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.runner import run_step
 from ansible_collections.holdfast.raft.tests.unit.plugins.guards import OVERRIDES, expecting
-from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import Servers, run_inputs
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import Servers, run_inputs, run_step
 
 SAME = {"a": {"holdfast_node_id": "x"}, "b": {"holdfast_node_id": "x"}}
 ROTATE = {"holdfast_rotate_seal_key": "yes", "holdfast_seal": {"static": {}}}

@@ -3,12 +3,15 @@
 
 from __future__ import annotations
 
+from unittest import mock
+
 import pytest
 
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import lock
 from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks import runner
 from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.declarations import PLAYBOOKS
-from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import HOME, run_inputs
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import HOME, Servers, run_inputs
 
 NEVER_WAITING = {"status", "seal", "unseal", "export_config"}
 
@@ -39,3 +42,13 @@ def test_a_migration_locks_both_clusters_in_order(locked, name, homes):
     hosts = {"n1": {}, "old1": {"holdfast_home": "/a"}}
     runner.take_lock(run_inputs(name, hosts=hosts, groups={"old": ["old1"]}, holdfast_migrate_from="old"))
     assert locked == homes
+
+
+def test_only_the_first_step_locks_and_it_does_so_before_it_validates(locked):
+    inputs = run_inputs("restore")
+    files = mock.MagicMock(paths=set)
+    runner.run_step(inputs, "forget_attempt", {"playbook": "restore"}, Servers(), files)
+    assert locked == []
+    with pytest.raises(RaftError, match="holdfast_snapshot_file"):
+        runner.run_step(inputs, "read", {}, Servers(), files)
+    assert locked == [f"{HOME}/prod"]

@@ -14,7 +14,6 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._features.recover_qu
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.recover_quorum.recovery import Decision, Host
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers import switchover
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import first_error
-from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.runner import run_step
 from ansible_collections.holdfast.raft.tests.unit.plugins import clusters
 from ansible_collections.holdfast.raft.tests.unit.plugins.guards import OVERRIDES, all_checks_except, expecting
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import (
@@ -22,6 +21,7 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans imp
     Servers,
     members,
     run_inputs,
+    run_step,
     step,
 )
 

@@ -13,7 +13,6 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._features.adopt.step
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status import closing, leaders, show
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import restore_record
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.run_inputs import old_inputs
-from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.runner import run_step
 from ansible_collections.holdfast.raft.tests.unit.plugins.clusters import (
     FOLLOWER,
     NO_LEADER,
@@ -22,7 +21,7 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.clusters import (
     URL,
     evidence,
 )
-from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import Servers, run_inputs
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import Servers, run_inputs, run_step
 
 NAMES = ["n1", "n2", "n3"]
 CHANGED = {"changed": True}

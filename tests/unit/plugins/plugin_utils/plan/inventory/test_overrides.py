@@ -13,11 +13,11 @@ from ansible_collections.holdfast.raft.plugins.module_utils._base import overrid
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import Refused
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers.options import preflight_options
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.overrides import FORCE_WARNING
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.playbook import Stage, Step
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import first_error
 from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.declarations import PLAYBOOKS
-from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.runner import run_step
 from ansible_collections.holdfast.raft.tests.unit.plugins.guards import expecting
-from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import Servers, run_inputs
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import Servers, run_inputs, run_step
 
 BOTH = ["seal_test", "closed_ports"]
 # A name in an error or a page, and one in a playbook's condition.
@@ -73,7 +73,7 @@ def test_a_step_reports_only_the_checks_that_it_has_overridden(variables, warnin
         return {"used": [run.use_override(overrides.SEAL_TEST), run.use_override(overrides.SEAL_TEST)]}
 
     run = run_inputs("snapshot", **variables)
-    playbook = dataclasses.replace(run.playbook, steps={"plan": use_twice}, needs_one_leader=False)
+    playbook = dataclasses.replace(run.playbook, steps={"plan": Step(use_twice, Stage.PLAN)}, needs_one_leader=False)
     result = run_step(dataclasses.replace(run, playbook=playbook), "plan", {}, Servers())
     assert result.get("warnings") == warnings
     assert result["used"] == [bool(warnings)] * 2
