@@ -18,7 +18,8 @@ import os
 from ansible.plugins.action.normal import ActionModule as NormalAction
 
 from ..module_utils._base.errors import RaftError
-from ..plugin_utils._actions import forecast
+from ..plugin_utils._actions import converter, forecast
+from ..plugin_utils._actions.api import add_advice, exposed_keys_warning, moves_to_controller
 from ..plugin_utils._actions.controller import (
     Templated,
     Values,
@@ -31,14 +32,7 @@ from ..plugin_utils._actions.progress import showing_meters
 from ..plugin_utils._actions.proxy.action import routes_despite_become, uses_proxy
 from ..plugin_utils._ansible import internals
 from ..plugin_utils._ansible.vault_files import can_serve_cipher, serve_cipher, with_decrypted_files
-from ..plugin_utils._features.migrate import converter
 from ..plugin_utils._plan.inventory.values import RunVariables
-from ..plugin_utils._playbooks.api import (
-    add_needed_policies,
-    add_override_launch,
-    exposed_keys_warning,
-    moves_to_controller,
-)
 
 
 class ActionModule(NormalAction):  # type: ignore[misc]
@@ -66,8 +60,7 @@ class ActionModule(NormalAction):  # type: ignore[misc]
                     result = super().run(tmp, values)
             except RaftError as exc:
                 result["msg"] = f"{result['msg']}; {exc}"
-        add_needed_policies(result, self._task.action, values.get("holdfast_plan"))
-        add_override_launch(result, values.get("holdfast_plan"), RunVariables(values))
+        add_advice(result, self._task.action, values.get("holdfast_plan"), RunVariables(values))
         if "forecast" in result:
             forecast.record(result.pop("forecast"))
         return result

@@ -78,8 +78,10 @@ class ActionModule(Action):
             return {"changed": False, **with_released_keys(step_result)}
         except (AnsibleError, RaftError) as exc:
             error = command_line.with_this_inventory(str(exc), inputs.variables)
-            error = command_line.with_override_launch(error, inputs.playbook.overrides, inputs.variables)
-            raise RaftError(with_needed_policies(error, inputs.playbook)) from None
+            error = command_line.with_override_launch(
+                error, [check.name for check in playbook.overrides], inputs.variables
+            )
+            raise RaftError(with_needed_policies(error, playbook.name, playbook.policies)) from None
         except OSError as exc:
             raise RaftError(f"{describe_os_error(exc)}. Remove the cause, and run again") from None
         finally:

@@ -19,7 +19,6 @@ from ansible.errors import AnsibleError
 from ansible.parsing.dataloader import DataLoader
 from ansible.parsing.splitter import parse_kv
 
-from ...module_utils._base.overrides import Check
 from ...module_utils._base.text import PLAYBOOK_COMMAND
 from .inventory.invocation import read_invocation
 from .inventory.values import RunVariables, absolute
@@ -113,9 +112,9 @@ def launch(words: str, variables: RunVariables) -> str:
     return f"{launch_text} with {' and '.join(inputs)}" if inputs else launch_text
 
 
-def with_override_launch(error: str, checks: t.Sequence[Check], variables: RunVariables) -> str:
+def with_override_launch(error: str, checks: t.Iterable[str], variables: RunVariables) -> str:
     """Add the template and the answer to a job's error that advises to override one of the playbook's `checks`."""
-    names = [check.name for check in checks if check.setting in error]
+    names = [name for name in checks if f"holdfast_override={name}" in error]
     template = variables.text("awx_job_template_name")
     if not names or not template or OVERRIDE_IN_AWX in error:
         return error

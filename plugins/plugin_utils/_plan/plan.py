@@ -46,6 +46,8 @@ class Plan(t.TypedDict, total=False):
     made: float
     playbook: str
     builds: bool
+    policies: list[str]  # those that the playbook's token needs
+    overridable: list[str]  # the names of the playbook's own checks
     name: str
     group: str
     home: str

@@ -9,16 +9,17 @@ from __future__ import annotations
 import typing as t
 
 from ...module_utils._base.errors import TOKEN_USED
-from .playbook import Playbook
+
+UPGRADE_POLICIES = ("members", "snapshot", "upgrade")
 
 
-def with_needed_policies(message: str, playbook: Playbook[t.Any]) -> str:
+def with_needed_policies(message: str, playbook: str, policies: t.Iterable[str]) -> str:
     """Add the policies that `playbook` needs to an error about a denied request. Return any other message as it is."""
-    names = [f"holdfast-{name}" for name in playbook.policies]
+    names = [f"holdfast-{name}" for name in policies]
     if TOKEN_USED not in message or all(f"policy {name}" in message for name in names):
         return message
     needed = f"the policy {names[0]}" if len(names) == 1 else f"the policies {', '.join(names)}"
-    advice = f"The playbook {playbook.name} needs a valid token with {needed} (see docs/operate/tokens-and-policies.md)"
+    advice = f"The playbook {playbook} needs a valid token with {needed} (see docs/operate/tokens-and-policies.md)"
     return f"{message.rstrip('.')}. {advice}"
 
 

@@ -326,6 +326,8 @@ class RunInputs:
             "made": time.time(),  # An unreachable host keeps an older plan, so the newest one counts.
             "playbook": self.playbook.name,
             "builds": self.playbook.builds,
+            "policies": list(self.playbook.policies),
+            "overridable": [check.name for check in self.playbook.overrides],
             "name": self.name,
             "group": self.group,
             "home": self.paths.home,

@@ -13,13 +13,13 @@ import pytest
 import yaml
 from framework import ROOT
 
+from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.api import exposed_keys_warning
 from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.controller import (
     API_OPTIONS,
     ignored_api_warning,
     with_api_defaults,
     with_first_server,
 )
-from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.api import exposed_keys_warning
 
 API = {
     "url": ["https://a"],

@@ -14,11 +14,11 @@ import typing as t
 from ....module_utils._base.errors import RaftError
 from ....module_utils._base.results import NodeStatus
 from ....module_utils._features.migrate import findings
+from ..._actions import converter
 from ..._actions.controller import with_api_defaults
 from ..._plan.modules import NO_TOKEN, RunModule, raft_info
 from ..._plan.plan import ModuleResult, Options
 from ..._plan.run_inputs import RunInputs, old_inputs
-from . import converter
 
 
 def as_restore(new: RunInputs, old: RunInputs) -> RunInputs:

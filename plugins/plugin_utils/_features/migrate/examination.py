@@ -15,10 +15,11 @@ from ....module_utils._base.errors import RaftError
 from ....module_utils._base.products import KINDS
 from ....module_utils._cluster.snapshot import compatibility, conversion
 from ....module_utils._features.migrate import findings, tls12
+from ..._actions import converter
 from ..._plan.modules import raft_info
 from ..._plan.plan import Options
 from ..restore import steps
-from . import activity, converter, rules
+from . import activity, rules
 from .audit import AuditMove
 from .clusters import Clusters, token_of
 from .plan import MigrationPlan

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from ..._plan import validation, written_paths
 from ..._plan.playbook import Playbook, Repair, Step
+from ..._plan.policies import UPGRADE_POLICIES
 from ..._plan.run_inputs import RunInputs
 from ..servers import build
 from ..servers.playbooks import BUILD, BUILD_RULES, BUILD_VARIABLES
@@ -25,7 +26,7 @@ UPGRADE = Playbook[RunInputs](
     includes=(BUILD, SNAPSHOT),
     overrides=(*BUILD.overrides, *SNAPSHOT.overrides),
     rules=(*BUILD_RULES, validation.check_token_password),
-    policies=("members", "snapshot", "upgrade"),
+    policies=UPGRADE_POLICIES,
     steps={**BUILD.steps, "check_product": Step(build.check_product)},
     written_paths=written_paths.of_snapshot,
     builds=True,

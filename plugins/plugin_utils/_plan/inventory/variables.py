@@ -14,8 +14,8 @@ import typing as t
 
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
 
+from ....module_utils._host.node import options as node_options
 from ....module_utils._host.pki import store
-from ....modules import holdfast_node
 
 
 class Scope(enum.Enum):
@@ -408,7 +408,7 @@ SETTINGS = {
     ),
 }
 ROLES = {
-    "holdfast_node": holdfast_node.SPEC,
+    "holdfast_node": node_options.SPEC,
     "holdfast_pki": {**store.SPEC, "dir": {}, "client_names": {}, "api_addr": {}},
 }
 for name in ("state", "older_than"):  # Only the playbooks set these.

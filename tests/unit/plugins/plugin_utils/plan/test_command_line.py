@@ -67,7 +67,7 @@ def test_a_job_names_the_template_and_the_answers(words, running_template, remed
 )
 def test_a_refusal_in_a_job_names_the_launch_that_overrides_it(error, template, is_extended):
     variables = RunVariables({"awx_job_template_name": template})
-    checks = (overrides.NEWER_TOKEN, overrides.MISSING_KEYS)
+    checks = (overrides.NEWER_TOKEN.name, overrides.MISSING_KEYS.name)
     advice = (
         ". To override this in AWX, launch 'east - restore' again, and add the answer holdfast_override=newer_token"
     )

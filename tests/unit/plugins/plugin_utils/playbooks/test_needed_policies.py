@@ -35,7 +35,9 @@ def test_the_source_and_the_policy_are_named(
 ) -> None:
     monkeypatch.setenv("BAO_TOKEN", "b")
     message = with_needed_policies(
-        f"permission denied{token_source(types.SimpleNamespace(params=options))}", PLAYBOOKS["snapshot"]
+        f"permission denied{token_source(types.SimpleNamespace(params=options))}",
+        "snapshot",
+        PLAYBOOKS["snapshot"].policies,
     )
     assert f"the token {source}. The playbook snapshot needs a valid token with the policy holdfast-snapshot" in message
 
@@ -49,7 +51,7 @@ def test_the_source_and_the_policy_are_named(
     ],
 )
 def test_other_errors_stay_as_they_are(message: str, playbook: str) -> None:
-    assert with_needed_policies(message, PLAYBOOKS[playbook]) == message
+    assert with_needed_policies(message, playbook, PLAYBOOKS[playbook].policies) == message
 
 
 def test_the_configuration_needs_a_policy_of_the_users_own() -> None:

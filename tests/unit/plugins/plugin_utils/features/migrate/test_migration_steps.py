@@ -16,7 +16,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import 
 from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate import record as inventories
 from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.findings import is_name
 from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.record import Inventory, Item, pack
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.migrate import converter
+from ansible_collections.holdfast.raft.plugins.plugin_utils._actions import converter
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.migrate import stages as migrate_stages
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.migrate.clusters import Clusters
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.migrate.record import Record

@@ -8,12 +8,10 @@ from __future__ import annotations
 
 from ansible.errors import AnsibleActionFail
 
-from .._actions.controller import Values
-from .._features.upgrade.playbooks import UPGRADE
 from .._plan.command_line import with_override_launch
 from .._plan.inventory.values import RunVariables
-from .._plan.policies import with_config_policy, with_needed_policies
-from .declarations import PLAYBOOKS
+from .._plan.policies import UPGRADE_POLICIES, with_config_policy, with_needed_policies
+from .controller import Values
 
 
 def moves_to_controller(is_delegated: bool, is_async: bool) -> bool:
@@ -39,21 +37,15 @@ def exposed_keys_warning(arguments: Values, uses_become: bool, is_local: bool) -
     )
 
 
-def add_override_launch(result: Values, plan: object, variables: RunVariables) -> None:
-    """Add the launch that overrides a check to a result that reports its refusal in an AWX job."""
-    if not result.get("failed") or not isinstance(result.get("msg"), str) or not isinstance(plan, dict):
-        return
-    if playbook := PLAYBOOKS.get(str(plan.get("playbook"))):
-        result["msg"] = with_override_launch(result["msg"], playbook.overrides, variables)
-
-
-def add_needed_policies(result: Values, module: str, plan: object) -> None:
-    """Add the policies that the running playbook needs to a result that reports a denied request."""
-    if not result.get("failed") or not isinstance(result.get("msg"), str) or not isinstance(plan, dict):
+def add_advice(result: Values, module: str, plan: object, variables: RunVariables) -> None:
+    """Add to an error the policies that the running playbook needs, and the AWX launch that overrides a check."""
+    error = result.get("msg")
+    if not result.get("failed") or not isinstance(error, str) or not isinstance(plan, dict):
         return
     if module.endswith("api_objects"):
-        result["msg"] = with_config_policy(result["msg"])
+        error = with_config_policy(error)
     elif module.endswith("raft_upgrade"):  # Other playbooks also make this check after a change of the version.
-        result["msg"] = with_needed_policies(result["msg"], UPGRADE)
-    elif playbook := PLAYBOOKS.get(str(plan.get("playbook"))):
-        result["msg"] = with_needed_policies(result["msg"], playbook)
+        error = with_needed_policies(error, "upgrade", UPGRADE_POLICIES)
+    elif "policies" in plan:
+        error = with_needed_policies(error, plan["playbook"], plan["policies"])
+    result["msg"] = with_override_launch(error, plan.get("overridable", ()), variables)

@@ -14,14 +14,14 @@ import platform
 import subprocess
 import sys
 
-from ....module_utils._base.errors import RaftError
-from ....module_utils._base.products import HOLDFAST
-from ....module_utils._host.installation import integrity
-from ....module_utils._host.installation.install_holdfast import MIN_PYTHON, PROBE_SCRIPT
-from ....module_utils._host.installation.release import is_release
-from ..._actions.release.package import INSTALLER, Packages
-from ..._plan.inventory.cache import DEFAULT_CACHE, prepare_cache
-from ..._plan.inventory.values import RunVariables
+from ...module_utils._base.errors import RaftError
+from ...module_utils._base.products import HOLDFAST
+from ...module_utils._host.installation import integrity
+from ...module_utils._host.installation.install_holdfast import MIN_PYTHON, PROBE_SCRIPT
+from ...module_utils._host.installation.release import is_release
+from .._plan.inventory.cache import DEFAULT_CACHE, prepare_cache
+from .._plan.inventory.values import RunVariables
+from .release.package import INSTALLER, Packages
 
 
 def check_controller() -> None:
