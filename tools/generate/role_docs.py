@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Generate docs/variables.md, and each role's argument specification and table of variables.
+"""Generate docs/variables.md, and each role's defaults, arguments, specification and table of variables.
 
 The page comes from plugin_utils/_plan/inventory/variables.py. A role's variables come from the documentation of the
 module that it calls.
@@ -12,6 +12,7 @@ With --check, write nothing and exit with status 1 if a file is out of date.
 
 from __future__ import annotations
 
+import functools
 import importlib
 import pathlib
 import re
@@ -21,6 +22,7 @@ import typing as t
 import yaml
 
 from tools.checkout import collections_path
+from tools.generate import role_wiring
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 HEAD = """# SPDX-License-Identifier: GPL-3.0-or-later
@@ -51,9 +53,10 @@ Another table has their [types and playbooks](#types-and-playbooks).
 Unless its row says otherwise, a variable belongs to the whole cluster.
 A run [warns if the hosts disagree](operate/several-clusters.md#variables-of-the-whole-cluster).
 
-The playbooks reject a wrong type, or a name that is one typing error away from a known one,
-before they change anything.
-Any other unknown name that starts with `holdfast_` causes a warning, so give your own variables another prefix.
+The playbooks reject a wrong type before they change anything.
+An unknown name that starts with `holdfast_` causes a warning, so give your own variables another prefix.
+**Read those warnings:** a misspelt `holdfast_snapshot_schedule` means that no snapshots are scheduled.
+A name is rejected only if it is one typing error away from a variable that version 0.2.0 had.
 For the order in which token sources apply, see
 [Tokens and policies](operate/tokens-and-policies.md#where-the-playbooks-find-the-token).
 
@@ -156,6 +159,7 @@ TLS_WIRING = (
     "C(HOST.pem), C(HOST.key) and C(ca.pem) in C(holdfast_pki_dir), where C(HOST) is the host's name in the inventory."
 )
 NAMES = {"holdfast_node": {"node_id": "id"}, "holdfast_pki": {"path": "dir", "clients": "client_names"}}
+TASK_FILES = {"holdfast_node": "tasks/server.yml", "holdfast_pki": "tasks/main.yml"}
 # Module options that the role sets itself.
 LEFT_OUT = {
     "holdfast_node": ("seen", "backup_id", "tls_ca_content", "tls_cert_content", "tls_key_content"),
@@ -170,6 +174,7 @@ class Dumper(yaml.SafeDumper):
         super().increase_indent(flow, False)
 
 
+@functools.cache
 def documentation(module: str) -> dict[str, t.Any]:
     text = (ROOT / "plugins" / "modules" / f"{module}.py").read_text()
     found = re.search(r'DOCUMENTATION = r"""(.*?)"""', text, re.DOTALL)
@@ -187,21 +192,37 @@ def _with_variables(role: str, text: str) -> str:
     return re.sub(r"O\(([a-z_=]+)\)", variable, text)
 
 
+def module_options(role: str) -> t.Iterator[tuple[str, str, dict[str, t.Any]]]:
+    """Yield the name, the role's variable and the documentation of each option that has a variable."""
+    for name, about in documentation(role)["options"].items():
+        if name not in LEFT_OUT[role] and not name.startswith("_"):
+            yield name, f"{role}_{NAMES[role].get(name, name)}", about
+
+
+def defaults_file(role: str) -> str:
+    values = {}
+    for _name, variable, about in module_options(role):
+        if "default" in about or "choices" not in about:  # An empty string would be no valid choice.
+            values[variable] = role_wiring.default_of(about)
+    return role_wiring.fill((ROOT / "roles" / role / "defaults/main.yml").read_text(), values)
+
+
+def task_file(role: str) -> str:
+    values = {name: role_wiring.argument_of(variable, about) for name, variable, about in module_options(role)}
+    return role_wiring.fill((ROOT / "roles" / role / TASK_FILES[role]).read_text(), values)
+
+
 def options(role: str) -> dict[str, dict[str, t.Any]]:
     """Return the module's options under the role's variable names, with the role's defaults."""
-    names = NAMES[role]
 
     def described(texts: str | list[str]) -> str:
         text = " ".join([texts] if isinstance(texts, str) else texts)
         text = re.sub(r"O\(state=([a-z]+)\)", r"V(\1)", text)
         return _with_variables(role, text)
 
-    defaults = yaml.safe_load((ROOT / "roles" / role / "defaults" / "main.yml").read_text())
+    defaults = yaml.safe_load(defaults_file(role))
     result = {}
-    for name, about in documentation(role)["options"].items():
-        if name in LEFT_OUT[role] or name.startswith("_"):
-            continue
-        own = f"{role}_{names.get(name, name)}"
+    for name, own, about in module_options(role):
         kind = about["type"] if about["type"] != "json" else "list" if about.get("default") == "[]" else "dict"
         entry = {"type": kind, "description": described(about["description"])}
         if kind == "list" and "elements" not in about:
@@ -334,6 +355,8 @@ def main() -> int:
         place = ROOT / "roles" / role
         readme = with_states((place / "README.md").read_text(), role)
         wanted = {
+            place / "defaults" / "main.yml": defaults_file(role),
+            place / TASK_FILES[role]: task_file(role),
             place / "meta" / "argument_specs.yml": specification(role),
             place / "README.md": re.sub(
                 r"(?s)\| Variable \|.*?\n(?!\|)", lambda _found, role=role: table(role), readme, count=1

@@ -2,8 +2,6 @@
 ---
 - name: "{{ _holdfast_node_work[holdfast_node_state] | default('Install, configure and start the server') }}"
   holdfast.raft.holdfast_node:
-    state: "{{ holdfast_node_state | default(omit, true) }}"
-    restart: "{{ holdfast_node_restart }}"
     way_back: "{{ holdfast_node_rollback | default(holdfast_node_way_back) }}"
     instance: >-
       {{ _holdfast_node_local.holdfast_node_instance | default(holdfast_node_instance) | default(omit, true) }}
@@ -11,35 +9,43 @@
     api_addr: >-
       {{ _holdfast_node_local.holdfast_node_api_addr | default(holdfast_node_api_addr)
          | default(ansible_host, true) | default(inventory_hostname, true) }}
-    cluster_addr: "{{ holdfast_node_cluster_addr | default(omit, true) }}"
     listen_address: >-
       {{ _holdfast_node_local.holdfast_node_listen_address | default(holdfast_node_listen_address)
       | default(omit, true) }}
     cluster_listen_address: >-
       {{ _holdfast_node_local.holdfast_node_cluster_listen_address | default(holdfast_node_cluster_listen_address)
       | default(omit, true) }}
-    cluster_name: "{{ holdfast_node_cluster_name | default(omit, true) }}"
-    remove_only: "{{ holdfast_node_remove_only | default(omit, true) }}"
     non_voter: "{{ _hf_non_voter | default(false) or holdfast_node_non_voter }}"
     archive: >-
       {{ [holdfast_node_archive, holdfast_release | default('', true)] | reject('in', ['', 'auto']) | first
       | default(omit, true) }}
     extras: "{{ holdfast_node_extras | holdfast.raft.names }}"
-    archive_cache: "{{ holdfast_node_archive_cache | default(omit, true) }}"
     python: "{{ _holdfast_node_local.holdfast_node_python | default(holdfast_node_python) | default(omit, true) }}"
     prefix: "{{ _holdfast_node_local.holdfast_node_prefix | default(holdfast_node_prefix) | default(omit, true) }}"
     config_dir: >-
       {{ _holdfast_node_local.holdfast_node_config_dir | default(holdfast_node_config_dir) | default(omit, true) }}
     data_dir: >-
       {{ _holdfast_node_local.holdfast_node_data_dir | default(holdfast_node_data_dir) | default(omit, true) }}
+    run_dir: "{{ _holdfast_node_local.holdfast_node_run_dir | default(holdfast_node_run_dir) | default(omit, true) }}"
+    log_dir: "{{ _holdfast_node_local.holdfast_node_log_dir | default(holdfast_node_log_dir) | default(omit, true) }}"
+    create_user: "{{ _holdfast_node_local.holdfast_node_create_user | default(holdfast_node_create_user) }}"
+    service_manager: >-
+      {{ _holdfast_node_local.holdfast_node_service_manager | default(holdfast_node_service_manager)
+      | default(omit, true) }}
+    backup_id: "{{ _holdfast_node_backup_id | default(omit, true) }}"
+    seen: "{{ _holdfast_node_seen | default(omit) }}"
+    # make generate writes the lines below, for each option of the module that has no line above.
+    state: "{{ holdfast_node_state | default(omit, true) }}"
+    restart: "{{ holdfast_node_restart }}"
+    cluster_addr: "{{ holdfast_node_cluster_addr | default(omit, true) }}"
+    cluster_name: "{{ holdfast_node_cluster_name | default(omit, true) }}"
+    remove_only: "{{ holdfast_node_remove_only | default(omit, true) }}"
+    archive_cache: "{{ holdfast_node_archive_cache | default(omit, true) }}"
     storage_path: "{{ holdfast_node_storage_path | default(omit, true) }}"
     unit: "{{ holdfast_node_unit | default(omit, true) }}"
     unit_settings: "{{ holdfast_node_unit_settings }}"
-    run_dir: "{{ _holdfast_node_local.holdfast_node_run_dir | default(holdfast_node_run_dir) | default(omit, true) }}"
-    log_dir: "{{ _holdfast_node_local.holdfast_node_log_dir | default(holdfast_node_log_dir) | default(omit, true) }}"
     user: "{{ holdfast_node_user | default(omit, true) }}"
     group: "{{ holdfast_node_group | default(omit, true) }}"
-    create_user: "{{ _holdfast_node_local.holdfast_node_create_user | default(holdfast_node_create_user) }}"
     tls_cert_src: "{{ holdfast_node_tls_cert_src | default(omit, true) }}"
     tls_key_src: "{{ holdfast_node_tls_key_src | default(omit, true) }}"
     tls_ca_src: "{{ holdfast_node_tls_ca_src | default(omit, true) }}"
@@ -60,12 +66,7 @@
     seal_key_src: "{{ holdfast_node_seal_key_src | default(omit, true) }}"
     previous_seal_key_src: "{{ holdfast_node_previous_seal_key_src | default(omit, true) }}"
     audit: "{{ holdfast_node_audit }}"
-    service_manager: >-
-      {{ _holdfast_node_local.holdfast_node_service_manager | default(holdfast_node_service_manager)
-      | default(omit, true) }}
     audit_log_days: "{{ omit if holdfast_node_audit_log_days in ['', none] else holdfast_node_audit_log_days }}"
-    backup_id: "{{ _holdfast_node_backup_id | default(omit, true) }}"
-    seen: "{{ _holdfast_node_seen | default(omit) }}"
   register: _holdfast_node_seen
   become: "{{ _holdfast_node_local.holdfast_node_become | default(holdfast_node_become) | holdfast.raft.flag(false) }}"
   vars:

@@ -13,6 +13,7 @@ from framework import ROOT
 
 from ansible_collections.holdfast.raft.plugins.module_utils._host.pki import store
 from ansible_collections.holdfast.raft.plugins.modules import holdfast_node
+from tools.generate import role_docs
 
 
 @pytest.mark.parametrize("role", sorted(path.name for path in (ROOT / "roles").iterdir() if path.is_dir()))
@@ -46,3 +47,30 @@ def test_an_empty_string_counts_as_unset(role: str, spec: dict[str, dict[str, t.
             and "{{" not in own
         ):
             assert spec[name].get("default") == own, name
+
+
+@pytest.mark.parametrize("role", role_docs.TASK_FILES)
+def test_the_task_forwards_each_variable_to_its_option(role: str) -> None:
+    (task,) = yaml.safe_load((ROOT / "roles" / role / role_docs.TASK_FILES[role]).read_text())
+    arguments = task[f"holdfast.raft.{role}"]
+    for option, variable, _about in role_docs.module_options(role):
+        assert re.search(rf"(?<![.\w]){variable}\b", arguments.get(option, "")), variable
+    defaults = yaml.safe_load((ROOT / "roles" / role / "defaults/main.yml").read_text())
+    assert set(defaults) <= set(role_docs.options(role))
+
+
+@pytest.mark.parametrize(
+    ("option", "default"),
+    [
+        ({"type": "str"}, ""),
+        ({"type": "str", "default": "no"}, "no"),
+        ({"type": "int", "default": 0}, 0),
+        ({"type": "list"}, []),
+    ],
+)
+def test_a_new_option_gets_a_default_and_an_argument(monkeypatch, option, default) -> None:
+    monkeypatch.setitem(role_docs.documentation("holdfast_node")["options"], "new", option)
+    assert yaml.safe_load(role_docs.defaults_file("holdfast_node"))["holdfast_node_new"] == default
+    (task,) = yaml.safe_load(role_docs.task_file("holdfast_node"))
+    assert "holdfast_node_new" in task["holdfast.raft.holdfast_node"]["new"]
+    assert task["register"] == "_holdfast_node_seen"
