@@ -18,7 +18,6 @@ import shutil
 import stat
 import tempfile
 import typing as t
-from concurrent.futures import ThreadPoolExecutor
 
 from . import progress
 from .errors import KeyStoreError, os_error_as
@@ -26,7 +25,6 @@ from .errors import KeyStoreError, os_error_as
 # A directory cannot be synced without read permission, or on some network and read-only file systems.
 CANNOT_SYNC = (errno.EACCES, errno.EINVAL, errno.ENOTSUP, errno.EROFS)
 # A file system commits concurrent syncs together.
-CONCURRENT_SYNCS = 16
 PARTIAL_PREFIX = ".new-"
 
 
@@ -174,24 +172,6 @@ def sync_with_parents(path: str) -> None:
     for entry in (pathlib.Path(path), *pathlib.Path(path).absolute().parents):
         if entry.is_file() or entry.is_dir():
             _sync_if_possible(str(entry))
-
-
-def sync_tree(path: str) -> None:
-    """Sync a directory, its name, and the files and directories in it. Links are not followed. Raises OSError."""
-    files = []
-    directories = []
-    for directory, _subdirectories, names in os.walk(path, onerror=_raise):
-        directories.append(directory)
-        entries = [os.path.join(directory, name) for name in names]
-        files += [entry for entry in entries if stat.S_ISREG(os.lstat(entry).st_mode)]
-    with ThreadPoolExecutor(CONCURRENT_SYNCS) as pool:
-        list(pool.map(sync, files))
-        list(pool.map(sync_directory, directories))
-    sync_name(path)
-
-
-def _raise(error: OSError) -> None:
-    raise error
 
 
 def sync_name(path: str) -> None:

@@ -24,9 +24,8 @@ def issues_certificate(inputs: RunInputs, host: str) -> bool:
 
 def certificate_file(inputs: RunInputs, host: str) -> str:
     """Return the path of a host's certificate on the controller."""
-    return (
-        absolute(inputs.hostvars[host].get("holdfast_tls_cert")) or f"{inputs.paths.certificates.directory}/{host}.pem"
-    )
+    own_certificate = absolute(inputs.hostvars[host].get("holdfast_tls_cert"))
+    return own_certificate or f"{inputs.paths.certificates.directory}/{host}.pem"
 
 
 def stored_names(inputs: RunInputs, host: str) -> list[str] | None:

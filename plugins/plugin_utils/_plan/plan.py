@@ -12,6 +12,7 @@ from ...module_utils._base.results import ClusterInfo
 
 Options = t.Dict[str, t.Any]  # the arguments for a module
 ModuleResult = t.Dict[str, t.Any]
+PlanT = t.TypeVar("PlanT", bound="Plan")
 
 
 class MemberEntry(t.TypedDict):
@@ -100,9 +101,6 @@ class Plan(t.TypedDict, total=False):
     standby_error: str  # the description of the standbys that keep the old state, or empty
     lost_token: bool
     old_plan: Options  # the plan for the old cluster's hosts
-
-
-PlanT = t.TypeVar("PlanT", bound=Plan)
 
 
 def kept(plan: PlanT) -> PlanT:

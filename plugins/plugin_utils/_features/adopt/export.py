@@ -90,9 +90,8 @@ def _standby_warnings(inputs: RunInputs, info: ClusterInfo) -> list[str]:
     if not any(node.get("product") == OPENBAO.name for node in info["nodes"]):
         return []
     remedy = "After the adoption, add `disable_standby_reads: true` to holdfast_node_settings, and run build"
-    return [
-        f"WARNING: {risk.cause}. {remedy}" for risk in risks.standby_reads(gather(inputs, info, inputs.described()))
-    ]
+    evidence = gather(inputs, info, inputs.described())
+    return [f"WARNING: {risk.cause}. {remedy}" for risk in risks.standby_reads(evidence)]
 
 
 def setting_errors(server: Variables, variables: Values) -> list[str]:

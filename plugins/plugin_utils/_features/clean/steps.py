@@ -151,9 +151,8 @@ def _describe_kept_backups(inputs: RunInputs) -> str:
     """Return the words that name the directories in which snapshots or old keys remain, or an empty string."""
     if inputs.check_mode:  # Nothing was saved or removed.
         return ""
-    directories = [
-        path for path in (inputs.paths.snapshots, inputs.paths.old_keys) if glob.glob(f"{glob.escape(path)}/*")
-    ]
+    candidates = (inputs.paths.snapshots, inputs.paths.old_keys)
+    directories = [path for path in candidates if glob.glob(f"{glob.escape(path)}/*")]
     return f", except those in {' and '.join(directories)}" if directories else ""
 
 

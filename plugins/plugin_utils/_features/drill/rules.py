@@ -20,9 +20,8 @@ def check_drill(inputs: RunInputs) -> str:
         return f"holdfast_drill_host is {host}, and must be one of the cluster's hosts in this run: {', '.join(hosts)}"
     if wanted and not choice.is_valid(wanted):
         return f"holdfast_drill_from must be a cluster ID or the name of a stored snapshot, not {wanted}"
-    if inputs.variables.text("holdfast_restore_from") not in ("", choice.LATEST) and not (
-        wanted or snapshot_given(inputs)
-    ):
+    restores_older = inputs.variables.text("holdfast_restore_from") not in ("", choice.LATEST)
+    if restores_older and not wanted and not snapshot_given(inputs):
         return (
             "This playbook does not use holdfast_restore_from, and would try another snapshot. To try that one, set "
             "holdfast_drill_from"

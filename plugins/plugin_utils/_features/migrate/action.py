@@ -19,7 +19,7 @@ from ..drill import inputs as drill_inputs
 from ..drill.sandbox_host import SandboxHost
 from .clusters import Clusters
 from .plan import MigrationPlan
-from .stages import Migration
+from .stages import Migration, OpenCopy
 
 # The report needs them in check mode too.
 WRITING_TEMPORARY_FILES = ("raft_snapshot", "migration_convert", "migration_proof")
@@ -30,13 +30,7 @@ def in_check_mode(inputs: RunInputs, module: str) -> bool:
     return inputs.check_mode and module not in WRITING_TEMPORARY_FILES
 
 
-def run_step(
-    inputs: RunInputs,
-    name: str,
-    plan: MigrationPlan,
-    run: RunModule,
-    opener: t.Callable[[Clusters, str, Values], Values],
-) -> Values:
+def run_step(inputs: RunInputs, name: str, plan: MigrationPlan, run: RunModule, opener: OpenCopy) -> Values:
     """Run a step, and return the plan for the tasks that follow it, without the orders of the previous step."""
     lists: Values = {key: [] for key in ("stopping", "starting", "rejoining", "summary")}
     cleared: Values = {**plan, **lists, "keys_due": False, "changed": False, "made": time.time()}

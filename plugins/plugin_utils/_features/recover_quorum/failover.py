@@ -62,11 +62,7 @@ def check_return(inputs: RunInputs, hosts: t.Sequence[Host], decision: Decision,
 
 
 def hosts_to_fence(
-    inputs: RunInputs,
-    hosts: t.Sequence[Host],
-    decision: Decision,
-    addresses: t.Mapping[str, str],
-    firewalled: t.Sequence[str],
+    inputs: RunInputs, hosts: t.Sequence[Host], decision: Decision, addresses: dict[str, str], firewalled: list[str]
 ) -> list[str]:
     """Return the hosts whose firewall must keep the lost members out. Raise Refused if a failover has no such fence.
 

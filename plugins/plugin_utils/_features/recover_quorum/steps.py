@@ -415,14 +415,11 @@ def _work(inputs: RunInputs, hosts: t.Sequence[recovery.Host], decision: recover
         starting = [host.name for host in hosts if host.installed and not host.lost]
         if decision.stage == "recover":
             recovering = [survivor.name]
+    address = _address(inputs, survivor)
     entries: RecoveryPlan = {
         "stage": decision.stage,
         "history": _history(decision),
-        "survivor": {
-            "node_id": survivor.node_id,
-            "address": _address(inputs, survivor),
-            "absent": list(decision.absent),
-        },
+        "survivor": {"node_id": survivor.node_id, "address": address, "absent": list(decision.absent)},
         "survivors": summary,
         "stopping": [*recovering, *emptied],
         "former_members": [] if inputs.check_mode else _former_members(decision),

@@ -73,9 +73,8 @@ def _rotation(inputs: RunInputs, run_module: RunModule, plan: RekeyPlan) -> Reke
     Raise RaftError if it could not be finished.
     """
     restarts = rolling_restart(inputs, run_module, plan)
-    proofs = run_module(
-        "raft_keys_info", seal_key_file=inputs.seal_key, previous_seal_key_file=inputs.previous_seal_key
-    )
+    previous_key = inputs.previous_seal_key
+    proofs = run_module("raft_keys_info", seal_key_file=inputs.seal_key, previous_seal_key_file=previous_key)
     if proofs["seal_type"] != "static":
         raise RaftError(
             f"The cluster has the seal {proofs['seal_type']}, not static, so it has no seal key to rotate. "

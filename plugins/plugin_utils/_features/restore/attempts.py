@@ -45,9 +45,8 @@ def begin_restore(inputs: RunInputs, _run_module: RunModule, plan: RestorePlan) 
         first = None
     elif first:
         restore_record.set_warning(inputs, True)
-        summary = (
-            f"an earlier run of this restore has not finished. The state before it is in {backup_of(inputs, first)}"
-        )
+        backup = backup_of(inputs, first)
+        summary = f"an earlier run of this restore has not finished. The state before it is in {backup}"
     else:
         if was_unfinished or not saves_backup:
             attempt = dataclasses.replace(attempt, needs_warning=True)

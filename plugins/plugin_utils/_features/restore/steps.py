@@ -271,10 +271,8 @@ def plan_repair(inputs: RunInputs, run_module: RunModule, plan: RestorePlan) -> 
 
 def node_ids(inputs: RunInputs, result_of: t.Callable[[Registered], t.Mapping[str, t.Any]]) -> dict[str, str]:
     """Return the node ID of each host's server, from a registered result or else from the inventory."""
-    return {
-        host: result_of(inputs.registered(host)).get("node_id") or member.node_id
-        for host, member in inputs.members.items()
-    }
+    members = inputs.members.items()
+    return {host: result_of(inputs.registered(host)).get("node_id") or member.node_id for host, member in members}
 
 
 def rejoin(inputs: RunInputs, ids: dict[str, str], hosts: list[str], leader: str, api: Options) -> RestorePlan:

@@ -286,9 +286,8 @@ def rolling_restart(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> Bu
 def check_product(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> ModuleResult:
     """Raise RaftError if another product responds at an inventory address."""
     if not inputs.release:  # With a release file, the build inspects the hosts first.
-        hosts = [
-            preflight_host(member, inputs.hostvars[host], present=False) for host, member in inputs.members.items()
-        ]
+        members = inputs.members.items()
+        hosts = [preflight_host(member, inputs.hostvars[host], present=False) for host, member in members]
         raft_preflight(run_module, hosts=hosts, shares_file="", shares_command=[])  # No unseal keys are needed yet.
     return {}
 

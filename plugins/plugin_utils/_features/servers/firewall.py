@@ -40,9 +40,8 @@ def managed(inputs: RunInputs, hosts: t.Sequence[str], new: bool) -> list[str]:
     By default, a `new` cluster gets them, and so does one that already has some.
     """
     default = new or any(facts(inputs, host).get("managed") for host in hosts)
-    return [
-        host for host in _filtering(inputs, hosts) if facts(inputs, host)["root"] and _setting(inputs, host, default)
-    ]
+    filtering_hosts = _filtering(inputs, hosts)
+    return [host for host in filtering_hosts if facts(inputs, host)["root"] and _setting(inputs, host, default)]
 
 
 def warnings(inputs: RunInputs, hosts: t.Sequence[str], opening: t.Collection[str]) -> list[str]:

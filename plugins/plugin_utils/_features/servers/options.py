@@ -18,10 +18,8 @@ PKI = ("ca_common_name", "ca_valid_days", "valid_days", "renew_before_days")
 
 
 def preflight_hosts(inputs: RunInputs) -> list[Options]:
-    return [
-        preflight_host(member, inputs.hostvars[host], host in inputs.play_hosts)
-        for host, member in inputs.members.items()
-    ]
+    members = inputs.members.items()
+    return [preflight_host(member, inputs.hostvars[host], host in inputs.play_hosts) for host, member in members]
 
 
 def preflight_options(inputs: RunInputs) -> Options:

@@ -82,9 +82,6 @@ def plan_rollback(inputs: RunInputs, run_module: RunModule, plan: BuildPlan) -> 
 def plan_rollback_unless_denied(inputs: RunInputs, run_module: RunModule, plan: BuildPlan) -> BuildPlan:
     """Plan the rollback, but go on without the handover if the token may not ask the leader to step down."""
     if inputs.result["stepping_down"] and inputs.result["denied"]:
-        return {
-            **kept(plan),
-            "undoing": [],
-            "warnings": ["the token may not use sys/step-down, so no other server has led before"],
-        }
+        warning = "the token may not use sys/step-down, so no other server has led before"
+        return {**kept(plan), "undoing": [], "warnings": [warning]}
     return plan_rollback(inputs, run_module, plan)

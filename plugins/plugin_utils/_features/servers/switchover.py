@@ -44,9 +44,8 @@ def check_after_unseal(inputs: RunInputs, run_module: RunModule, plan: BuildPlan
 
 
 def _checked(inputs: RunInputs, run_module: RunModule, roles: t.Mapping[str, str], outcome: str) -> str:
-    losing = [
-        host for host, member in inputs.members.items() if member.non_voter and roles.get(member.node_id) == VOTER
-    ]
+    members = inputs.members.items()
+    losing = [host for host, member in members if member.non_voter and roles.get(member.node_id) == VOTER]
     if not inputs.active_zone or not losing:
         return ""
     change = f"the votes of {', '.join(losing)} move to the zone {inputs.active_zone}"

@@ -245,9 +245,7 @@ def _predecessors(inputs: RunInputs, cluster_id: str, is_copy: bool) -> set[str]
     possible = _possible_histories(inputs, cluster_id, _inventory_servers(inputs))
     if remembered is None:
         return set(history.newest_descendant((), possible))
-    missed = {
-        history_id: possible[history_id] for history_id in possible if _servers_of(inputs, cluster_id, history_id)
-    }
+    missed = {history: possible[history] for history in possible if _servers_of(inputs, cluster_id, history)}
     return {*remembered, *history.newest_descendant(remembered, missed)}
 
 

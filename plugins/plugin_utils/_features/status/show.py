@@ -58,9 +58,8 @@ def show(inputs: RunInputs, run_module: RunModule, plan: StatusPlan) -> ModuleRe
     """
     info = plan["info"] if plan.get("settled") else _serving(inputs, run_module, plan)
     # After a removal, the shell file may name a host that has left.
-    writes_shell = inputs.playbook.builds or (
-        inputs.playbook.removes_servers and os.path.isfile(inputs.paths.environment)
-    )
+    has_shell = os.path.isfile(inputs.paths.environment)
+    writes_shell = inputs.playbook.builds or (inputs.playbook.removes_servers and has_shell)
     evidence = gather(inputs, info, plan, with_reports=flag(inputs.result.get("has_logs"), False))
     commands = _commands(inputs, plan)
     product = KINDS.get(evidence.product, HOLDFAST)
@@ -71,7 +70,7 @@ def show(inputs: RunInputs, run_module: RunModule, plan: StatusPlan) -> ModuleRe
     keys, key_error = report_keys(inputs, run_module, info)
     due = reminders.Reminders([], []) if inputs.playbook.diagnoses else due_reminders(inputs, info)
     keys += due.lines
-    run = run_facts(inputs, plan, bool(shell) or os.path.isfile(inputs.paths.environment))
+    run = run_facts(inputs, plan, bool(shell) or has_shell)
     unchecked = []
     if inputs.playbook.diagnoses:
         unchecked = [

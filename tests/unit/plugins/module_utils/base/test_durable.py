@@ -131,21 +131,6 @@ def test_public_directories_ignore_the_umask(tmp_path):
     assert umask_afterwards == 0o077
 
 
-def test_a_tree_is_synced_without_following_its_links(tmp_path, synced):
-    tree = tmp_path / "tree"
-    (tree / "below").mkdir(parents=True)
-    (tree / "below/file").touch()
-    (tree / "broken").symlink_to("missing")
-    (tree / "outside").symlink_to(tmp_path)
-    durable.sync_tree(str(tree))
-    assert sorted(synced) == [str(path) for path in (tmp_path, tree, tree / "below", tree / "below/file")]
-
-
-def test_a_missing_tree_is_an_error(tmp_path):
-    with pytest.raises(FileNotFoundError):
-        durable.sync_tree(str(tmp_path / "missing"))
-
-
 def test_a_removal_is_synced_and_follows_no_link(path, synced):
     (path.parent / "tree/below").mkdir(parents=True)
     (path.parent / "link").symlink_to(path.parent)
