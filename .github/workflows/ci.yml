@@ -68,7 +68,7 @@ jobs:
         shell: python
         run: |
           import pytest
-          from ansible_collections.holdfast.raft.plugins.plugin_utils._features.migrate import converter
+          from ansible_collections.holdfast.raft.plugins.plugin_utils._actions import converter
           with pytest.raises(converter.RaftError, match="needs a controller with Linux and Python"):
               converter.install(None)
   slow:

@@ -19,7 +19,8 @@ from ..drill import inputs as drill_inputs
 from ..drill.sandbox_host import SandboxHost
 from .clusters import Clusters
 from .plan import MigrationPlan
-from .stages import Migration, OpenCopy
+from .stages import Migration
+from .trial import OpenCopy
 
 # The report needs them in check mode too.
 WRITING_TEMPORARY_FILES = ("raft_snapshot", "migration_convert", "migration_proof")

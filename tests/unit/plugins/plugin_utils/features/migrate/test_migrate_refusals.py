@@ -76,8 +76,8 @@ def test_the_record_must_outlast_the_run(tmp_path: pathlib.Path, monkeypatch: py
 def test_the_keys_must_outlast_the_run(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch, allowed: bool) -> None:
     monkeypatch.setattr(
         ephemeral,
-        "loss_error",
-        lambda path: "it is in a container" if path == f"{tmp_path}/new/secrets/init.json" else "",
+        "loss_reason",
+        lambda path: f"{path} would be written in a container" if path == f"{tmp_path}/new/secrets/init.json" else "",
     )
     assert "init.json would be written" in rules.inventory_error(*both(tmp_path, holdfast_allow_ephemeral=allowed))
 
