@@ -18,6 +18,7 @@ class Step(NamedTuple):
 
 STEPS = {
     "build": Step("first build", "build"),
+    "ping": Step("play with one ping", "../bench/ping"),
     "unchanged": Step("build that changes nothing", "build"),
     "grow": Step("grow by two", "grow"),
     "restart": Step("rolling restart", "rolling_restart"),

@@ -242,11 +242,12 @@
       ansible.builtin.import_tasks: tasks/prune_rules.yml
       when: _hf_firewall.stale
 
-- name: Finish the build
-  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='wanted') }}"
+- name: Configure the cluster
+  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='configuring') }}"
   strategy: linear
   gather_facts: false
   any_errors_fatal: true
+  max_fail_percentage: 99
   vars_files: [vars/plan.yml]
   tasks:
     - name: Enable the audit devices that the configuration cannot declare
@@ -264,6 +265,13 @@
       ansible.builtin.import_tasks: tasks/schedule.yml
       when: holdfast_plan.serves
 
+- name: Finish the build
+  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='wanted') }}"
+  strategy: linear
+  gather_facts: false
+  any_errors_fatal: true
+  vars_files: [vars/plan.yml]
+  tasks:
     - name: Read the cluster's state
       ansible.builtin.import_tasks: tasks/show.yml
 

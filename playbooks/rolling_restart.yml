@@ -62,21 +62,8 @@
       ansible.builtin.include_tasks: tasks/hand_over.yml
       when: inventory_hostname in holdfast_plan.handing_over
 
-    - name: Run the tasks of holdfast_before_host
-      ansible.builtin.include_tasks: "{{ holdfast_before_host | holdfast.raft.absolute }}"
-      vars: &hook_variables
-        holdfast_api: false  # Modules in the user's tasks keep their normal target.
-      when: holdfast_before_host | default('', true) | length > 0
-
-    - name: Check a program that these tasks have replaced
-      ansible.builtin.include_tasks: tasks/check_program.yml
-      when:
-        - holdfast_before_host | default('', true) | length > 0
-        - inventory_hostname in holdfast_plan.inspecting_programs
-
-    # A system update takes minutes, during which another server may have failed.
-    - name: Repeat the restart check
-      ansible.builtin.include_tasks: tasks/yield.yml
+    - name: Prepare the host with holdfast_before_host
+      ansible.builtin.include_tasks: tasks/before_host.yml
       when: holdfast_before_host | default('', true) | length > 0
 
     - name: Restart the server, or reboot its host
@@ -84,7 +71,8 @@
 
     - name: Run the tasks of holdfast_after_host
       ansible.builtin.include_tasks: "{{ holdfast_after_host | holdfast.raft.absolute }}"
-      vars: *hook_variables
+      vars:
+        holdfast_api: false  # Modules in the user's tasks keep their normal target.
       when: holdfast_after_host | default('', true) | length > 0
 
 - name: Roll back a configuration with which no server can lead

@@ -18,7 +18,7 @@
         holdfast_node_way_back: "{{ _hf_gate.way_back | default(true) }}"
 
     - name: Bring it back into service
-      ansible.builtin.include_tasks: serve.yml
+      ansible.builtin.import_tasks: serve.yml
   rescue:
     - name: Remember the error
       ansible.builtin.set_fact:

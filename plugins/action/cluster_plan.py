@@ -16,12 +16,12 @@ from ..modules.cluster_plan import SPEC
 from ..plugin_utils._actions.controller import Action, Templated, Values, run_module, use_controller, with_api_defaults
 from ..plugin_utils._actions.proxy.action import uses_proxy
 from ..plugin_utils._ansible import as_written
-from ..plugin_utils._ansible.forked import preload
+from ..plugin_utils._ansible.preloading import preload
 from ..plugin_utils._ansible.versions import warn_unwrapped
 from ..plugin_utils._plan import command_line, installed
 from ..plugin_utils._plan.inventory.generated import GeneratedFiles
 from ..plugin_utils._plan.inventory.local import HostsWithLocalDefaults, WithLocalDefaults, without_role_defaults
-from ..plugin_utils._plan.inventory.values import RunVariables
+from ..plugin_utils._plan.inventory.values import EvaluatedOnce, RunVariables
 from ..plugin_utils._plan.plan import Plan, with_released_keys
 from ..plugin_utils._plan.policies import with_needed_policies
 from ..plugin_utils._plan.run_inputs import RunInputs
@@ -29,9 +29,8 @@ from ..plugin_utils._plan.task_variables import TaskVariables
 from ..plugin_utils._playbooks.declarations import find_playbook, variables_of_run
 from ..plugin_utils._playbooks.runner import find_step, is_first_step, run_step
 
-# Every playbook begins with this plugin, which Ansible imports before it starts any worker. These modules run for each
-# server.
-preload("raft_gate", "raft_info", "raft_join", "raft_unseal")
+# Every playbook begins with this plugin, which Ansible imports before it starts any worker.
+preload()
 
 
 class ActionModule(Action):
@@ -44,7 +43,7 @@ class ActionModule(Action):
 
     def _run(self, task_vars: Values) -> Values:
         _result, options = self.validate_argument_spec(argument_spec=self.spec)
-        templated = Templated(without_role_defaults(task_vars), self._templar.template)
+        templated = EvaluatedOnce(Templated(without_role_defaults(task_vars), self._templar.template))
         variables = WithLocalDefaults(task_vars["inventory_hostname"], templated)
         plan = t.cast(Plan, variables.get("holdfast_plan") or {})
         if not options.get("playbook") and not plan:

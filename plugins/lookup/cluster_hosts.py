@@ -57,6 +57,8 @@ _raw:
   elements: str
 """
 
+import functools
+import gc
 import pathlib
 import re
 import typing as t
@@ -94,6 +96,15 @@ def outdated(version: str, needed: str) -> str:
         f"{SUGGESTED_VENV} && {SUGGESTED_VENV}/bin/pip install ansible-core requests cryptography), and run the same "
         f"command with {SUGGESTED_VENV}/bin/ansible-playbook"
     )
+
+
+@functools.lru_cache(maxsize=None)
+def _prepare_run() -> None:
+    """Check the version of ansible-core, and speed up the later imports. Every playbook begins with this lookup."""
+    if error := outdated(__version__, yaml_load(RUNTIME.read_text())["requires_ansible"]):
+        raise AnsibleLookupError(error)
+    use_cache()
+    gc.freeze()  # Those imports would make the garbage collector visit all of Ansible's objects several times.
 
 
 def _planned(hostvars: t.Mapping[str, t.Any], group: t.Sequence[str], key: str, lock: bool | None) -> str:
@@ -140,9 +151,7 @@ class LookupModule(LookupBase):  # type: ignore[misc]
         Raises AnsibleLookupError if ansible-core is too old or, except during a syntax check, if the pattern would
         match no host.
         """
-        if error := outdated(__version__, yaml_load(RUNTIME.read_text())["requires_ansible"]):
-            raise AnsibleLookupError(error)
-        use_cache()  # Every playbook begins with this lookup.
+        _prepare_run()
         # Imported after the version check, because these modules need features that an old ansible-core lacks.
         # pylint: disable=import-outside-toplevel
         from ..plugin_utils._plan.inventory.extra_vars import refusal_of

@@ -11,7 +11,6 @@ umask and output. See decision 35.
 
 from __future__ import annotations
 
-import contextlib
 import functools
 import importlib
 import json
@@ -112,18 +111,6 @@ def _use_local_tmp(action: ActionBase) -> None:
     A container may lack the account's own home directory.
     """
     action._connection._remote_is_local = True
-
-
-def preload(*names: str) -> None:
-    """Import modules of this collection, and requests.
-
-    Called in Ansible's main process, this saves every later task from loading them.
-    """
-    if can_fork():
-        with contextlib.suppress(ImportError):  # The first module that needs it reports that.
-            importlib.import_module("requests")
-    for name in names:
-        importlib.import_module(f"{PACKAGES['holdfast.raft']}.{name}")
 
 
 def _execute_module(

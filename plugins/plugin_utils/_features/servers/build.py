@@ -61,7 +61,7 @@ def build(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> BuildPlan:
     restarting = [host for host in preflight["restarting"] if host not in stuck]
     fresh = [*preflight["fresh"], *stuck]
     stopped = [host for host in inputs.play_hosts if not inputs.registered(host).inspection.get("running")]
-    return {
+    plan: BuildPlan = {
         **_restart_entries(inputs, preflight),
         **seal_check.plan_test(inputs, preflight),
         **standby_setting.plan_value(inputs, run_module, preflight["initialized"]),
@@ -83,6 +83,9 @@ def build(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> BuildPlan:
         "configures": _configures(inputs, preflight),
         **election.plan_election(inputs, preflight),
     }
+    if plan["audited"] or plan["configures"] or inputs.schedule_state:
+        plan["configuring"] = inputs.wanted
+    return plan
 
 
 def grow(inputs: RunInputs, run_module: RunModule, plan: BuildPlan) -> BuildPlan:

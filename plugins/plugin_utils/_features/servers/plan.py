@@ -101,6 +101,7 @@ class BuildPlan(NetworkPlan, JoinPlan, total=False):
     audited: bool
     serves: bool  # The cluster is unsealed at the end of the run.
     configures: bool
+    configuring: list[str]  # the wanted hosts, if there are audit devices, API objects or snapshot jobs to manage
     # Restarts
     turn: RestartLock
     restart_tasks: str  # the task file that restarts one server

@@ -18,7 +18,7 @@ from jinja2 import Undefined
 from ....module_utils._base.address import endpoint, url
 from ....module_utils._http.proxy.stream import authority
 from .templates import role_defaults
-from .values import Variables, absolute
+from .values import EvaluatedOnce, Variables, absolute
 
 VARIABLE = "holdfast_local_dir"
 SUBDIRECTORIES = {"prefix": "opt", "config_dir": "etc", "data_dir": "lib", "run_dir": "run", "log_dir": "log"}
@@ -127,7 +127,10 @@ class HostsWithLocalDefaults(t.Mapping[str, Variables]):
     def __getitem__(self, host: str) -> Variables:
         if host not in self._completed:
             values = self._hostvars[host]
-            if not isinstance(values, Undefined) and VARIABLE in values:
+            if isinstance(values, Undefined):
+                return values
+            values = EvaluatedOnce(values)
+            if VARIABLE in values:
                 values = WithLocalDefaults(host, values)
             self._completed[host] = values
         return self._completed[host]

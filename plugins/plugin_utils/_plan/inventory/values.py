@@ -54,6 +54,28 @@ def absolute(path: str | None) -> str:
     return os.path.abspath(expanded) if expanded else ""
 
 
+class EvaluatedOnce(t.Mapping[str, t.Any]):
+    """Variables that keep their first values for one task. Ansible compiles and renders a template at each access."""
+
+    def __init__(self, values: Variables) -> None:
+        self._values = values
+        self._evaluated: dict[str, t.Any] = {}
+
+    def __getitem__(self, name: str) -> t.Any:
+        if name not in self._evaluated:
+            self._evaluated[name] = self._values[name]
+        return self._evaluated[name]
+
+    def __contains__(self, name: object) -> bool:
+        return name in self._values
+
+    def __iter__(self) -> t.Iterator[str]:
+        return iter(self._values)
+
+    def __len__(self) -> int:
+        return len(self._values)
+
+
 class RunVariables:
     """Typed access to a run's variables. An empty value counts as not set."""
 

@@ -8,7 +8,7 @@ import sys
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.plugin_utils._ansible import forked
+from ansible_collections.holdfast.raft.plugins.plugin_utils._ansible import forked, preloading
 
 
 @pytest.fixture(autouse=True)
@@ -37,5 +37,5 @@ def test_the_switch(monkeypatch, value, forks):
 
 def test_a_missing_library_is_left_for_the_module_to_report(monkeypatch):
     monkeypatch.setitem(sys.modules, "requests", None)
-    forked.preload("raft_info")
+    preloading.preload()
     assert f"{forked.PACKAGES['holdfast.raft']}.raft_info" in sys.modules

@@ -674,3 +674,19 @@ def test_a_key_file_from_before_an_adoption_stays(tmp_path, name, owners, stays)
     adopted = {"n1": {"holdfast_node_storage_path": "/opt/vault"}}
     files = deleted_files(hosts=adopted, holdfast_home=str(tmp_path), holdfast_shares_file=str(path))
     assert (str(path) not in files) == stays
+
+
+@pytest.mark.parametrize(
+    ("variables", "has_work"),
+    [
+        ({}, False),
+        ({"holdfast_config": [{"path": "sys/mounts/secret", "data": {"type": "kv"}}]}, True),
+        ({"holdfast_audit": [{"type": "file", "options": {"file_path": "stdout"}}]}, True),
+        ({"holdfast_snapshot_schedule": {"to": "/backups"}}, True),
+        ({"holdfast_snapshot_schedule": False}, True),
+    ],
+)
+def test_the_play_that_configures_has_hosts_only_if_it_has_work(variables, has_work):
+    hosts = {host: {"_holdfast_node_seen": {"server": "Vault 2.0.1"}} for host in ("n1", "n2", "n3")}
+    plan = step("build", "plan")(run_inputs("build", hosts=hosts, **variables), Servers(raft_preflight=JUDGED), {})
+    assert plan.get("configuring", []) == (["n1", "n2", "n3"] if has_work else [])

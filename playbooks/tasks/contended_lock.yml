@@ -1,0 +1,19 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+---
+# Follows an attempt to take the restart lock that did not succeed at once.
+- name: Refuse to restart a server while another run does
+  ansible.builtin.assert:
+    that: _hf_restart_lock.rc | default(0) != 75
+    fail_msg: >-
+      {{ _hf_restart_lock.stdout | default('') }}. Two restarts at once could cause quorum loss, so
+      {{ inventory_hostname }} was not restarted. Run this again when the other one has ended
+    quiet: true
+
+- name: Repeat the restart check after waiting for the lock
+  holdfast.raft.raft_gate:
+    members: "{{ holdfast_plan.url_of }}"
+    node_id: "{{ _hf_member.node_id }}"
+    state: dispensable
+    verify_files: false  # The lock could expire meanwhile.
+    wait_timeout: "{{ holdfast_plan.turn.seconds | int // 2 }}"
+  when: _hf_restart_lock is unreachable or _hf_restart_lock.stdout | default('') == 'waited'

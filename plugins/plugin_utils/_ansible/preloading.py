@@ -1,0 +1,36 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Work that Ansible's main process does once, because each task's worker would otherwise repeat it."""
+
+from __future__ import annotations
+
+import contextlib
+import gc
+import importlib
+
+from ansible.errors import AnsibleError
+from ansible.plugins.loader import filter_loader, lookup_loader, test_loader
+
+from .forked import PACKAGES, can_fork
+
+# These run for each server.
+MODULES = ("raft_gate", "raft_info", "raft_join", "raft_unseal")
+
+
+def preload() -> None:
+    """Load the libraries and plugins that most tasks of the playbooks use."""
+    if can_fork():
+        with contextlib.suppress(ImportError):  # The first module that needs it reports that.
+            importlib.import_module("requests")
+    for name in MODULES:
+        importlib.import_module(f"{PACKAGES['holdfast.raft']}.{name}")
+    # A filter or test loads the others of its file. Outside a run, as in a linter, the loaders know no collections.
+    with contextlib.suppress(AnsibleError, KeyError, ValueError):
+        filter_loader.get("ansible.builtin.combine")
+        filter_loader.get("holdfast.raft.flag")
+        test_loader.get("ansible.builtin.changed")
+        lookup_loader.get("ansible.builtin.env", class_only=True)
+        lookup_loader.get("holdfast.raft.local_defaults", class_only=True)
+    gc.freeze()  # A worker's garbage collector would visit all these objects, and so copy their memory.
