@@ -220,7 +220,8 @@ test: venv ## Run the fast tests and linters (no root); KEEP_GOING=1 continues a
 
 .PHONY: test-slow
 test-slow: venv ## Run the remaining CI tests; tests are skipped if they need root, PostgreSQL or Vault and it is unavailable
-	@$(PARTS) check-collection check-node collection-slow test-hosts test-released live node-slow check-workflows
+	@$(PARTS) check-collection check-node check-ansible test-sanity test-molecule-default collection-slow \
+	  test-hosts test-released test-openbao live node-slow check-workflows
 
 .PHONY: test-all
 test-all: venv ## Run `make test`, then `make test-slow`
@@ -274,6 +275,15 @@ test-units: venv ## Run the collection's unit tests, and its tests with single s
 test-live: venv ## Test the modules against the OpenBao or Vault binary in BAO_BIN, or else Vault from conda-forge
 	@$(PARTS) live
 
+# CI sets only OPENBAO, so that its other tests still use Vault.
+OPENBAO ?= $(BAO_BIN)
+
+.PHONY: test-openbao
+test-openbao: venv ## Test a restore and a returning standby on the OpenBao in BAO_BIN
+	@[ -n "$(OPENBAO)" ] || { echo "openbao: skipped, the restore and the returning standby on OpenBao need BAO_BIN"; exit 0; }; \
+	BAO_BIN="$(OPENBAO)" $(BIN)/python -m pytest -q -rfEs --tb=short tests/live/test_restored_standbys.py::test_unseal_keys \
+	  tests/playbooks/test_sequences.py::test_a_returning_standby_serves_the_current_data
+
 .PHONY: sim
 sim: venv ## Run the Raft simulator with 500 seeds of crashes, partitions, disk failures and torn writes
 	cd node && ../$(BIN)/python -m tests.sim 1 500
@@ -311,6 +321,10 @@ test-plays: venv ## Run the playbook tests on local servers: the cluster lifecyc
 .PHONY: test-molecule
 test-molecule: venv ## Run the Molecule scenarios for a cluster and for each role
 	$(BIN)/molecule test --all
+
+.PHONY: test-molecule-default
+test-molecule-default: venv
+	$(BIN)/molecule test
 
 .PHONY: test-roles
 test-roles: venv

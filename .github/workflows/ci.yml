@@ -90,12 +90,15 @@ jobs:
           - test-collection-slow
           - test-live
           - test-hosts
-          - test-roles
+          - test-openbao
+          - test-molecule
     steps:
       - uses: actions/checkout@v5
         with:
           fetch-depth: 0  # Some tests install an earlier release from its commit.
           persist-credentials: false
       - uses: ./.github/actions/set-up
+      - uses: ./.github/actions/set-up-openbao
+        if: matrix.target == 'test-openbao'
       - name: Run make ${{ matrix.target }}, and fail on an unexpected skip
         run: VERBOSE=1 python3 -m tools.ci.run_targets ${{ matrix.target }}

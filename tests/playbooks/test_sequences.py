@@ -88,3 +88,13 @@ def test_the_oracle_finds_a_standby_that_admits_a_former_member(product: Product
     steps = [Step("build", (3, "shamir")), *[Step("catch_up", (True,))] * 3]
     with pytest.raises(Mismatch, match=r"groups: a read by user \d+ gives 200 instead of 403"):
         Sequence(product, tmp_path, READING_HOSTS["reads"]).run(steps)
+
+
+@pytest.mark.gate
+@pytest.mark.live
+@pytest.mark.skipif(not IS_OPENBAO, reason="Vault's standbys forward every request")
+@pytest.mark.parametrize("product", ["live"], indirect=True, scope="module")
+def test_a_returning_standby_serves_the_current_data(product: Product, tmp_path: pathlib.Path) -> None:
+    """Run the part of the fixed sequence that `make test-openbao` has time for."""
+    steps = [Step("build", (3, "shamir")), Step("catch_up", (True,))]
+    Sequence(product, tmp_path, READING_HOSTS["default"]).run(steps)

@@ -22,6 +22,7 @@ from tools.ci.jobs import Job, jobs_of
 
 # The summary line of pytest, and "NAME: skipped, REASON" of the other programs.
 SKIP = re.compile(r"SKIPPED \[\d+\] .+|[\w.-]+: skipped, .+")
+PASSED_TESTS = re.compile(r"^(?:\d+ failed, )?(\d+) passed\b.* in [\d.]+s", re.MULTILINE)
 COLOUR = re.compile(r"\x1b\[[\d;]*m")
 
 
@@ -31,6 +32,7 @@ class Result(t.NamedTuple):
     job: Job
     status: t.Literal["passed", "failed", "timed out", "not run"]
     skips: list[str]
+    passed_tests: int = 0
     repeated: bool = False
 
 
@@ -45,7 +47,13 @@ def run(job: Job) -> Result:
     if not outcome.passed or "warnings summary" in outcome.output or os.environ.get("VERBOSE"):
         text += outcome.output
     print(text, end="", flush=True)
-    return Result(job, status, skips_in(outcome.output))
+    return Result(job, status, skips_in(outcome.output), passed_tests_in(outcome.output))
+
+
+def passed_tests_in(output: str) -> int:
+    """Return the number of passed tests in pytest's last summary, or 0 for another program."""
+    counts = PASSED_TESTS.findall(COLOUR.sub("", output))
+    return int(counts[-1]) if counts else 0
 
 
 def skips_in(output: str) -> list[str]:
@@ -109,6 +117,8 @@ def main() -> int:
     print_list("Failed:", failed)
     passed = not failed and not unexpected
     print(f"\n{'Passed' if passed else 'Failed'} after {(time.monotonic() - began) / 60:.1f} min")
+    if total := sum(result.passed_tests for result in results):
+        print(f"{total} tests passed" if passed else f"{total} tests passed, but see the failures above")
     return 0 if passed else 1
 
 

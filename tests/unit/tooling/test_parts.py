@@ -178,3 +178,15 @@ def test_each_file_with_fast_tests_is_in_one_fixed_group(tmp_path):
         ["tests/playbooks/test_a.py", "tests/unit/playbooks/test_b.py", "tests/unit/test_d.py"],
         ["tests/unit/test_c.py"],
     ]
+
+
+@pytest.mark.parametrize(
+    ("output", "count"),
+    [
+        ("...\n3 passed, 4 deselected in 0.52s\n", 3),
+        ("1 passed in 0.1s\n2 failed, \x1b[32m2455 passed\x1b[0m in 171.48s (0:02:51)\n", 2455),
+        ("1 passed, 0 failed\n", 0),
+    ],
+)
+def test_the_passed_tests_of_a_job_are_counted(output, count):
+    assert run_targets.passed_tests_in(output) == count
