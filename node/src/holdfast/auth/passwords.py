@@ -12,6 +12,7 @@ from collections.abc import Callable
 import bcrypt
 
 from holdfast.eventloop.compute import ComputePool
+from holdfast.eventloop.fair_pool import FairPool
 from holdfast.logical.response import ApiError, client_gone
 
 _COST = 10  # The same bcrypt cost as OpenBao uses.
@@ -19,6 +20,7 @@ _MIN_COST, _MAX_COST = 5, 12  # The range of costs accepted for imported hashes.
 _MAX_PASSWORD_BYTES = 72  # bcrypt ignores the bytes beyond this length.
 _HASH = re.compile(r"\$2[aby]\$(\d\d)\$[./A-Za-z0-9]{21}[.Oeu][./A-Za-z0-9]{31}", re.ASCII)
 _THREADS = ComputePool("passwords")
+_CHECKS = FairPool(_THREADS)  # All mounts share it, so that a flood gains nothing from using several.
 
 
 async def hashed(password: str) -> bytes:
@@ -44,8 +46,8 @@ def imported(text: str) -> bytes:
     return found[0].encode()
 
 
-async def matches(password: str, stored: bytes, gone: Callable[[], bool]) -> bool:
-    """Return whether `password` matches the hash `stored`.
+async def matches(password: str, stored: bytes, address: str, gone: Callable[[], bool]) -> bool:
+    """Return whether `password`, from a client at `address`, matches the hash `stored`.
 
     The check takes just as long if `stored` is empty, so that timing does not reveal which users exist. If the client
     has disconnected (`gone`) by the time a thread is free, raise ApiError without hashing.
@@ -56,7 +58,7 @@ async def matches(password: str, stored: bytes, gone: Callable[[], bool]) -> boo
             raise client_gone()
         return _check(password.encode()[:_MAX_PASSWORD_BYTES], stored)
 
-    return await _THREADS.run(check)
+    return await _CHECKS.run(address, check)
 
 
 def _hash(password: bytes) -> bytes:

@@ -54,11 +54,6 @@ class Userpass(AuthMethod):
     def __init__(self, view: View, limits: TtlLimits | None = None) -> None:
         super().__init__(view, limits)
         self._writers = KeyedLock()  # Serialises the writes to each user.
-        self._clients = (
-            KeyedLock()
-            # Serialises logins by address, so that a client sending many at once delays others by only one password
-            # check.
-        )
 
     async def _user(self, name: str) -> Record | None:
         return (await load(self._view, _USERS + name))[0]
@@ -67,18 +62,27 @@ class Userpass(AuthMethod):
         """Return the username of a login, which is the name used for lockout."""
         return request.params["username"]
 
+    async def _authenticate(self, name: str, password: str, request: AuthRequest) -> Record:
+        """Return the user's current record. Raises ApiError 400 unless the user exists and has this password."""
+        user = await self._user(name)
+        for _ in range(2):  # The password may be written again while the check waits or runs.
+            stored = (user or {}).get(_HASH) or ""
+            is_right = await passwords.matches(password, base64.b64decode(stored), request.address, request.gone)
+            user = await self._user(name)
+            if user is None:
+                break
+            if (user.get(_HASH) or "") != stored:
+                continue
+            if not is_right:
+                raise WrongCredentials(_INVALID)
+            return user
+        raise invalid_credentials(_INVALID)
+
     async def _login(self, request: AuthRequest) -> Response:
         name, password = request.params["username"], fields.string(request.data, "password")
         if not password:
             raise ApiError(400, "missing password", cause="missing password")
-        async with self._clients.turn(request.address):
-            stored = (await self._user(name) or {}).get(_HASH) or ""
-            right = await passwords.matches(password, base64.b64decode(stored), request.gone)
-        user = await self._user(name)  # Read it again: the user may have changed during the password check.
-        if user is None or user.get(_HASH) != stored:
-            raise invalid_credentials(_INVALID)
-        if not right:
-            raise WrongCredentials(_INVALID)
+        user = await self._authenticate(name, password, request)
         who = SETTINGS.authentication(user, request.address, name, {"username": name})
         if who.bound_cidrs and not networks.holds(who.bound_cidrs, request.address):
             raise denied()

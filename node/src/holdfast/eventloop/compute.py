@@ -29,6 +29,7 @@ class Cores:
         self.count = count
         self.for_each_pool = max(1, count // 2)
         self._shared = threading.Semaphore(count - self.for_each_pool)
+        self._borrowers: list[ComputePool] = []  # One item for each shared core in use.
         self._is_loop_busy = False
         self._measured_at = time.monotonic()
         self._loop_seconds = time.thread_time()
@@ -44,12 +45,22 @@ class Cores:
         self._measured_at = now
         self._loop_seconds = loop_seconds
 
-    def take_shared(self) -> bool:
-        """Take one of the shared cores if it is free and the event loop is not busy. Return whether it was taken."""
-        return not self._is_loop_busy and self._shared.acquire(blocking=False)
+    def available_to(self, pool: ComputePool) -> int:
+        """Return the number of cores that `pool` may use now, including those that it is using."""
+        if self._is_loop_busy:
+            return self.for_each_pool
+        return self.count - sum(borrower is not pool for borrower in self._borrowers.copy())
 
-    def release_shared(self) -> None:
+    def take_shared(self, pool: ComputePool) -> bool:
+        """Take one of the shared cores if it is free and the event loop is not busy. Return whether it was taken."""
+        if self._is_loop_busy or not self._shared.acquire(blocking=False):
+            return False
+        self._borrowers.append(pool)
+        return True
+
+    def release_shared(self, pool: ComputePool) -> None:
         """Give back the core of `take_shared`."""
+        self._borrowers.remove(pool)
         self._shared.release()
 
 
@@ -71,6 +82,11 @@ class ComputePool:
         self._own_cores = threading.Semaphore(cores.for_each_pool)
         self._threads = ThreadPoolExecutor(cores.count, name)
 
+    def capacity(self) -> int:
+        """Return how many computations can run at once now. Call this in the event loop's thread."""
+        self._cores.measure_loop()
+        return self._cores.available_to(self)
+
     async def run(self, work: Callable[[], T]) -> T:
         """Return the result of `work`, which runs in a thread."""
         self._cores.measure_loop()
@@ -80,10 +96,10 @@ class ComputePool:
             self._cores.measure_loop()
 
     def _on_a_core(self, work: Callable[[], T]) -> T:
-        if self._cores.take_shared():
+        if self._cores.take_shared(self):
             try:
                 return work()
             finally:
-                self._cores.release_shared()
+                self._cores.release_shared(self)
         with self._own_cores:
             return work()

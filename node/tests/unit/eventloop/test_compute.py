@@ -67,3 +67,13 @@ def test_only_the_cores_of_the_process_count(monkeypatch):
     assert compute.usable_cores() == 2
     monkeypatch.delattr(compute.os, "sched_getaffinity")
     assert compute.usable_cores() == 64
+
+
+async def test_the_capacity_leaves_out_the_cores_of_other_pools_and_of_a_busy_loop(clock):
+    cores = compute.Cores(4)
+    pool, other = compute.ComputePool("test", cores), compute.ComputePool("test", cores)
+    assert await pool.run(pool.capacity) == 4
+    assert await other.run(pool.capacity) == 3
+    assert pool.capacity() == 4
+    clock.now, clock.used = 1.0, 1.0
+    assert pool.capacity() == 2

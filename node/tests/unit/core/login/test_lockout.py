@@ -154,9 +154,9 @@ async def test_a_login_fails_if_the_password_changes_during_the_check(
 ) -> None:
     matches = passwords.matches
 
-    async def slowly(password: str, stored: bytes, gone: Any) -> bool:
+    async def slowly(password: str, stored: bytes, address: str, gone: Any) -> bool:
         await node.done("POST", "auth/userpass/users/ann/password", {"password": WRONG})
-        return await matches(password, stored, gone)
+        return await matches(password, stored, address, gone)
 
     monkeypatch.setattr(passwords, "matches", slowly)
     assert await logins(node, RIGHT) == [400]
