@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import asyncio
+import atexit
 import contextlib
 import gc
 import logging
@@ -108,6 +109,7 @@ def _check(config: Config) -> None:
     for warning in config.warnings:
         click.echo(f"warning: {warning}", err=True)
     click.echo("The configuration can be used.")
+    atexit.register(gc.freeze)  # Otherwise, Python searches all modules for garbage before it exits.
 
 
 def _dev_config(address: str, folder: str) -> Config:

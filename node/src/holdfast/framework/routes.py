@@ -6,6 +6,7 @@ from __future__ import annotations
 import re
 from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass, field
+from functools import cached_property
 from typing import Any
 
 from holdfast.framework.caller import Caller
@@ -84,6 +85,17 @@ class MountRoute(PathSpec[Handler]):
         return next((at for at, part in enumerate(self.path.split("/")) if part[1:] in self.caseless), None)
 
 
+class _Pattern:
+    """A route with its expression, which is compiled at its first use. Compiling all would delay the server's start."""
+
+    def __init__(self, row: MountRoute) -> None:
+        self.row = row
+
+    @cached_property
+    def expression(self) -> re.Pattern[str]:
+        return _expression(self.row)
+
+
 class Routes:
     """The route table of a backend.
 
@@ -93,21 +105,21 @@ class Routes:
 
     def __init__(self, *rows: MountRoute) -> None:
         self.rows = rows
-        self._by_segment: dict[str, list[tuple[re.Pattern[str], MountRoute]]] = {}
-        self._others: list[tuple[re.Pattern[str], MountRoute]] = []
+        self._by_segment: dict[str, list[_Pattern]] = {}
+        self._others: list[_Pattern] = []
         for row in rows:
             first = row.path.partition("/")[0]
             among = self._others if first[0] in ":*" else self._by_segment.setdefault(first, [])
-            among.append((_expression(row), row))
+            among.append(_Pattern(row))
 
     def find(self, path: str) -> tuple[MountRoute | None, Mapping[str, str]]:
         """Return the route for `path` and the values of its path parameters. The route is None if none matches."""
-        for expression, row in self._by_segment.get(path.partition("/")[0], self._others):
-            if match := expression.fullmatch(path):
+        for pattern in self._by_segment.get(path.partition("/")[0], self._others):
+            if match := pattern.expression.fullmatch(path):
                 params = match.groupdict()
-                for name in row.caseless:
+                for name in pattern.row.caseless:
                     params[name] = params[name].lower()
-                return row, params
+                return pattern.row, params
         return None, NO_PARAMS
 
 

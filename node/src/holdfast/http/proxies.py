@@ -6,9 +6,12 @@ from __future__ import annotations
 import ipaddress
 from collections.abc import Iterable
 from dataclasses import dataclass
+from typing import TYPE_CHECKING
 
-from holdfast.core.request import Request
 from holdfast.logical.response import ApiError
+
+if TYPE_CHECKING:  # The configuration check needs this module, but not the core and its engines.
+    from holdfast.core.request import Request
 
 Network = ipaddress.IPv4Network | ipaddress.IPv6Network
 _HEADER = b"x-forwarded-for"
