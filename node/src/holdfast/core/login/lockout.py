@@ -50,8 +50,10 @@ class LockedUsers:
 
         No other task can change the failure count between the check and the return.
         """
-        rule = self._rule(entry)
         item = await self._barrier.get(_key(entry.accessor, alias))
+        if item is None and alias not in self._failures.get(entry.accessor, ()):
+            return False
+        rule = self._rule(entry)
         stored = FailedLogins() if item is None else FailedLogins(rule.lockout_threshold, _time_of(item.value))
         return rule.locks(self._failures.get(entry.accessor, {}).get(alias, stored), time.time())
 

@@ -97,8 +97,9 @@ def _seal(key: Key, item: Item, plaintext: bytes) -> Record:
     version = key.for_writing(item)
     private, associated = _cipher_input(version, item)
     if private:
+        assert isinstance(version.public, rsa.RSAPublicKey)
         with reading("plaintext", "fewer bytes, for an RSA key"):
-            sealed = private.public_key().encrypt(plaintext, _OAEP)
+            sealed = version.public.encrypt(plaintext, _OAEP)
     else:
         nonce = secrets.token_bytes(_NONCE_BYTES)
         sealed = nonce + version.cipher.encrypt(nonce, plaintext, associated)
@@ -261,7 +262,7 @@ def verify(key: Key, item: Item) -> Record:
             return {"valid": False}
         signature = utils.encode_dss_signature(int.from_bytes(signature[:size]), int.from_bytes(signature[size:]))
     try:
-        version.private.public_key().verify(signature, binary(item, "input"), *scheme)
+        version.public.verify(signature, binary(item, "input"), *scheme)
     except (InvalidSignature, ValueError):
         return {"valid": False}
     return {"valid": True}

@@ -14,7 +14,7 @@ from cryptography.hazmat.primitives.asymmetric import ec, ed25519, rsa
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM, ChaCha20Poly1305
 
 from holdfast.engines import asymmetric
-from holdfast.engines.asymmetric import PrivateKey
+from holdfast.engines.asymmetric import PrivateKey, PublicKey
 from holdfast.framework.records import Record
 from holdfast.logical import fields
 
@@ -121,9 +121,14 @@ class Version:
         return numbers.private_key(unsafe_skip_rsa_key_validation=True)
 
     @cached_property
+    def public(self) -> PublicKey:
+        """Return the public key. OpenSSL prepares an RSA key at its first use, so it is worth keeping."""
+        return self.private.public_key()
+
+    @cached_property
     def public_text(self) -> str:
         """Return the public key as the API shows it."""
-        key = self.private.public_key()
+        key = self.public
         if isinstance(key, ed25519.Ed25519PublicKey):
             return to_base64(key.public_bytes_raw())
         return asymmetric.public_pem(key)
