@@ -12,6 +12,7 @@ from typing import Any
 
 import pytest
 
+from holdfast.eventloop.compute import usable_cores
 from tests.integration.harness import Server, ServerGroup
 from tests.polling import wait_for
 
@@ -38,10 +39,10 @@ def test_a_login_whose_client_has_gone_is_not_hashed(make_cluster: Make) -> None
     for server in cluster.servers.values():
         path = f"auth/userpass/login/{server.node_id}"
         slowest = "$2a$12$" + "." * 53
-        assert leader.post("auth/userpass/users/slow", {"password_hash": slowest}).status == 204
+        assert leader.post(f"auth/userpass/users/{server.node_id}-slow", {"password_hash": slowest}).status == 204
         assert leader.post(path.replace("login", "users"), {"password": "right"}).status == 204
         before = len(leader.request("LIST", "auth/token/accessors").data["keys"])
-        clients = [send(server, "auth/userpass/login/slow", {"password": "x"}) for _ in range(3)]
+        clients = [send(server, f"{path}-slow", {"password": "x"}) for _ in range(3 * usable_cores())]
         clients += [send(server, path, {"password": password}) for password in ["right"] * 25 + ["wrong"] * 25]
         clients[0].recv(1)  # All are in the queue by now.
         for client in clients:
