@@ -89,14 +89,19 @@ def reconnecting(cluster: ProgramCluster, authority: Path, visit: Visit, seconds
 def vault_benchmark(program: str, cluster: ProgramCluster, authority: Path, workload: str, seconds: int) -> float:
     """Return the requests per second of one workload at the leader. Raise RuntimeError if a request fails."""
     kind = workload.split()[0]
-    settings = cluster.folder / "workload.hcl"
-    settings.write_text(f'test "{kind}" "only" {{\nweight = 100\nconfig {{\n{_SETTINGS.get(workload, "")}\n}}\n}}\n')
+    config = _SETTINGS.get(workload, "")
     environment = {
         "HOME": str(cluster.folder),
         "VAULT_ADDR": cluster.leader().address,
         "VAULT_TOKEN": cluster.token,
         "VAULT_CACERT": str(authority),
     }
+    if kind == "cert_auth" and cluster.tls:  # By default, it invents a CA, which no listener can trust beforehand.
+        certificate, key = cluster.tls
+        config = f"certificate = {json.dumps(authority.read_text())}"
+        environment |= {"VAULT_CLIENT_CERT": str(certificate), "VAULT_CLIENT_KEY": str(key)}
+    settings = cluster.folder / "workload.hcl"
+    settings.write_text(f'test "{kind}" "only" {{\nweight = 100\nconfig {{\n{config}\n}}\n}}\n')
     command = [program, "run", f"-config={settings}", f"-duration={seconds}s", "-report_mode=json"]
     done = subprocess.run(command, env=environment, capture_output=True, text=True, check=False)
     reports = [line for line in done.stdout.splitlines() if line.startswith("{")]

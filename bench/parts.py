@@ -165,22 +165,37 @@ def connections(run: Run, part: Part) -> None:
             part.add(f"{name}, µs", side, used)
 
 
-def vault_benchmark(run: Run, part: Part) -> None:
+@contextlib.contextmanager
+def _clusters_for(run: Run, workload: str) -> Iterator[dict[str, ProgramCluster]]:
+    """Yield each side's cluster. Certificate logins get their own, because their listener changes all handshakes."""
+    if workload != "cert_auth":
+        yield run.clusters()
+        return
+    run.close()
+    with contextlib.ExitStack() as stack:
+        clusters = {side: stack.enter_context(run.empty(side)) for side in run.programs}
+        clusters[OURS].listener = {"tls_cert_logins": True, "tls_client_ca_file": str(run.authority)}
+        for cluster in clusters.values():
+            cluster.build()
+        yield clusters
+
+
+def vault_benchmark(run: Run, part: Part, workloads: Sequence[str] = VAULT_BENCHMARK) -> None:
     """Measure the workloads of HashiCorp's vault-benchmark, if VAULT_BENCHMARK names that program."""
     program = shutil.which(os.environ.get("VAULT_BENCHMARK", ""))
     if not program:
         print("vault-benchmark is skipped, because VAULT_BENCHMARK is not set", flush=True)
         return
-    clusters = run.clusters()
-    for workload in VAULT_BENCHMARK:
-        for side in run.turns():
-            _settle(list(clusters.values()))
-            try:
-                rate = clients.vault_benchmark(program, clusters[side], run.authority, workload, run.seconds)
-            except RuntimeError as error:
-                part.errors.append(f"one round of {workload} is left out for {side}: {error}")
-                continue
-            part.add(workload, side, rate)
+    for workload in workloads:
+        with _clusters_for(run, workload) as clusters:
+            for side in run.turns():
+                _settle(list(clusters.values()))
+                try:
+                    rate = clients.vault_benchmark(program, clusters[side], run.authority, workload, run.seconds)
+                except RuntimeError as error:
+                    part.errors.append(f"one round of {workload} is left out for {side}: {error}")
+                    continue
+                part.add(workload, side, rate)
     run.close()  # Its mounts and tokens would slow the later parts.
 
 

@@ -66,6 +66,7 @@ class ProgramCluster(ServerGroup):
         settings = {"disable_mlock": True, "unsafe_allow_api_audit_creation": True}
         configuration = {**json.loads(server.config.read_text()), **settings}
         configuration["storage"]["raft"].update(self.raft_settings)
+        configuration["listener"]["tcp"].update(self.listener)
         server.config.write_text(json.dumps(configuration))
         server.program = [str(self.program)]
         server.environment = dict.fromkeys(("PYTHONPATH", "PYTHONDONTWRITEBYTECODE"), "")  # Only tests set these.

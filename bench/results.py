@@ -57,10 +57,14 @@ VAULT_BENCHMARK = (
     "kvv1_read",
     "cubbyhole_read",
     "transit_encrypt",
+    "transit_sign",
+    "transit_verify",
+    "seal_status",
     "kvv2_write",
     "userpass_auth",
     "approle_auth",
     "approle_auth with batch tokens",
+    "cert_auth",
 )
 # The measures of the part `scale`, with their titles and units. Their samples have a number of secrets as the side.
 SCALE = {
