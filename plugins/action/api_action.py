@@ -76,7 +76,8 @@ class ActionModule(NormalAction):  # type: ignore[misc]
         self._task.args = with_api_defaults(module, self._task.args, api)
         if moves_to_controller(bool(self._task.delegate_to), bool(self._task.async_val)):
             values = use_controller(self, values)
-        if module == "raft_bootstrap" and self._is_local():  # Another host's environment is unknown.
+        # The environment of another host or account is unknown, and may have an address.
+        if module == "raft_bootstrap" and self._is_local() and not internals.become_plugin(self):
             environment = {**os.environ, **internals.task_environment(self)}
             self._task.args = with_first_server(self._task.args, api, environment)
         return values

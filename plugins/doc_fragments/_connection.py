@@ -27,10 +27,10 @@ notes:
     C(token_command), C(shares_file), C(shares_command) and C(proxy). It supplies the options that the task omits. Any
     other key is ignored with a warning.
   - There are exceptions to C(holdfast_api). M(holdfast.raft.raft_join) does not take its C(url).
-    M(holdfast.raft.raft_bootstrap) does not take its token, and takes its C(url) only on the controller, if the
-    environment has no address. M(holdfast.raft.raft_info) does not take its keys, and M(holdfast.raft.raft_dump) takes
-    neither its keys nor its C(url). A restore with M(holdfast.raft.raft_snapshot) takes its C(shares_file) only as the
-    cluster's current keys, and does not run its C(shares_command).
+    M(holdfast.raft.raft_bootstrap) does not take its token, and takes its C(url) only on the controller without
+    C(become), if the environment has no address. M(holdfast.raft.raft_info) does not take its keys, and
+    M(holdfast.raft.raft_dump) takes neither its keys nor its C(url). A restore with M(holdfast.raft.raft_snapshot)
+    takes its C(shares_file) only as the cluster's current keys, and does not run its C(shares_command).
   - In a play with several hosts, set C(run_once=true) unless the task's options differ by host. Otherwise Ansible runs
     the same operation for every host at once.
   - Servers report the addresses of their leader and of each other. The module sends no token or key to a reported

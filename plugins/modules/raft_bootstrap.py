@@ -33,7 +33,8 @@ options:
     description:
       - The API address of the server to initialise, such as C(https://10.0.0.1:8200).
       - Default is E(BAO_ADDR) or E(VAULT_ADDR). Without them, a task on the controller takes the first C(url) of the
-        variable C(holdfast_api), and the others are the default of O(peers).
+        variable C(holdfast_api), and the others are the default of O(peers). With C(delegate_to), this needs
+        C(become=false).
   peers:
     description:
       - API addresses of the cluster's other servers. If one of them is initialised, there is nothing to do.

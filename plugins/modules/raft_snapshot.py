@@ -432,7 +432,7 @@ from ..module_utils._cluster.snapshot.archive import Archive, as_saved
 from ..module_utils._cluster.snapshot.completion import Completion
 from ..module_utils._cluster.snapshot.keys import StoredKeys
 from ..module_utils._cluster.snapshot.losses import Losses
-from ..module_utils._cluster.snapshot.metadata import Snapshot, read_snapshot
+from ..module_utils._cluster.snapshot.metadata import Snapshot, SnapshotContents, read_snapshot
 from ..module_utils._cluster.snapshot.restore import Restore
 from ..module_utils._http.client import Client
 
@@ -482,7 +482,7 @@ def check(module: AnsibleModule, path: str) -> dict[str, object]:
         _file, archive, contents = read_snapshot(path, file)
 
     if contents.seal_type == "shamir":
-        contents.prove(module_base.shares_of(module) or _cluster_shares(module))
+        contents.prove(_shares_to_check(module, contents))
     key_file = module.params["seal_key_file"]
     if contents.seal_type == "static" and key_file and not contents.opens_with_seal_key(seal_key_from_file(key_file)):
         raise Refused(
@@ -498,12 +498,16 @@ def check(module: AnsibleModule, path: str) -> dict[str, object]:
     }
 
 
-def _cluster_shares(module: AnsibleModule) -> list[str]:
-    """Return the cluster's current unseal keys, or [] if no option names them."""
-    file = module.params["cluster_shares_file"]
-    command = None if file else module.params["cluster_shares_command"]
+def _shares_to_check(module: AnsibleModule, contents: SnapshotContents) -> list[str]:
+    """Return the task's unseal keys. If it has no option for them and the snapshot needs some, return the cluster's."""
+    params = module.params
+    names_keys = any(params[name] is not None for name in ("shares", "shares_file", "shares_command"))
+    if names_keys or not contents.provable:
+        return module_base.shares_of(module)
+    file = params["cluster_shares_file"]
+    command = None if file else params["cluster_shares_command"]
     sources = {"shares": None, "shares_file": file, "shares_command": command}
-    shares = module_base.read_shares(sources, module.warn)
+    shares = module_base.read_shares(sources, lambda text: module_base.warn(module, text))
     module_base.mask(module, shares)
     return shares
 

@@ -8,11 +8,13 @@ import pathlib
 import subprocess
 import sys
 import typing as t
+from unittest import mock
 
 import pytest
 import yaml
 from framework import ROOT
 
+from ansible_collections.holdfast.raft.plugins.action.api_action import ActionModule
 from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.api import exposed_keys_warning
 from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.controller import (
     API_OPTIONS,
@@ -20,6 +22,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.controller 
     with_api_defaults,
     with_first_server,
 )
+from ansible_collections.holdfast.raft.plugins.plugin_utils._ansible import internals
 
 API = {
     "url": ["https://a"],
@@ -169,3 +172,19 @@ def test_modules_run_on_the_controller(tmp_path: pathlib.Path, more: dict[str, t
     assert ("no connection to http://127.0.0.1:1" in " ".join(done.stdout.split())) == ("vars" not in more), (
         done.stdout + done.stderr
     )
+
+
+@pytest.mark.parametrize(
+    ("transport", "become", "url"), [("local", None, "https://a"), ("local", "sudo", None), ("ssh", None, None)]
+)
+def test_bootstrap_gets_no_address_where_its_environment_is_unknown(
+    monkeypatch: pytest.MonkeyPatch, transport: str, become: str | None, url: str | None
+) -> None:
+    """Another host or account may have VAULT_ADDR, which has always chosen the server."""
+    monkeypatch.setattr(internals, "become_plugin", lambda _action: become)
+    monkeypatch.setattr(internals, "task_environment", lambda _action: {"BAO_ADDR": "", "VAULT_ADDR": ""})
+    task = mock.Mock(action="raft_bootstrap", args={}, delegate_to="localhost", async_val=0)
+    templar = mock.Mock(template=lambda value: value)
+    action = ActionModule(task, mock.Mock(transport=transport), None, None, templar, None)
+    action._apply_api({"holdfast_api": API})
+    assert task.args.get("url") == url

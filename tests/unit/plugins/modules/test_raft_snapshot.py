@@ -840,3 +840,21 @@ def test_a_directory_that_stays_locked_does_not_prevent_a_save(
         assert run(lab.params(cluster, path=str(path)))["changed"]
     fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
     os.close(descriptor)
+
+
+@pytest.mark.parametrize("shares", [[], [""]])
+def test_the_keys_of_the_cluster_do_not_hide_an_empty_list_of_keys(
+    foreign: FakeCluster, path: pathlib.Path, shares: list[str]
+) -> None:
+    keys = path.with_name("keys")
+    keys.write_text("\n".join(foreign.shares))
+    with pytest.raises(ModuleFailed, match="0 were given"):
+        run({"path": str(path), "state": "checked", "shares": shares, "cluster_shares_file": str(keys)})
+
+
+def test_a_check_that_cannot_test_keys_does_not_need_those_of_the_cluster(path: pathlib.Path) -> None:
+    """Old versions of Vault did not store the root key."""
+    seal = b'{"type": "shamir", "secret_shares": 5, "secret_threshold": 3}'
+    path.write_bytes(archive(record("core/seal-config", seal), "old"))
+    options = {"path": str(path), "state": "checked", "cluster_shares_file": f"{path}.missing"}
+    assert run(options)["seal_type"] == "shamir"
