@@ -8,6 +8,8 @@ import re
 import yaml
 from framework import ROOT
 
+from tools import checkout
+
 PLAYBOOKS = sorted((ROOT / "playbooks").glob("*.yml")) + sorted((ROOT / "playbooks" / "steps").glob("*.yml"))
 HOSTS = re.compile(
     r"\{\{ lookup\('holdfast\.raft\.cluster_hosts', holdfast_group \| default\('', true\)(, planned='\w+')?\) \}\}"
@@ -50,3 +52,8 @@ def test_a_failed_wait_of_a_build_is_rescued_on_all_hosts() -> None:
         blocks = [task["block"] for play in plays for task in play.get("tasks", ()) if "rescue" in task]
         assert blocks
         assert [task["name"] for block in blocks for task in block if "register" in task] == []
+
+
+def test_no_record_of_a_run_is_shipped_with_the_playbooks() -> None:
+    """ansible-navigator saves every task's result beside the playbook."""
+    assert checkout.files("playbooks/*.json") == []
