@@ -139,6 +139,7 @@ def test_new_cluster(site: Site) -> None:
     assert site.example("Initialise a new cluster")["changed"]
 
 
+@pytest.mark.gate
 def test_membership(site: Site) -> None:
     site.initialise()
     assert site.example("Join, unseal")["state"]["role"] == "voter"
@@ -154,6 +155,7 @@ def test_membership(site: Site) -> None:
         assert site.example("Add a non-voter")["state"]["role"] == "non_voter"
 
 
+@pytest.mark.gate
 def test_load_balancer_and_forced_removal(site: Site) -> None:
     site.initialise()
     assert site.example("Join through")["state"]["role"] == "voter"
@@ -162,6 +164,7 @@ def test_load_balancer_and_forced_removal(site: Site) -> None:
     assert site.example("Remove a dead")["steps"] == ["remove n4"]
 
 
+@pytest.mark.gate
 def test_discovery(site: Site) -> None:
     if os.environ["BAO_BIN"] != HOLDFAST:
         pytest.skip("only holdfast has the provider dns")
@@ -192,6 +195,7 @@ def test_snapshots(site: Site) -> None:
     assert site.api("GET", policy).ok
 
 
+@pytest.mark.gate
 def test_key_command(site: Site) -> None:
     command = site.place / "keep-shares"
     command.write_text(KEY_COMMAND)
@@ -200,6 +204,7 @@ def test_key_command(site: Site) -> None:
 
 
 @pytest.mark.skipif(not keepers.there(), reason="needs GnuPG")
+@pytest.mark.gate
 def test_key_holders(site: Site) -> None:
     with tempfile.TemporaryDirectory(prefix="gpg-") as directory:
         for name in ("ann", "bob", "eve"):
@@ -209,6 +214,7 @@ def test_key_holders(site: Site) -> None:
     assert len(site.example("Give each of three")["share_files"]) == 3
 
 
+@pytest.mark.gate
 def test_auto_unseal(site: Site) -> None:
     if site.vault:
         pytest.skip("Vault has no static seal")
