@@ -334,6 +334,8 @@ def _predict(module: AnsibleModule, job: seal_init.Bootstrap) -> dict[str, objec
     else:
         before = job.observe()
     result = _check_key_files(module, job)
+    if not job.initialized_url and isinstance(job.key_store, FileKeyStore) and (obstacle := job.key_store.obstacle()):
+        module.warn(f"a real run fails, unless an earlier task removes this cause: {obstacle}")
     after = job.predict(unseal=params["unseal"], ha_storage=params["ha_storage"])
     if before != after:
         result.update(forecasting.predict(module, opened=[params["url"]]))

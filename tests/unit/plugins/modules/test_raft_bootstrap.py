@@ -11,6 +11,7 @@ import sys
 import typing as t
 
 import pytest
+from ansible.module_utils import basic
 
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import Node
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal import init as seal_init
@@ -69,6 +70,23 @@ def test_a_damaged_key_file_is_refused(node: FakeNode, params: dict[str, t.Any],
         run(params)
     assert not node.initialized
     assert path.read_text() == content
+
+
+def test_check_mode_warns_if_the_keys_could_not_be_stored(
+    params: dict[str, t.Any], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    warnings: list[str] = []
+    monkeypatch.setattr(basic.AnsibleModule, "warn", lambda _module, text: warnings.append(text))
+    run(params, check=True)
+    assert warnings == []
+    path = pathlib.Path(params["shares_file"])
+    path.parent.mkdir()
+    path.touch()
+    run(params, check=True)
+    assert "contains no unseal keys" in warnings.pop()
+    monkeypatch.setenv("AWX_PRIVATE_DATA_DIR", "/runner")
+    run(params, check=True)
+    assert "execution environment" in warnings.pop()
 
 
 def test_unseals_on_request(node: FakeNode, params: dict[str, t.Any]) -> None:
