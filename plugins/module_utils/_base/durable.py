@@ -24,7 +24,6 @@ from .errors import KeyStoreError, os_error_as
 
 # A directory cannot be synced without read permission, or on some network and read-only file systems.
 CANNOT_SYNC = (errno.EACCES, errno.EINVAL, errno.ENOTSUP, errno.EROFS)
-# A file system commits concurrent syncs together.
 PARTIAL_PREFIX = ".new-"
 
 
