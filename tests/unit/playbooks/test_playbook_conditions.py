@@ -337,3 +337,51 @@ def test_a_dangerous_option_follows_the_operators_choice(playbook, name, option,
 def test_checks_and_copies_come_before_the_steps_that_need_them(playbook, names):
     places = [tasks(playbook).index(task(playbook, name)) for name in names.split("; ")]
     assert places == sorted(places)
+
+
+def restart_events(items, directory, variables):
+    """Yield the checks, restarts and hooks that the tasks run on one host, if none of them fails."""
+    for item in flattened(items, []):
+        file = item.get("ansible.builtin.import_tasks") or item.get("ansible.builtin.include_tasks")
+        if file and "holdfast_before_host" in file:
+            events = ["hook"]
+        elif file and file.endswith(".yml"):
+            path = directory / JINJA.from_string(file).render(variables)
+            events = list(restart_events(yaml.load(path.read_text(), yaml.CSafeLoader), path.parent, variables))
+        elif "holdfast.raft.raft_gate" in item:
+            events = [item["holdfast.raft.raft_gate"]["state"]]
+        elif "holdfast.raft.standby_reload" in item:
+            events = ["serving"]
+        else:
+            events = ["restart"] if "ansible.builtin.reboot" in item or "state': 'restarted'" in str(item) else []
+        if events and holds(item["when"], variables):
+            assert not {"ignore_errors", "failed_when", "run_once"} & set(item)
+            yield from events
+
+
+@pytest.mark.parametrize(
+    ("playbook", "plan", "options"),
+    [
+        ("build", {}, {}),
+        ("build", {"handing_over": ["n1"]}, {}),
+        ("build", {}, {"_hf_leave_sealed": True}),
+        ("rolling_restart", {}, {}),
+        ("rolling_restart", {"handing_over": ["n1"]}, {}),
+        ("rolling_restart", {"service": "vault", "restart_tasks": "restart_service"}, {}),
+        ("rolling_restart", {}, {"_hf_reboot": True}),
+        ("rolling_restart", {}, {"holdfast_before_host": "update.yml"}),
+        (ROTATION, {}, {}),
+        ("steps/reload_standbys", {"restarts_all": False}, {}),
+    ],
+)
+def test_a_server_restarts_alone_after_its_check_and_serves_before_the_next(playbook, plan, options):
+    usual_plan = {"handing_over": [], "members": ["n1", "n2", "n3"], "service": "", "restart_tasks": "restart"}
+    variables = {"_hf_reboot": False, "_hf_restart_lock": {}, "_hf_stepped": {}, **planned(**usual_plan | plan)}
+    path = ROOT / f"playbooks/{playbook}.yml"
+    plays = [play for play in yaml.load(path.read_text(), yaml.CSafeLoader) if "='restarting" in play.get("hosts", "")]
+    assert plays
+    for play in plays:
+        assert (play["serial"], play["any_errors_fatal"]) == (1, True)
+        events = list(restart_events(play["tasks"], path.parent, variables | options))
+        check = [] if playbook == "steps/reload_standbys" else ["dispensable"]  # A restore may remove the token.
+        assert events[-3:] == [*check, "restart", "serving"]

@@ -6,6 +6,7 @@ from __future__ import annotations
 import functools
 import hashlib
 import json
+import os
 import pathlib
 import typing as t
 from contextlib import ExitStack
@@ -15,6 +16,7 @@ import pytest
 from ansible.module_utils import basic
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base import overrides
+from ansible_collections.holdfast.raft.tests.unit.plugins import refusals, sync_watch
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_clock import Clock
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import Lab, make_tls
 
@@ -38,8 +40,27 @@ class ModuleEnded(Exception):
 
 
 def run_module(main: t.Callable[[], None], params: dict[str, t.Any], check: bool = False) -> dict[str, t.Any]:
-    """Run a module in this process and return its result, or raise ModuleFailed."""
+    """Run a module in this process and return its result, or raise ModuleFailed.
 
+    A refusal must also hold on the other paths that refusals.py lists.
+    """
+    try:
+        return _run_once(main, params, check)
+    except ModuleFailed as failure:
+        module = main.__module__.rpartition(".")[2]
+        for options, check_mode in refusals.other_paths(module, params, check, failure.result):
+            with refusals.unrecorded():
+                try:
+                    _run_once(main, options, check_mode)
+                    is_refused = False
+                except ModuleFailed as other:
+                    is_refused = not other.result.get("changed")
+            added = sorted(set(options) - set(params))
+            assert is_refused, f"{module} does not refuse ({check_mode=}, {added=}): {failure}"
+        raise
+
+
+def _run_once(main: t.Callable[[], None], params: dict[str, t.Any], check: bool = False) -> dict[str, t.Any]:
     def end(self: basic.AnsibleModule, **result: t.Any) -> t.NoReturn:
         raise ModuleEnded(basic.remove_values(result, self.no_log_values))
 
@@ -107,10 +128,20 @@ def clock(monkeypatch: pytest.MonkeyPatch) -> Clock:
 def lab(tls: pathlib.Path, clock: Clock) -> t.Iterator[Lab]:
     """Provide a lab for fake servers, and stop them all afterwards."""
     place = Lab(tls, clock)
+    Lab.running.append(place)
     yield place
+    Lab.running.remove(place)
     place.stop()
 
 
 @pytest.fixture(scope="session")
 def transcripts() -> list[dict[str, t.Any]]:
     return t.cast("list[dict[str, t.Any]]", json.loads((FIXTURES / "transcripts.json").read_text()))
+
+
+@pytest.fixture(autouse=True)
+def shared_checks(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Check every sync and repeat every refusal of a fast test."""
+    if not request.node.get_closest_marker("slow"):
+        monkeypatch.setattr(os, "fsync", sync_watch.checked_sync)
+        monkeypatch.setattr(refusals, "are_repeated", True)

@@ -575,6 +575,8 @@ class FakeNode:
 class Lab:
     """The fake servers of one test."""
 
+    running: t.ClassVar[list[Lab]] = []
+
     def __init__(self, tls: pathlib.Path, clock: Clock | None = None) -> None:
         self.tls = tls
         self.clock = clock

@@ -6,6 +6,7 @@ from __future__ import annotations
 import asyncio
 import gzip
 import io
+import os
 import random
 from collections.abc import AsyncIterator, Callable
 from pathlib import Path
@@ -89,6 +90,19 @@ async def test_a_restore_continues_after_a_disconnect_during_replication(
     assert (restorer.status.index, restorer.status.last_error, snapshots.restored) == (99, "", 1)
     assert list((tmp_path / "spool").iterdir()) == []
     assert await restorer.restore(whole(data), True) == 99
+
+
+async def test_the_spool_file_is_complete_at_its_sync(
+    restorer: Restorer, snapshots: Gated, data: bytes, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    synced_sizes = []
+    monkeypatch.setattr(os, "fsync", lambda descriptor: synced_sizes.append(os.fstat(descriptor).st_size))
+    asking = asyncio.create_task(restorer.restore(whole(data), True))
+    await reaches(restorer, "replicating")
+    sizes = [file.stat().st_size for file in (tmp_path / "spool").iterdir()]
+    snapshots.gate.set()
+    await asking
+    assert synced_sizes == sizes
 
 
 async def test_a_restore_fails_with_a_reason_after_a_disconnect_during_upload(

@@ -12,6 +12,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Mo
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.run_inputs import RunInputs
 from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks import runner
 from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.declarations import PLAYBOOKS
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.step_refusals import on_all_paths
 
 HOSTS: dict[str, dict[str, t.Any]] = {name: {} for name in ("n1", "n2", "n3")}
 HOME = "/home/ada"
@@ -70,12 +71,12 @@ def run_inputs(
 
 def step(playbook: str, name: str):
     """Return the function of a playbook's step."""
-    return runner.find_step(PLAYBOOKS[playbook], name).function
+    return on_all_paths(runner.find_step(PLAYBOOKS[playbook], name).function)
 
 
 def run_step(inputs, name, plan, run_module, generated=(), **other_inputs):
     """Run a step with its checks, but without the lock. `generated` has the files that lookups have created."""
-    files = mock.MagicMock(paths=lambda: set(generated))
+    files = mock.NonCallableMagicMock(paths=lambda: set(generated))
     with mock.patch.object(runner, "take_lock"):
         return runner.run_step(dataclasses.replace(inputs, **other_inputs), name, plan, run_module, files)
 

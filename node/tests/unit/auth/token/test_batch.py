@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import base64
 import json
 import os
@@ -162,6 +163,31 @@ async def test_a_replaced_key_verifies_tokens_only_as_long_as_it_issued_them(
     for age, expected in ((3600, True), (3601, False)):
         monkeypatch.setattr(DataKey, "age", lambda _, age=age: age)
         assert await works(leader, token) == expected
+
+
+@pytest.mark.parametrize("at_once", [False, True])
+@pytest.mark.parametrize("ttls", [(600, 1200, 1201), (1800, 600, 1200), (600, 1800, 1200)])
+async def test_each_replaced_key_lasts_for_the_longest_of_its_ttls(
+    leader: Any, monkeypatch: pytest.MonkeyPatch, ttls: tuple[int, ...], at_once: bool
+) -> None:
+    barrier = leader.core.unsealed().barrier
+    transaction = barrier.transaction
+
+    async def slow_transaction(*arguments: Any, **options: Any) -> Any:
+        await asyncio.sleep(0)
+        return await transaction(*arguments, **options)
+
+    monkeypatch.setattr(barrier, "transaction", slow_transaction)
+    tokens_by_limit = {}
+    for factor in (2, 1, 3):
+        requests = [create(leader, ttl=factor * ttl) for ttl in ttls]
+        tokens = await asyncio.gather(*requests) if at_once else [await request for request in requests]
+        tokens_by_limit[factor * max(ttls)] = tokens
+        await leader.done("POST", "sys/rotate")
+    for limit, tokens in tokens_by_limit.items():
+        for age in (limit, limit + 1):
+            monkeypatch.setattr(DataKey, "age", lambda _, age=age: age)
+            assert {await works(leader, token) for token in tokens} == {age == limit}
 
 
 async def test_a_token_that_no_request_could_carry_is_refused(leader: Any) -> None:

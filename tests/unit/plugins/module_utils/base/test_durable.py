@@ -9,6 +9,7 @@ import os
 import stat
 
 import pytest
+from framework import ROOT
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base import durable
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import KeyStoreError
@@ -16,6 +17,8 @@ from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot im
 from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate import record
 from ansible_collections.holdfast.raft.plugins.module_utils._host import changes
 from ansible_collections.holdfast.raft.tests.unit.plugins import fake_share
+
+SMALL_FILE = str(ROOT / "pytest.ini")  # A copy of it stays in the buffer until that is flushed.
 
 
 @pytest.fixture
@@ -44,9 +47,10 @@ def save_snapshot(path):
     [
         pytest.param(lambda path: durable.write(path, b"new"), id="file"),
         pytest.param(lambda path: durable.write_credential(path, b"new", 0o600), id="key"),
-        pytest.param(lambda path: durable.copy(__file__, path), id="copy"),
+        pytest.param(lambda path: durable.copy(SMALL_FILE, path), id="copy"),
+        pytest.param(lambda path: durable.write_note(path, "new"), id="note"),
         pytest.param(lambda path: record.save(record.Inventory("vault", "check"), path), id="inventory"),
-        pytest.param(lambda path: changes._copy(__file__, path), id="rollback"),
+        pytest.param(lambda path: changes._copy(SMALL_FILE, path), id="rollback"),
         pytest.param(save_snapshot, id="snapshot"),
     ],
 )
@@ -57,6 +61,7 @@ def test_the_content_is_synced_before_the_rename_and_the_directory_after_it(path
     (file, before), (directory, after) = synced
     assert (file.st_ino, file.st_size, before) == (path.stat().st_ino, len(after), b"old")
     assert (directory.st_ino, after) == (path.parent.stat().st_ino, path.read_bytes())
+    assert file.st_mode == path.stat().st_mode
     assert after != b"old"
     assert list(path.parent.iterdir()) == [path]
 

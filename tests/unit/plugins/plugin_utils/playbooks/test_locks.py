@@ -46,7 +46,7 @@ def test_a_migration_locks_both_clusters_in_order(locked, name, homes):
 
 def test_only_the_first_step_locks_and_it_does_so_before_it_validates(locked):
     inputs = run_inputs("restore")
-    files = mock.MagicMock(paths=set)
+    files = mock.NonCallableMagicMock(paths=set)
     runner.run_step(inputs, "forget_attempt", {"playbook": "restore"}, Servers(), files)
     assert locked == []
     with pytest.raises(RaftError, match="holdfast_snapshot_file"):
