@@ -56,6 +56,7 @@ NEEDS_REAL_RUN = {
     "raft_rekey": "does not accept the key shares|no unseal keys that can be used|someone else|Not a directory",
     "raft_snapshot": "the state of another cluster|with other unseal keys|with another key|snapshot: .*No such file",
     "raft_unseal": "there are no unseal keys: .*No such file|encrypted or damaged|refused the unseal keys",
+    "holdfast_node": "this server keeps its unit",
 }
 # These modules are slower, and have no separate code for check mode. One more run covers both paths.
 ONE_REPEAT = ("raft_preflight", "holdfast_node")
