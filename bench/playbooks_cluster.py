@@ -114,7 +114,7 @@ class Cluster:
         """Run the playbook of `step` for `servers` servers, check its work, and return the measurements."""
         inventory, report = self.folder / "inventory.json", self.folder / f"{step}.json"
         inventory.write_text(json.dumps(self.inventory(servers)))
-        command = [str(ANSIBLE_PLAYBOOK), "-i", str(inventory), f"playbooks/{STEPS[step].playbook}.yml"]
+        command = [str(ANSIBLE_PLAYBOOK), "-i", str(inventory), STEPS[step].playbook]
         with log.open("wb") as output:
             began = time.monotonic()
             process = subprocess.Popen(

@@ -6,23 +6,24 @@ from __future__ import annotations
 import dataclasses
 import statistics
 from collections.abc import Iterable, Sequence
+from pathlib import Path
 from typing import Any, NamedTuple
 
 
 class Step(NamedTuple):
-    """A measured step."""
+    """A measured step. A relative `playbook` is in the checkout of each side."""
 
     title: str
     playbook: str
 
 
 STEPS = {
-    "build": Step("first build", "build"),
-    "ping": Step("play with one ping", "../bench/ping"),
-    "unchanged": Step("build that changes nothing", "build"),
-    "grow": Step("grow by two", "grow"),
-    "restart": Step("rolling restart", "rolling_restart"),
-    "clean": Step("removal", "clean"),
+    "build": Step("first build", "playbooks/build.yml"),
+    "ping": Step("play with one ping", str(Path(__file__).resolve().with_name("ping.yml"))),
+    "unchanged": Step("build that changes nothing", "playbooks/build.yml"),
+    "grow": Step("grow by two", "playbooks/grow.yml"),
+    "restart": Step("rolling restart", "playbooks/rolling_restart.yml"),
+    "clean": Step("removal", "playbooks/clean.yml"),
 }
 SIDES = ("base", "checkout")
 MISSING = "-"
