@@ -67,6 +67,7 @@ options:
     description:
       - API paths, such as V(auth/userpass/users), below which every object that O(objects) does not name is deleted.
       - Mounts, built-in policies, the token's own policies and names that start with C(holdfast-) are never pruned.
+      - The token's policies are known only if it may read C(auth/token/lookup-self). Otherwise the module warns.
     type: list
     elements: str
     default: []

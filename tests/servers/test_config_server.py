@@ -87,6 +87,15 @@ def test_pruning_keeps_declared_built_in_and_own_policies(server, settles):
     )
 
 
+def test_pruning_warns_if_the_token_cannot_see_its_policies(server, apply):
+    rules = EVERYTHING + '\npath "auth/token/lookup-self" { capabilities = ["deny"] }'
+    server.call(f"{POLICIES}/undeclared", policy=RULES)
+    result = apply(prune=[POLICIES], token=limited(server, rules), check=True)
+    assert f"{POLICIES}/undeclared" in result["deleted"]
+    (warning,) = result["warnings"]
+    assert "read on auth/token/lookup-self" in warning
+
+
 @pytest.mark.parametrize(
     ("written", "listed"), [("one/pruned", "one/pruned"), ("two/data/pruned", "two/metadata/pruned")]
 )

@@ -6,7 +6,6 @@
 
 from __future__ import annotations
 
-import contextlib
 import re
 import typing as t
 
@@ -69,14 +68,19 @@ def undeclared(
     return undeclared_paths
 
 
-def own_policies(client: Client) -> set[str]:
+def own_policies(client: Client, warnings: list[str]) -> set[str]:
     """Return the paths of the policies of the client's token. Deleting one could lock the operator out."""
-    with contextlib.suppress(Forbidden):
+    try:
         token = client.get("auth/token/lookup-self").data
-        names = list(token.get("policies") or ())
-        names += token.get("identity_policies") or ()
-        return {f"{POLICIES}/{name}" for name in names}
-    return set()
+    except Forbidden:
+        warnings.append(
+            "the token of this run cannot see which policies it has, so pruning does not spare them; declare them, "
+            "or give it read on auth/token/lookup-self"
+        )
+        return set()
+    names = list(token.get("policies") or ())
+    names += token.get("identity_policies") or ()
+    return {f"{POLICIES}/{name}" for name in names}
 
 
 def _below(client: Client, waiter: Waiter, directory: str) -> list[str]:

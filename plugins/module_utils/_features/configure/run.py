@@ -323,7 +323,8 @@ class Run:
                 raise RaftError(
                     f"{directory} cannot be pruned in the run that upgrades its mount; upgrade first, and then prune"
                 )
-        own_policies = pruning.own_policies(self.client) if POLICIES in self.prune else set()
+        prunes_policies = any(path.startswith(f"{POLICIES}/") for path in paths)
+        own_policies = pruning.own_policies(self.client, self.warnings) if prunes_policies else set()
         for path in paths:
             if path in own_policies:
                 self.warnings.append(f"{path} is not pruned, because the token of this run has that policy")
