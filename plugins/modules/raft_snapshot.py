@@ -388,7 +388,7 @@ conversion:
   returned: when restored
   type: list
   elements: str
-  sample: ["moves: 3 mounts, 120 secrets"]
+  sample: ["moves: mounts 3, secrets 120"]
   version_added: 0.3.0
 other_product:
   description: Whether the snapshot is from another product than the cluster runs.

@@ -185,7 +185,7 @@ def describe(report: Report) -> list[str]:
     """Return the lines that tell an operator what moves, what stays behind and who must log in again."""
     lines = []
     counts = report.get("moves") or {}
-    moves = [f"{count} {name.replace('_', ' ')}" for name, count in counts.items() if count]
+    moves = [f"{name.replace('_', ' ')} {count}" for name, count in counts.items() if count]
     if moves:
         lines.append(f"moves: {', '.join(moves)}")
     for item in report.get("left_behind") or ():

@@ -37,6 +37,7 @@ class Probe:
       but with other data than the leader.
     - `serves_reads`: it is a standby of OpenBao that answers reads itself.
     - `file_damage`: the damage in its Raft files that it cannot repair. `file_repairs`: its repairs since it started.
+    - `files_verified`: it has verified those files for this run.
     """
 
     port: Port = "open"
@@ -52,6 +53,7 @@ class Probe:
     serves_reads: bool = False
     file_damage: str = ""
     file_repairs: int = 0
+    files_verified: bool = False
 
 
 @dataclasses.dataclass(frozen=True)

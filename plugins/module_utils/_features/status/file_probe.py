@@ -32,7 +32,10 @@ def examine(
     for url, (result, own_probes) in zip(urls, outcomes):
         probes.failed += own_probes.failed
         probes.not_checked += own_probes.not_checked
-        observed = observed.with_probe(url, file_damage=result.damage, file_repairs=result.repairs)
+        is_verified = not (own_probes.failed or own_probes.not_checked)
+        observed = observed.with_probe(
+            url, file_damage=result.damage, file_repairs=result.repairs, files_verified=is_verified
+        )
     return observed
 
 

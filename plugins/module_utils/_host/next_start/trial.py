@@ -68,7 +68,7 @@ class Trial:
             return
         if launch.is_edited and not self._passes("the next start", configuration.check_settings):
             return
-        self._passes("the data files", data.check_data)
+        self._passes(data.SUBJECT, data.check_data)
         self._passes("the audit log", files.check_outputs)
         self._passes("the plugins", plugins.check_plugins)
         self._passes("the ports", configuration.check_ports)

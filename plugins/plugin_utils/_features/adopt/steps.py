@@ -218,7 +218,10 @@ def check_result(inputs: RunInputs, run_module: RunModule, plan: AdoptionPlan) -
     elif inputs.check_mode:
         has_differences = any(inputs.registered(host).inspection["adoption"]["differences"] for host in inputs.wanted)
         notes = ["only the accepted settings change" if has_differences else "no setting changes"]
-        arguments = playbook_arguments("adopt", confirm=inputs.name)
+        variables = {"confirm": inputs.name}
+        if accepted := inputs.variables.names("holdfast_accept_differences"):
+            variables["accept_differences"] = ",".join(accepted)
+        arguments = playbook_arguments("adopt", **variables)
         next_steps = [command_line.for_this_inventory(arguments, inputs.variables)]
     else:
         notes = list(ADVICE)

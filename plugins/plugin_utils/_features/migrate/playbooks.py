@@ -30,6 +30,7 @@ MIGRATE = Playbook[RunInputs](
         "read": Step(steps.both_clusters, Stage.READ),
         "report_restore": Step(restore.report_restore),
         "plan_token": Step(steps.plan_token, Stage.REVISE),
+        "check_result": Step(steps.check_result),
     },
     written_paths=written_paths.of_migration,
     proves_keys=True,

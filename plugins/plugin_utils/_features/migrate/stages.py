@@ -363,7 +363,7 @@ class Migration:
         else:
             outcome = (
                 f"the cluster {old.name} is in service again, and {new.name} is stopped. Before another attempt, clean "
-                "and build it"
+                f"and build {new.name}"
             )
         lines = [outcome, *warnings]
         if self._back:
@@ -400,7 +400,7 @@ class Migration:
             "write a few themselves",
             f"point the clients to {', '.join(new.api()['url'])}, with the CA "
             f"{new.paths.certificates.trusted or 'of the system'}",
-            f"to go back, without the writes since now: {command_line.for_this_inventory(back, new.variables)}",
+            f"to go back, which loses all writes to {new.name}: {command_line.for_this_inventory(back, new.variables)}",
         ]
 
     def plays(self) -> MigrationPlan:

@@ -9,9 +9,10 @@ from __future__ import annotations
 from ....module_utils._base.errors import RaftError
 from ..._plan import jobs
 from ..._plan.modules import RunModule
-from ..._plan.plan import Plan
+from ..._plan.plan import ModuleResult, Plan
 from ..._plan.run_inputs import RunInputs, old_inputs
 from ..restore import steps
+from ..status import closing
 from . import rules
 from .clusters import as_restore
 from .plan import MigrationPlan
@@ -40,3 +41,11 @@ def plan_token(inputs: RunInputs, run_module: RunModule, plan: MigrationPlan) ->
         "was_finished": plan.get("was_finished", False),
     }
     return {**restore_plan, **entries}
+
+
+def check_result(inputs: RunInputs, run_module: RunModule, plan: MigrationPlan) -> ModuleResult:
+    """Run the closing check. In check mode, say how to confirm the run, which needs the same variables again."""
+    next_steps = []
+    if inputs.check_mode and not plan.get("was_finished"):
+        next_steps = [f"repeat this run without --check, and with -e holdfast_confirm={old_inputs(inputs).name}"]
+    return closing.check_result(inputs, run_module, plan, next_steps=next_steps)

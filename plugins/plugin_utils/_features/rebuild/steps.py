@@ -166,9 +166,17 @@ def plan_phases(inputs: RunInputs, run_module: RunModule, plan: RebuildPlan) -> 
             "choice_warnings": [] if inputs.check_mode else alternatives.describe(inputs, passed_over, "restore"),
             "variables": _variables_by_phase(files, path, snapshot),
         },
-        "summary": [summary, *notes],
+        "summary": [summary, *_ca_notes(inputs), *notes],
         "warnings": warnings,
     }
+
+
+def _ca_notes(inputs: RunInputs) -> list[str]:
+    """Return a line if the build will create a CA, which no client trusts yet."""
+    certificates = inputs.paths.certificates
+    if not certificates.own_ca or os.path.isfile(certificates.ca):
+        return []
+    return [f"note: the old CA is not here, so the rebuild creates a new one. Give {certificates.ca} to the clients"]
 
 
 def _confirmations(inputs: RunInputs) -> dict[str, str]:

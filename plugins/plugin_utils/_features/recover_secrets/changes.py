@@ -16,4 +16,4 @@ from ..._plan.run_inputs import RunInputs
 
 def of_secret_recovery(inputs: RunInputs, _plan: Plan) -> t.Iterator[Change]:
     if has_changed(inputs, "_hf_items"):
-        yield Change("recovered holdfast_items")
+        yield Change("recovered the items as listed above")

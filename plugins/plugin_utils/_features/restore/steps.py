@@ -191,7 +191,8 @@ def report_restore(inputs: RunInputs, _run_module: RunModule, plan: RestorePlan)
     is_repeated = first_backup not in ("", own_backup)
     summary = describe_backups(first_backup, own_backup)
     if backup_file and (undo_command := command_line.restore_by_make(backup_file)):
-        summary += f"\nto undo the restore: {undo_command}"
+        undo_line = f"to undo the restore: {undo_command}"
+        summary = f"{summary}\n{undo_line}" if is_repeated else undo_line  # A repeated run has two backups to explain.
     # The backup of a resumed restore already holds the snapshot's data, so the replaced keys do not open it.
     stem = time.strftime(f"{BEFORE_RESTORE}-{TIME_FORMAT}", time.gmtime())
     if is_repeated and _may_save_keys(inputs, os.path.basename(first_backup)):

@@ -24,7 +24,7 @@ from ..._plan.playbook import Change, Repair
 from ..._plan.run_inputs import RunInputs, old_inputs
 from . import verdict
 from .evidence import gather
-from .show import POLL_INTERVAL_S, STATUS_TIMEOUT_S, as_message, read_cluster
+from .show import POLL_INTERVAL_S, STATUS_TIMEOUT_S, as_message, read_cluster, refreshed
 
 # The rules of the diagnosis that find an unsealed server which does not get the leader's log.
 CUT_OFF = ("other_cluster", "removed", "not_joined", "old_address", "no_log")
@@ -71,6 +71,8 @@ def check_result(
         restore_record.set_warning(inputs, False)
 
     summary = summary_of(inputs, plan)
+    if not run.is_exempt:
+        summary = refreshed(inputs, run_module, plan, summary)
     fingerprints = summary.get("fingerprints", [])
     if "rotating" in plan:  # A rekey has printed its reminders already.
         fingerprints = inputs.registered(inputs.play_hosts[0]).key_proof.get("fingerprints", [])

@@ -21,6 +21,7 @@ from ....module_utils._features.status.evidence import Controller, Evidence, Exp
 from ....module_utils._features.status.host_report import HostReport
 from ....module_utils._host.configuration import standby_reads
 from ....module_utils._host.facts import certificates
+from ....module_utils._host.next_start import data
 from ....module_utils._host.pki.x509 import describe_certificate
 from ..._plan import addresses, restore_record
 from ..._plan.inventory.values import RunVariables
@@ -130,7 +131,10 @@ def uninspected(inputs: RunInputs, evidence: Evidence) -> list[str]:
         return ["the hosts and their connections: holdfast_status_hosts is false"]
     checks = []
     for server in evidence.servers:
-        checks += [check.replace(": ", f" of {server.name}: ", 1) for check in server.report.not_checked]
+        for check in server.report.not_checked:
+            is_done_by_server = server.probe.files_verified and check == f"{data.SUBJECT}: {data.HIDDEN_FILES}"
+            if not is_done_by_server:
+                checks.append(check.replace(": ", f" of {server.name}: ", 1))
         if server.name not in inputs.play_hosts:
             checks.append(f"the host of {server.name}: not in this run")
         elif server.probe.port == "silent":

@@ -17,6 +17,7 @@ import typing as t
 from ansible import constants
 from ansible.errors import AnsibleError
 
+from ....module_utils._base.errors import RaftError
 from ....module_utils._base.products import HOLDFAST, KINDS, Product
 from ....module_utils._base.results import ClusterInfo
 from ....module_utils._base.waiter import Waiter
@@ -28,7 +29,7 @@ from ....module_utils._features.status.rules import diagnose
 from ....module_utils._http.proxy.connect import has_routes
 from ..._actions.controller import with_api_defaults
 from ..._plan import changes, command_line, jobs, restore_record, shell_file
-from ..._plan.inventory.values import flag
+from ..._plan.inventory.values import Variables, flag
 from ..._plan.modules import ANONYMOUS, RunModule, cluster_id_of, raft_info
 from ..._plan.plan import ModuleResult, Options, Plan
 from ..._plan.run_inputs import RunInputs
@@ -60,7 +61,8 @@ def show(inputs: RunInputs, run_module: RunModule, plan: StatusPlan) -> ModuleRe
     # After a removal, the shell file may name a host that has left.
     has_shell = os.path.isfile(inputs.paths.environment)
     writes_shell = inputs.playbook.builds or (inputs.playbook.removes_servers and has_shell)
-    evidence = gather(inputs, info, plan, with_reports=flag(inputs.result.get("has_logs"), False))
+    has_logs = flag(inputs.result.get("has_logs"), False)
+    evidence = gather(inputs, info, plan, with_reports=has_logs)
     commands = _commands(inputs, plan)
     product = KINDS.get(evidence.product, HOLDFAST)
     shell = ""
@@ -106,6 +108,7 @@ def show(inputs: RunInputs, run_module: RunModule, plan: StatusPlan) -> ModuleRe
         "fingerprints": due.fingerprints if summary.is_built(info, run) else [],
         "seal_type": _seal_type(info),
         "findings": [finding.as_dict(commands) for finding in findings],
+        "has_logs": has_logs,
         "log_hosts": hosts_to_inspect(inputs, evidence, findings),
         "fault": "",
         "key_fault": key_error,
@@ -121,6 +124,24 @@ def show(inputs: RunInputs, run_module: RunModule, plan: StatusPlan) -> ModuleRe
     if info["initialized"]:
         result["ansible_stats"] = _workflow_stats(info)
     return result
+
+
+def refreshed(inputs: RunInputs, run_module: RunModule, plan: Plan, shown: Variables) -> Variables:
+    """Return `shown`, a result of `show`, or a new one if it has problems. Those may have passed since.
+
+    Raise RaftError if the stored keys are wrong. Without a leader, the earlier step could not try them.
+    """
+    if not shown.get("fault"):
+        return shown
+    try:
+        info = read_cluster(inputs, run_module, read_metrics=False)
+    except RaftError:  # The run has succeeded, and must print its report.
+        return shown
+    current_plan = t.cast(StatusPlan, {**plan, "info": info, "settled": True})
+    current = show(dataclasses.replace(inputs, result={"has_logs": shown["has_logs"]}), run_module, current_plan)
+    if current["key_fault"]:
+        raise RaftError(current["key_fault"])
+    return {**current, "shell": shown["shell"]}  # The playbook has written the shell file in between.
 
 
 def hosts_to_inspect(inputs: RunInputs, evidence: Evidence, findings: t.Sequence[Finding]) -> list[str]:

@@ -133,3 +133,5 @@ def test_status_reports_each_server(lab: Lab, server, rule, reason, is_asked) ->
     assert [reason in note for note in notes] == ([True] if reason else [])
     assert (("PUT", PATH) in lab.nodes["n2"].requests) == is_asked
     assert result["failure_tolerance"] == (0 if rule == "damaged_files" else 1)
+    is_verified = result["observed"]["probes"][lab.nodes["n2"].url]["files_verified"]
+    assert is_verified == (is_asked and not reason)

@@ -32,6 +32,7 @@ VARIABLES = {
 NEEDS_REAL_RUN = (
     "holdfast_confirm",
     "The servers were stopped",
+    "The cluster runs, but it does not accept",
     "look for a rule that denies this",
     "because the snapshot was not saved",
     "still responds there, though the servers",

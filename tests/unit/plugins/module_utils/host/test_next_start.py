@@ -277,6 +277,16 @@ def test_deleted_data_is_found_without_the_open_files(host: Host, monkeypatch: p
     assert "missing or empty" in host.trial(not_checked=2).obstacles[0]["cause"]
 
 
+@pytest.mark.parametrize("is_edited", [False, True])
+def test_hidden_files_have_another_reason_after_an_edit(
+    host: Host, monkeypatch: pytest.MonkeyPatch, is_edited: bool
+) -> None:
+    monkeypatch.setattr(data.Launch, "open_files", {})
+    monkeypatch.setattr(data.Launch, "is_edited", is_edited)
+    not_checked = host.trial(not_checked=2)._probes.not_checked
+    assert (f"{data.SUBJECT}: {data.HIDDEN_FILES}" in not_checked) != is_edited
+
+
 def test_a_log_that_is_read_only_inside_the_unit_is_found(host: Host, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(permissions, "text_of", lambda _path: "1 0 8:1 / / ro,relatime")
     assert "its unit protects" in host.trial().obstacles[0]["cause"]

@@ -104,6 +104,12 @@ def test_the_group_has_what_a_new_host_needs_and_no_secret(tmp_path):
         export(path, hosts)
 
 
+def test_the_export_says_what_it_leaves_unencrypted(tmp_path):
+    summary = "\n".join(export(tmp_path / "new.yml", {name: old_host(name) for name in ALL})["summary"])
+    assert "new.secrets.yml is not encrypted" in summary
+    assert "sops are written decrypted" in summary
+
+
 def test_a_repeated_run_keeps_an_inventory_from_before_the_group_of_retired_hosts(tmp_path):
     path = tmp_path / "new.yml"
     hosts = {name: old_host(name) for name in ALL}

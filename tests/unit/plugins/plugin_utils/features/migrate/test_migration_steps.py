@@ -909,7 +909,7 @@ def test_the_first_step_needs_the_old_clusters_name(tmp_path):
 def test_the_checks_read_only_the_secrets_that_the_trial_has_found_large(tmp_path, large):
     world = World(tmp_path)
     world.large_secrets = large
-    assert "7 secrets" in " ".join(world.run(STEPS[:1], check_mode=True)["summary"])
+    assert "moves: secrets 7" in " ".join(world.run(STEPS[:1], check_mode=True)["summary"])
     assert world.checked_secrets[-1]["large"] == large
     world.run()
     assert None not in world.checked_secrets
@@ -937,3 +937,12 @@ def test_the_loss_of_tls12_is_a_warning_and_the_move_goes_on(tmp_path):
     assert world.called("new migration_target")[0]["probe_tls"]
     assert any(line.startswith("WARNING: the old cluster admits TLS 1.2") for line in world.said)
     assert world.stage == "done"
+
+
+def test_the_advice_names_the_cluster_that_loses_its_data(tmp_path):
+    world = World(tmp_path)
+    world.run()
+    world.run(holdfast_back=True)
+    output = "\n".join(world.said)
+    assert "loses all writes to holdfast" in output
+    assert "clean and build holdfast" in output

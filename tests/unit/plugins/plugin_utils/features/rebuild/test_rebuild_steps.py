@@ -87,6 +87,17 @@ def test_the_empty_cluster_gets_neither_the_saved_keys_nor_a_configuration(rebui
         assert run.paths.keys.shares_file == str(tmp_path / "unfinished-rebuild" / "keys.json")
 
 
+@pytest.mark.parametrize(
+    ("files", "variables", "is_new"),
+    [({}, {}, True), ({"pki/ca.pem": ""}, {}, False), ({}, {"holdfast_pki": False}, False)],
+)
+def test_a_new_ca_is_announced(rebuild, tmp_path, files, variables, is_new):
+    write(tmp_path, files)
+    servers = Servers(raft_snapshot=SNAPSHOT)
+    summary = step("rebuild", "plan_phases")(rebuild(**variables), servers, {"restored_file": "a.snap"})["summary"]
+    assert any(f"Give {tmp_path}/pki/ca.pem to the clients" in line for line in summary) == is_new
+
+
 def test_an_ambiguous_snapshot_must_be_named(rebuild, tmp_path):
     write(tmp_path, {"snapshots/holdfast-ffffffff-20200103T000000Z.snap": ""})
     with pytest.raises(RaftError, match="ambiguous"):

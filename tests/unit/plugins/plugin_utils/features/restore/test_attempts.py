@@ -9,7 +9,7 @@ import pathlib
 import pytest
 
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.restore import attempts
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import restore_record
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import command_line, restore_record
 from ansible_collections.holdfast.raft.tests.unit.plugins import fake_share
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import Servers, run_inputs, step
 
@@ -42,6 +42,16 @@ def test_the_backup_is_named_before_the_upload(restore):
     backup, announcement, report = restore()
     assert announcement.endswith(backup)
     assert report["summary"] == f"the state before the restore is in {backup}"
+
+
+def test_make_restore_repeats_the_name_only_in_its_command(restore, monkeypatch):
+    monkeypatch.setenv(command_line.MAKE_RESTORE, "make restore")
+    first, announcement, report = restore()
+    undo_line = f"to undo the restore: {command_line.restore_by_make(first)}"
+    assert announcement.endswith(first)
+    assert report["summary"] == undo_line
+    own, _announcement, report = restore()
+    assert report["summary"].endswith(f"{own}\n{undo_line}")
 
 
 @pytest.mark.parametrize("snapshot", [{}, {"file": "", "stored": "latest"}])

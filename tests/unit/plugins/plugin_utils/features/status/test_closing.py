@@ -185,6 +185,12 @@ FETCHED = {"_hf_fetched": {"file": "stored.snap", "path": "/saved/holdfast-prod.
         ("build", HEALTHY, {"registered": {"_hf_summary": SUMMARY}}, ["nothing changed", *SHOWN]),
         ("build", HEALTHY, {"check_mode": True}, ["nothing would change"]),
         (
+            "recover_secrets",
+            HEALTHY,
+            {"registered": {"_hf_items": CHANGED}},
+            ["recovered the items as listed above", SERVES],
+        ),
+        (
             "build",
             HEALTHY,
             {"registered": {"_hf_summary": {**SUMMARY, "shell": "text", "shell_file": "/env"}}},
@@ -349,6 +355,23 @@ def test_the_check_of_an_adoption_ends_with_its_command(state):
     assert lines[:4] == ["would have adopted n1, n2, n3", "no setting changes", "cluster prod is healthy", "next:"]
     assert lines.count("next:") == 1
     assert lines[-1].endswith("ansible-playbook adopt.yml -e holdfast_confirm=prod")
+
+
+def test_the_command_after_the_check_of_an_adoption_accepts_the_same_differences():
+    registered = {"_holdfast_node_seen": {"adoption": {"differences": [{"name": "ui"}]}}}
+    run, planned = begin("adopt", HEALTHY, ADOPTS, registered, check_mode=True, holdfast_accept_differences="ui,unit")
+    lines = run_step(run, "check_result", planned, Servers())["summary"]
+    assert lines[-1].endswith(" -e holdfast_accept_differences=ui,unit")
+
+
+@pytest.mark.parametrize("was_finished", [False, True])
+def test_the_check_of_a_move_says_which_name_confirms_it(was_finished):
+    hosts = {"n1": {}, "n2": {"holdfast_cluster_name": "legacy"}}
+    groups = {"holdfast": ["n1"], "old": ["n2"]}
+    run = run_inputs("migrate", hosts=hosts, groups=groups, holdfast_migrate_from="old", check_mode=True)
+    planned = {**run.described(), **closing.plan_check(run, {}), "was_finished": was_finished}
+    lines = run_step(run, "check_result", planned, Servers())["summary"]
+    assert lines[-1].endswith("-e holdfast_confirm=legacy") != was_finished
 
 
 def test_the_released_name_of_the_report_of_an_adoption_works():

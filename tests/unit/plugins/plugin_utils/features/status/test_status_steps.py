@@ -13,8 +13,10 @@ from unittest import mock
 
 import pytest
 
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
 from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.controller import with_api_defaults
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status import show
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status import closing, evidence, show
+from ansible_collections.holdfast.raft.tests.unit.plugins import clusters
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_state import Seal
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import HOSTS, run_inputs, step
@@ -37,9 +39,9 @@ def store_keys(home, shares, token):
     (home / "secrets" / "init.json").write_text(json.dumps({"keys_base64": shares, "root_token": token}))
 
 
-def shown(lab, home, playbook="status", **variables):
-    """Run a playbook's planning step, if it is status, and the step `show`. Return the results of both."""
-    hosts = {host: {"holdfast_node_api_addr": lab.nodes[host].url} for host in HOSTS}
+def controller(lab, home, playbook, registered=None, **variables):
+    """Return the inputs of a run, and the function that runs its modules."""
+    hosts = {host: {"holdfast_node_api_addr": lab.nodes[host].url, **(registered or {})} for host in HOSTS}
     run = run_inputs(playbook, hosts=hosts, holdfast_home=str(home), **variables)
 
     def module(name, tolerate=False, **options):
@@ -50,6 +52,12 @@ def shown(lab, home, playbook="status", **variables):
             {key: value for key, value in with_api_defaults(name, options, run.api()).items() if value is not None},
         )
 
+    return run, module
+
+
+def shown(lab, home, playbook="status", **variables):
+    """Run a playbook's planning step, if it is status, and the step `show`. Return the results of both."""
+    run, module = controller(lab, home, playbook, **variables)
     planned = {
         **run.described(),
         **(step(playbook, "plan")(run, module, {}) if playbook == "status" else {}),
@@ -111,3 +119,35 @@ def test_keys_and_a_snapshot_that_were_not_tried_are_listed(lab, cluster, tmp_pa
     unchecked = "\n".join(line for line in lines if line.startswith("not checked: "))
     assert reason in unchecked
     assert "saving a snapshot: the token may not read" in unchecked
+
+
+def closing_report(lab, home, summary):
+    run, module = controller(lab, home, "restore", {"_hf_summary": summary})
+    plan = {**run.described(), **closing.plan_check(run, {}), "made": 0}
+    return "\n".join(closing.check_result(run, module, plan)["summary"])
+
+
+def test_a_run_reports_a_problem_only_while_it_lasts(lab, cluster, tmp_path):
+    lab.nodes["n3"].sealed = True
+    summary = shown(lab, tmp_path, "restore")
+    assert "problem: n3" in closing_report(lab, tmp_path, summary)
+    lab.nodes["n3"].sealed = False
+    report = closing_report(lab, tmp_path, summary)
+    assert "problem: " not in report
+    assert "is healthy" in report
+
+    store_keys(tmp_path, Seal.make(5, 3).shares, cluster.token)
+    with pytest.raises(RaftError, match="so it could not be recovered"):
+        closing_report(lab, tmp_path, summary)
+
+
+def test_files_that_a_server_has_verified_count_as_checked():
+    hidden = "the data files: this account may not see which files the server has open"
+    verified = {"files_verified": True}
+    facts = clusters.evidence(
+        n1={"probe": verified, "report": {"not_checked": [hidden]}},
+        n2={"report": {"not_checked": [hidden]}},
+        n3={"probe": verified, "report": {"not_checked": ["the data files: Permission denied"]}},
+    )
+    checks = evidence.uninspected(run_inputs("status"), facts)
+    assert [check.partition(":")[0] for check in checks] == ["the data files of n2", "the data files of n3"]
