@@ -5,7 +5,7 @@
   ansible.builtin.assert:
     that: _hf_restart_lock.rc | default(0) != 75
     fail_msg: >-
-      {{ _hf_restart_lock.stdout | default('') }}. Two restarts at once could cause quorum loss, so
+      {{ _hf_restart_lock.stdout | default('') | trim }}. Two restarts at once could cause quorum loss, so
       {{ inventory_hostname }} was not restarted. Run this again when the other one has ended
     quiet: true
 
@@ -16,4 +16,4 @@
     state: dispensable
     verify_files: false  # The lock could expire meanwhile.
     wait_timeout: "{{ holdfast_plan.turn.seconds | int // 2 }}"
-  when: _hf_restart_lock is unreachable or _hf_restart_lock.stdout | default('') == 'waited'
+  when: _hf_restart_lock is unreachable or 'waited' in _hf_restart_lock.stdout | default('')

@@ -17,19 +17,13 @@
   # In check mode the predicted changes do not exist, so the check in the plan has to suffice.
   when: not ansible_check_mode
 
+# The module command would take half a second. The script is encoded because some login shells allow no line break.
 - name: Take the restart lock
-  ansible.builtin.command:
-    argv:
-      - sh
-      - -s
-      - "{{ holdfast_plan.members[_hf_leader_host].turn_file }}"
-      - "{{ holdfast_plan.turn.holder }}"
-      - >-
-        {{ holdfast_plan.turn.description }} restarts {{ inventory_hostname }}, since
-        {{ now(utc=true, fmt='%H:%M:%S') }} UTC
-      - "{{ holdfast_plan.turn.seconds }}"
-      - "{{ holdfast_plan.turn.timeout }}"
-    stdin: "{{ lookup('ansible.builtin.file', 'turn.sh') }}"
+  ansible.builtin.raw: >-
+    echo {{ lookup('ansible.builtin.file', 'turn.sh') | b64encode }} | base64 -d
+    | sh -s {{ _hf_lock_arguments | map('quote') | join(' ') }}
+  args:
+    executable: /bin/sh
   register: _hf_restart_lock
   changed_when: false
   failed_when: false  # If the lock is not available on that host, the restart check alone decides.
@@ -39,6 +33,14 @@
   become: "{{ holdfast_plan.members[_hf_leader_host].become }}"
   vars:
     _hf_leader_host: "{{ holdfast_plan.host_of[_hf_gate.leader | default('')] | default(inventory_hostname) }}"
+    _hf_lock_arguments:
+      - "{{ holdfast_plan.members[_hf_leader_host].turn_file }}"
+      - "{{ holdfast_plan.turn.holder }}"
+      - >-
+        {{ holdfast_plan.turn.description }} restarts {{ inventory_hostname }}, since
+        {{ now(utc=true, fmt='%H:%M:%S') }} UTC
+      - "{{ holdfast_plan.turn.seconds }}"
+      - "{{ holdfast_plan.turn.timeout }}"
   when:
     - not ansible_check_mode
     - holdfast_plan.members | length > 1
@@ -48,4 +50,4 @@
   ansible.builtin.include_tasks: contended_lock.yml
   when: >-
     _hf_restart_lock is unreachable or _hf_restart_lock.rc | default(0) == 75
-    or _hf_restart_lock.stdout | default('') == 'waited'
+    or 'waited' in _hf_restart_lock.stdout | default('')

@@ -12,8 +12,8 @@
   when:
     - holdfast_plan.members | length > 1
     # The restart check has just named the leader, unless it had to wait for the lock.
-    - _hf_gate.leader | default('') in ['', _hf_member.node_id] or _hf_restart_lock.stdout | default('waited') ==
-      'waited'
+    - _hf_gate.leader | default('') in ['', _hf_member.node_id]
+      or 'waited' in _hf_restart_lock.stdout | default('waited')
 
 - name: Take the restart lock on the new leader
   ansible.builtin.include_tasks: gate.yml
