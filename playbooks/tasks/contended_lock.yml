@@ -9,6 +9,18 @@
       {{ inventory_hostname }} was not restarted. Run this again when the other one has ended
     quiet: true
 
+- name: Warn that the restart lock is unavailable
+  ansible.builtin.debug:
+    msg: >-
+      WARNING: the restart lock on the host of the leader {{ _hf_gate.leader }} is unavailable
+      ({{ _hf_lock_error | trim }}). Do not restart servers from another controller until this run has ended
+  vars:
+    # With a terminal, as over SSH, errors arrive in stdout.
+    _hf_lock_error: >-
+      {{ _hf_restart_lock.stdout | default('') | trim or _hf_restart_lock.stderr | default('')
+         or _hf_restart_lock.msg | default('') }}
+  when: _hf_restart_lock is unreachable or _hf_restart_lock.rc | default(0) != 0
+
 - name: Repeat the restart check after waiting for the lock
   holdfast.raft.raft_gate:
     members: "{{ holdfast_plan.url_of }}"

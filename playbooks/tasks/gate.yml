@@ -20,8 +20,8 @@
 # The module command would take half a second. The script is encoded because some login shells allow no line break.
 - name: Take the restart lock
   ansible.builtin.raw: >-
-    echo {{ lookup('ansible.builtin.file', 'turn.sh') | b64encode }} | base64 -d
-    | sh -s {{ _hf_lock_arguments | map('quote') | join(' ') }}
+    script=$(echo {{ lookup('ansible.builtin.file', 'turn.sh') | b64encode }} | base64 -d)
+    && sh -c "$script" turn.sh {{ _hf_lock_arguments | map('quote') | join(' ') }}
   args:
     executable: /bin/sh
   register: _hf_restart_lock
@@ -46,8 +46,8 @@
     - holdfast_plan.members | length > 1
     - _hf_gate.leader in holdfast_plan.host_of
 
-- name: Check a restart lock that was not free
+- name: Check a restart lock that was not taken at once
   ansible.builtin.include_tasks: contended_lock.yml
   when: >-
-    _hf_restart_lock is unreachable or _hf_restart_lock.rc | default(0) == 75
+    _hf_restart_lock is unreachable or _hf_restart_lock.rc | default(0) != 0
     or 'waited' in _hf_restart_lock.stdout | default('')

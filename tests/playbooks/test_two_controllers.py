@@ -117,8 +117,22 @@ def test_restarts_proceed_when_the_leaders_host_is_unreachable(cluster: LocalClu
     before = cluster.pid(name)
     host = {leader: {"ansible_connection": "ssh", "ansible_host": "127.0.0.1", "ansible_port": 1}}
     (tmp_path / "more.json").write_text(json.dumps({"all": {"hosts": host}}))
-    cluster.play("rolling_restart", "-i", str(tmp_path / "more.json"), "--limit", name)
+    output = cluster.play("rolling_restart", "-i", str(tmp_path / "more.json"), "--limit", name).output
     assert cluster.pid(name) != before
+    assert f"the restart lock on the host of the leader {leader} is unavailable" in " ".join(output.split())
+
+
+def test_a_restart_lock_that_cannot_be_written_causes_a_warning(cluster: LocalCluster) -> None:
+    leader = cluster.leader()
+    follower = next(name for name in NAMES if name != leader)
+    lock = cluster.state / "cluster" / "etc" / leader / "turn"
+    lock.unlink(missing_ok=True)
+    lock.mkdir()
+    try:
+        output = cluster.play("rolling_restart", "--limit", follower).output
+    finally:
+        lock.rmdir()
+    assert f"{lock}: Is a directory). Do not restart servers from another controller" in " ".join(output.split())
 
 
 def test_a_server_lost_during_the_operators_tasks_blocks_the_restart(

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
 about: the life of a cluster of Vault (or OpenBao) on port 443, which grows, gets a new version and new certificates,
-  is restored and removed; then the way back
+  is restored and removed; then a rollback
 outage: 20
 steps:
   - release: older
@@ -38,7 +38,7 @@ steps:
   - shell: >-
       ! ls -d /etc/* /opt/* /var/lib/* /etc/systemd/system/* | grep -e openbao -e vault && ! id openbao && ! id vault
     host: all
-  # The way back: new servers of the older version, with what was saved before the upgrade.
+  # The rollback: new servers of the older version, with what was saved before the upgrade.
   - release: older
   - members: [vault1, vault2, vault3]
   - play: build

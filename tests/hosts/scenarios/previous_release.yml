@@ -18,6 +18,9 @@ steps:
   - play: status
   - play: upgrade
     away: 1
+  - shell: cat /etc/holdfast/default/turn  # The restart lock was taken over SSH, with sudo.
+    host: vault1  # It led, being the first that was built.
+    prints: restarts vault\d, since
   - shell: &is_next grep -c 'the next release' /opt/holdfast/current/lib/*/site-packages/holdfast/cli/server.py || true
     host: all
     prints: ^1$
