@@ -7,11 +7,10 @@
 from __future__ import annotations
 
 import os
-import pathlib
 
 FILE_LIST = "FILES.json"
 MANIFEST = "MANIFEST.json"
-OWN_LOCATION = ("ansible_collections", "holdfast", "raft")
+OWN_LOCATION = "/ansible_collections/holdfast/raft"
 SOURCE_SIGNS = (".git", "tests")  # A clone or a source archive has one of these, and an installation has neither.
 
 
@@ -19,11 +18,13 @@ def collection_of(path: str) -> str:
     """Return the directory of the installed collection that contains `path`, or an empty string."""
     if not path:
         return ""
-    real_path = pathlib.PurePath(os.path.realpath(os.path.expanduser(path)))
-    for directory in (real_path, *real_path.parents):
-        if _is_installation(directory):
-            return str(directory)
-    return ""
+    directory = os.path.realpath(os.path.expanduser(path))
+    while not _is_installation(directory):
+        parent = os.path.dirname(directory)
+        if parent == directory:
+            return ""
+        directory = parent
+    return directory
 
 
 def write_error(path: str) -> str:
@@ -37,9 +38,9 @@ def write_error(path: str) -> str:
     )
 
 
-def _is_installation(directory: pathlib.PurePath) -> bool:
-    if os.path.isfile(directory / MANIFEST) and os.path.isfile(directory / FILE_LIST):
+def _is_installation(directory: str) -> bool:
+    if os.path.isfile(f"{directory}/{MANIFEST}") and os.path.isfile(f"{directory}/{FILE_LIST}"):
         return True
-    if directory.parts[-3:] != OWN_LOCATION:
+    if not directory.endswith(OWN_LOCATION):
         return False
-    return not any(os.path.exists(directory / name) for name in SOURCE_SIGNS)
+    return not any(os.path.exists(f"{directory}/{name}") for name in SOURCE_SIGNS)

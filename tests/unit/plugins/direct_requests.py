@@ -18,6 +18,13 @@ REAL_CLASSIFY = ca_checks._classify_served_certificate
 CLASSIFIED = {}
 
 
+def with_direct_requests(lab, monkeypatch):
+    """Return the lab, with direct requests to its servers. Clear a server's `is_direct` to test its connections."""
+    monkeypatch.setattr(client, "_session", lambda settings: open_session(lab, settings))
+    monkeypatch.setattr(ca_checks, "_classify_served_certificate", functools.partial(classify_certificate, lab))
+    return lab
+
+
 def classify_certificate(lab, url, trusted, proxy):
     """Classify a server's certificate with one real handshake for each pair of certificate and CAs."""
     nodes = [node for node in lab.nodes.values() if node.url == url and node.is_direct]

@@ -3,11 +3,17 @@
 
 from __future__ import annotations
 
+import functools
 import sys
 import threading
 import time
 
 PLUGINS = "ansible_collections.holdfast.raft.plugins."
+
+
+@functools.lru_cache(maxsize=1)
+def _plugins_with_time(module_names):
+    return [name for name in module_names if name.startswith(PLUGINS) and "time" in vars(sys.modules[name])]
 
 
 class Clock:
@@ -27,8 +33,9 @@ class Clock:
 
     def install(self, monkeypatch):
         """Replace `time` in all plugins that are loaded."""
-        for name, module in list(sys.modules.items()):
-            if name.startswith(PLUGINS) and vars(module).get("time") is time:
+        for name in _plugins_with_time(tuple(sys.modules)):
+            module = sys.modules[name]
+            if module.time is time:
                 monkeypatch.setattr(module, "time", self)
 
     def monotonic(self):

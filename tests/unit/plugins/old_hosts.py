@@ -17,6 +17,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._features.adopt impo
 from ansible_collections.holdfast.raft.plugins.module_utils._host import facts
 from ansible_collections.holdfast.raft.plugins.module_utils._host.checks import access, conflicts, hardening, startup
 from ansible_collections.holdfast.raft.plugins.module_utils._host.configuration import config
+from ansible_collections.holdfast.raft.plugins.module_utils._host.installation.identification import ask_version
 from ansible_collections.holdfast.raft.plugins.module_utils._host.node import host_setup
 from ansible_collections.holdfast.raft.plugins.module_utils._host.service import logrotate
 from ansible_collections.holdfast.raft.plugins.module_utils._host.service import managers as service
@@ -26,6 +27,17 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import run_mo
 VERSION = "2.1.0"
 PRODUCTS = {layouts.VAULT: "Vault", layouts.OPENBAO: "OpenBao"}
 JSON_OPTIONS = ("seal", "audit", "service_environment")
+PRINTED_VERSIONS = {}
+
+
+def ask_version_once(program, uid, gid):
+    """Run equal programs only once, because forking the tests' large process is slow."""
+    if not os.access(program, os.X_OK):
+        return ask_version(program, uid, gid)
+    key = (facts.text_of(program), uid, gid)
+    if key not in PRINTED_VERSIONS:
+        PRINTED_VERSIONS[key] = ask_version(program, uid, gid)
+    return PRINTED_VERSIONS[key]
 
 
 class OldHost:
@@ -58,6 +70,7 @@ class OldHost:
         monkeypatch.setattr(host_setup, "COMMANDS", f"{self.root}/no-commands")
         monkeypatch.setattr(logrotate, "DIRECTORY", f"{self.root}/etc/logrotate.d")
         monkeypatch.setattr(old_server, "SYSTEMD_PROGRAMS", (f"{self.root}/systemd",))
+        monkeypatch.setattr(old_server, "ask_version", ask_version_once)
         monkeypatch.setattr(access, "HIDDEN", ())
         monkeypatch.setattr(needs, "VISIBLE_DEVICES", (*needs.VISIBLE_DEVICES, str(self.root)))
         monkeypatch.setattr(hardening, "warnings", lambda *_arguments: [])

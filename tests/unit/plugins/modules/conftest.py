@@ -3,7 +3,6 @@
 
 from __future__ import annotations
 
-import functools
 import pathlib
 import tempfile
 
@@ -12,10 +11,8 @@ import pytest
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft import membership
 from ansible_collections.holdfast.raft.plugins.module_utils._features.servers import preflight
 from ansible_collections.holdfast.raft.plugins.module_utils._host.node import host_setup
-from ansible_collections.holdfast.raft.plugins.module_utils._host.pki import ca_checks
-from ansible_collections.holdfast.raft.plugins.module_utils._http import client
 from ansible_collections.holdfast.raft.tests.unit.plugins.building import IDS, Build
-from ansible_collections.holdfast.raft.tests.unit.plugins.direct_requests import classify_certificate, open_session
+from ansible_collections.holdfast.raft.tests.unit.plugins.direct_requests import with_direct_requests
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import Lab
 
 
@@ -27,10 +24,7 @@ def prompt_autopilot(monkeypatch: pytest.MonkeyPatch) -> None:
 
 @pytest.fixture
 def lab(lab: Lab, monkeypatch: pytest.MonkeyPatch) -> Lab:
-    """Provide the lab, with direct requests to its servers. Clear a server's `is_direct` to test its connections."""
-    monkeypatch.setattr(client, "_session", lambda settings: open_session(lab, settings))
-    monkeypatch.setattr(ca_checks, "_classify_served_certificate", functools.partial(classify_certificate, lab))
-    return lab
+    return with_direct_requests(lab, monkeypatch)
 
 
 @pytest.fixture

@@ -11,6 +11,7 @@ import pytest
 from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.controller import with_api_defaults
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status import steps as status
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import run_module
+from ansible_collections.holdfast.raft.tests.unit.plugins.direct_requests import with_direct_requests
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import (
     HOSTS,
     Servers,
@@ -29,8 +30,8 @@ STOP = "systemctl disable --now openbao"
 
 
 @pytest.fixture
-def cluster(lab):
-    new_cluster = lab.cluster(*HOSTS)
+def cluster(lab, monkeypatch):
+    new_cluster = with_direct_requests(lab, monkeypatch).cluster(*HOSTS)
     new_cluster.standby_reads = True
     return new_cluster
 
@@ -159,6 +160,7 @@ def test_nothing_is_sealed_through_a_load_balancer(lab, cluster, backends, lags)
 
 
 def test_the_request_to_seal_follows_no_redirect(lab, cluster):
+    lab.nodes["n3"].is_direct = False
     lab.nodes["n3"].responses["sys/seal"] = (307, f"{lab.nodes['n1'].url}/v1/sys/seal")
     assert STOP in Shrink(lab, cluster, NO_LOGIN).finish()[0]
     assert sealed(lab) == []
