@@ -1518,3 +1518,261 @@ releases:
         name: repository
         namespace: null
     release_date: '2027-01-01'
+  0.7.0:
+    changes:
+      breaking_changes:
+      - build - the file ``env`` put the server's private Python first on the shell's
+        path. It now adds only the command ``holdfast``. Run ``build`` or ``make cluster``
+        to update it, and open a new shell.
+      - build, grow, upgrade, rolling_restart - a host that is lost during the changes
+        ends the run, which used to go on with the other hosts. Its exit status can
+        be 2 instead of 4.
+      - holdfast_node - Vault now applies ``enable_unauthenticated_access`` without
+        a restart, and so without a token. A server that already has this setting
+        restarts once.
+      - holdfast_node - a stopped server with data was started with a changed node
+        ID, and was then no member of its cluster. That is now refused. Set ``holdfast_node_id``
+        to the ID that the error names.
+      - holdfast_node - the standbys of a new or rebuilt OpenBao cluster, or of one
+        that is upgraded from 2.4, forward all requests to the leader. So does a server
+        that the role first installs in your own play. To let them answer reads, set
+        ``disable_standby_reads`` to ``false``. An installed value stays if you remove
+        it from the inventory.
+      - make restore - refuses an empty ``FILE``, and a file that is given without
+        ``FILE=``. It used to restore the newest snapshot instead.
+      - monitoring - OpenBao's standbys with ``disable_standby_reads`` return the
+        leader's metrics to a scrape with a token. The alerts and the dashboard now
+        count these once, and name that leader by its node ID. Copy ``alerts.yml``
+        with its new recording rule, and import ``dashboard.json`` again. The scrape
+        configuration stays the same.
+      - monitoring - with Raft, ``HoldfastAuditFails`` also has the label ``peer_id``,
+        and its summary names that node ID.
+      - node - ``sys/leader`` always has ``is_self``, ``active_time``, ``leader_address``
+        and ``leader_cluster_address``, as in Vault. A script that tests whether one
+        of them is present must test its value instead.
+      - playbooks - ``build`` joined hosts with different values of ``holdfast_cluster_name``
+        into one cluster. With such a group, a run that would initialise or join a
+        server is now refused, and so are ``rebuild`` and ``recover_quorum``. Choose
+        one cluster with ``-e holdfast_group=GROUP``. Other runs warn.
+      - policies - ``holdfast-root-token`` did not work on Vault 2. Run ``policies``
+        again while you have a token for that.
+      - policies - a read-only rule, such as ``auth/+/crls/*`` in ``holdfast-status``,
+        replaces the wildcard rule of its holder's other policies. The playbook now
+        warns of such rules. Repeat their paths in the administrators' policy.
+      - raft_join - a second run with ``retry=true`` and ``wait=false`` reports no
+        change while the server waits for keys.
+      - raft_snapshot, restore - a follower that is sealed, stopped or cut off during
+        a restore gets a warning, like one that was down before. It used to fail the
+        restore after the whole timeout, and the other standbys were not reloaded.
+        Run ``status`` afterwards if your automation needs every server in service.
+      - raft_snapshot, restore - an OpenBao standby that has no reachable address
+        of its own, as behind a load balancer, is always returned in ``stale_standbys``,
+        and the playbook fails at its end. Such a standby was often left with the
+        old data without a message. Give each server's own address, even with ``disable_standby_reads``.
+      - restore, drill, recover_secrets - ``latest`` and a cluster ID gave a running
+        cluster the snapshot of a rebuilt copy, such as a rehearsal's. They now mean
+        its own history. To get another, name that history or the file.
+      - restore, rebuild, drill, recover_secrets - ``latest`` is refused if another
+        history has a newer snapshot, and no record explains that.
+      - shrink - it fails at its end if a server that it should stop is still unsealed,
+        or if it has not found or not wiped the installation of a running member.
+        A dead host still causes only a warning.
+      - shrink - it seals a removed server that keeps running and answers from its
+        own data, also with ``holdfast_wipe=false`` or ``--limit``. Without the permission
+        to seal, it prints the command that stops the server.
+      - status - a member whose lockout shows only in the leader's log has the finding
+        ``locked_out`` instead of ``no_log``. An outdated TLS error, or one about
+        another member, no longer causes ``locked_out``.
+      - status - it fails if a host in ``holdfast_retired`` is no member, and still
+        answers from its old data.
+      - upgrade, build, grow, rolling_restart, drill, holdfast_node - a new version
+        of OpenBao or Vault could lock clients out or grant them more, while the run
+        succeeded. The run now names the affected policies and roles, and stops before
+        the first restart. ``holdfast_override=version_differences`` continues.
+      bugfixes:
+      - Molecule scenarios - ``molecule test`` works in a fresh clone, and leaves
+        an installed collection alone.
+      - adopt - the command that ``--check`` suggests repeats ``holdfast_accept_differences``.
+        Without it, that command was refused.
+      - adopt - the inventory has a group for the cluster's retired hosts, which shares
+        the cluster's variables. So do the inventories of the manual and the examples.
+        A host that moved to ``holdfast_retired`` lost its login and its paths, and
+        was not wiped. With an older inventory, leave the host in its group, and name
+        it in ``holdfast_remove``.
+      - api_objects - warn if pruning cannot spare the token's own policies, because
+        the token may not read ``auth/token/lookup-self``.
+      - build - list the first server among those that it has unsealed.
+      - build - with ``--limit``, start some servers of a stopped cluster without
+        failing for lack of a leader.
+      - build, grow - the command for a reinstalled host has the inventory and the
+        host's name.
+      - build, grow, shrink - if the inventory replaces all hosts at once, say to
+        grow first.
+      - build, grow, upgrade, rolling_restart - stop at a host that cannot be reached,
+        and print the remedy.
+      - build, status - name a member of OpenBao or Vault that is locked out because
+        it missed a restore, and say to stop it first. They advise opening the cluster
+        port only if a connection to it has failed.
+      - clean - names all keys that the remaining snapshots need, and not only the
+        newest.
+      - drill, recover_secrets, migrate, raft_drill - ``ansible_become_exe=sudo su
+        -`` now also works with a sudo password or ``requiretty``.
+      - holdfast_node - a damaged configuration or policy, such as a file of zeros
+        or an unclosed string, no longer makes a run hang. The collection parses up
+        to 8 million characters of HCL. A longer policy can still be written.
+      - modules - the examples have ``run_once``, so that they work in a play with
+        several hosts.
+      - node - ``sys/health``, ``sys/leader``, ``sys/ha-status`` and autopilot's configuration
+        have the fields that Vault always sends, such as ``performance_standby``,
+        which Spring Vault and vaultrs require.
+      - node - a long string in a policy or configuration no longer takes many times
+        its size in memory.
+      - node - the JSON of ``sys/metrics`` has whole numbers without a fraction, so
+        that Telegraf can decode it.
+      - playbooks - a failure quotes the logs of all hosts, without the errors of
+        clients' requests.
+      - playbooks - after a change, the summary waits up to 15 seconds for autopilot
+        before it calls a member unhealthy. It leaves the advice to remove a dead
+        member to ``status``.
+      - playbooks - the error for a variable that needs a fact says that the playbooks
+        gather none.
+      - playbooks - the final summary no longer lists a problem that has passed during
+        the closing check.
+      - playbooks and modules - ansible-runner and ``ansible-navigator --ee false``
+        no longer need ``holdfast_persistent_paths`` when they run outside a container.
+      - raft_bootstrap - ``return_shares`` works although ``holdfast_api`` names a
+        key store.
+      - raft_bootstrap - check mode warns if ``shares_file`` is damaged, cannot be
+        written, or would be lost with an AWX job. It predicted a success without
+        a warning.
+      - raft_bootstrap - take ``url`` and ``peers`` from ``holdfast_api`` if the task
+        and the environment have no address.
+      - raft_peer - the warning about an even number of voters says how many losses
+        stop the cluster.
+      - raft_seal - check mode no longer promises to seal every OpenBao standby that
+        has ``disable_standby_reads``. It warns of the servers that may keep their
+        keys in memory, as it does for Vault.
+      - raft_snapshot - ``state=checked`` uses the keys of ``holdfast_api`` if the
+        task names none.
+      - raft_snapshot - a leader that is lost and replaced during a restore is reported
+        without waiting for the timeout.
+      - raft_snapshot - if the backup before a restore is denied, advise another token
+        instead of ``backup=false``.
+      - raft_snapshot, raft_dump - a backup that another task has just saved is no
+        longer moved aside as not recognised.
+      - restore - the error of a repeated restore names the first run's backup as
+        the state before the restore.
+      - restore - works again if ``holdfast_snapshot_dir`` is on a share that refuses
+        ``chmod``. The records of histories and members work there too, and an error
+        in writing a file names its path.
+      - snapshot - a cluster without a schedule continued the history of a rehearsal
+        in the same directory. The ``.from-`` files now name their servers, and a
+        history of other servers is not continued.
+      - snapshot - after a ``.from-`` file was deleted, new snapshots ranked below
+        old ones, and ``rebuild`` took old data. The history is now also in ``cluster.json``.
+        If that is damaged, no snapshot is deleted.
+      - snapshot_job - names ``s3:GetObject`` if an upload cannot be read back, instead
+        of suggesting that it is damaged.
+      - status - advise ``shrink`` for a dead member, unless that would remove a healthy
+        one too.
+      - status - without root, the data files are no longer listed as not checked
+        if their server has verified them.
+      known_issues:
+      - OpenBao 2.6 - with ``disable_standby_reads``, a standby forwards ``sys/generate-root``
+        and ``sys/rekey`` without a token, although its listener disables them. They
+        still need the unseal keys. Let clients reach only the leader.
+      minor_changes:
+      - adopt - the output says that the file of secrets is not encrypted, and that
+        values from a vars plugin such as sops are written decrypted.
+      - brief callback - use the public attributes of task results where ansible-core
+        has them.
+      - build, status - warn of a restore that this controller has begun and not finished
+        (``restore_unfinished``).
+      - holdfast_node - warn of an ``https`` address without a certificate, and of
+        an ``http`` address with one.
+      - holdfast_node role - a server can listen on a port below 1024, such as 443.
+        Only then does its systemd unit get ``CAP_NET_BIND_SERVICE``. A server that
+        uses such a port already is not restarted.
+      - manual - the example of a load balancer sends requests only to the leader.
+      - migrate - a run with ``--check`` ends with the confirmation that the move
+        needs.
+      - migrate - warns if the old cluster admits TLS 1.2 and the new one does not.
+      - modules - warn of unknown keys in ``holdfast_api``, and name the remedy if
+        a server listens without TLS.
+      - node - ``holdfast server -check``, which runs before a restart, is faster.
+        So are transit's verification and encryption with RSA keys.
+      - node - password logins from one address, such as a load balancer, use all
+        idle cores. A login from another address gets the next free one.
+      - node - the log line about a client without TLS 1.3 names ``holdfast_node_tls_min_version``.
+      - playbooks - a run warns if it cannot reach the leader's host for the restart
+        lock, or cannot write that lock.
+      - playbooks - a run warns if the hosts differ in a variable that belongs to
+        the whole cluster.
+      - playbooks - an unchanged ``build`` and each restart take less time, with the
+        same checks.
+      - raft_drill - with ansible-core 2.23 or later, check mode no longer returns
+        ``skipped``, which that version deprecates.
+      - rebuild - the run says if it creates a new CA, also with ``--check``.
+      - restore - prints the lost revocations and key versions, and the members that
+        may have to join again, before the upload. A repeated run prints the first
+        run's losses too. For this, the run reads the present state and any converted
+        snapshot once more.
+      - restore, rebuild, drill, recover_secrets - a warning names the snapshot of
+        another side, and how to use it.
+      - shrink - it warns of a failed login before the removal, with SSH's error.
+      - status - the warning ``later_history`` names the snapshots of a recovered
+        or rebuilt copy of the cluster.
+      release_summary: '**If you have used an earlier version, check five things now.**
+        OpenBao''s standbys may serve old secrets and withdrawn permissions until
+        you set ``disable_standby_reads``. A retired host may still run, with all
+        its data. Two clusters in one inventory group may have been joined into one.
+        After a ``rebuild``, ``latest`` may have restored old data. The policy ``holdfast-root-token``
+        does not work on Vault 2 until you run ``policies`` again. ``docs/operate/upgrade-notes.md``
+        says what to do about each. This version is the candidate for 1.0, and the
+        README says what stays compatible. It checks policies and roles before an
+        upgrade of OpenBao or Vault, and its servers can listen on port 443.'
+      security_fixes:
+      - holdfast_node - an OpenBao standby that caught up from a snapshot served old
+        secrets and withdrawn permissions. New clusters of OpenBao 2.5 or later get
+        ``disable_standby_reads = true``. Existing and adopted clusters do not change,
+        so add it to ``holdfast_node_settings``. The playbooks warn until you set
+        it to ``true`` or ``false``.
+      - shrink - a removed OpenBao server that was not stopped went on serving its
+        old data, even to revoked tokens.
+    fragments:
+    - 0.7.0.yml
+    - bootstrap-check-mode.yml
+    - clearer-output.yml
+    - cluster-settings.yml
+    - faster-playbooks.yml
+    - forwarded-metrics.yml
+    - hcl-limits.yml
+    - latest.yml
+    - lockout.yml
+    - migrate-tls12.yml
+    - ordinary-use.yml
+    - own-plays.yml
+    - plain-molecule.yml
+    - prune-own-policies.yml
+    - remedies.yml
+    - removed-servers.yml
+    - restart-lock.yml
+    - restore-standbys.yml
+    - retired-hosts.yml
+    - runner-without-container.yml
+    - seal-forwarding-standbys.yml
+    - server-speed.yml
+    - shares.yml
+    - shipped-policies.yml
+    - standby-reads.yml
+    - strict-clients.yml
+    - version-differences.yml
+    modules:
+    - description: Internal. Private. Find and seal removed servers that still serve
+      name: removed_servers
+      namespace: ''
+    - description: Internal. Private. Find the objects that another version treats
+        differently
+      name: version_check
+      namespace: ''
+    release_date: '2027-01-02'
