@@ -1629,6 +1629,8 @@ releases:
         its size in memory.
       - node - the JSON of ``sys/metrics`` has whole numbers without a fraction, so
         that Telegraf can decode it.
+      - node - the log gives a reason if a restore runs out of memory, and if a cluster
+        connection ends before its handshake.
       - playbooks - a failure quotes the logs of all hosts, without the errors of
         clients' requests.
       - playbooks - after a change, the summary waits up to 15 seconds for autopilot
@@ -1744,6 +1746,7 @@ releases:
     - bootstrap-check-mode.yml
     - clearer-output.yml
     - cluster-settings.yml
+    - empty-reasons.yml
     - faster-playbooks.yml
     - forwarded-metrics.yml
     - hcl-limits.yml

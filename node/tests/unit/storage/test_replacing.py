@@ -13,6 +13,7 @@ import threading
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any, BinaryIO
+from unittest import mock
 
 import pytest
 
@@ -213,6 +214,16 @@ async def test_a_verified_file_that_cannot_be_loaded_stops_the_server(group: Gro
     task.cancel()
     with pytest.raises((asyncio.CancelledError, StorageError)):
         await task
+
+
+async def test_a_lack_of_memory_for_the_new_state_is_named(group: Group, tmp_path: Path, monkeypatch) -> None:
+    storage = await group.first()
+    monkeypatch.setattr(fsm.State, "load", mock.Mock(side_effect=MemoryError))
+    task = await begin_restore(storage, tmp_path / "s", encode_entry("a", b"1"))
+    await eventually(lambda: group.fatal)
+    task.cancel()
+    await asyncio.gather(task, return_exceptions=True)
+    assert "cannot be loaded: MemoryError" in group.fatal[0]
 
 
 async def test_a_restore_file_is_deleted_once_a_snapshot_covers_it(group: Group, tmp_path: Path) -> None:

@@ -209,7 +209,7 @@ class StateMachine:
         try:
             state = await asyncio.to_thread(exchange)
         except Exception as error:  # any failure is fatal, because the old state is gone
-            reason = f"the state file {name} cannot be loaded: {error or type(error).__name__}"
+            reason = f"the state file {name} cannot be loaded: {str(error) or type(error).__name__}"
             self._fatal(damage_message(reason) if _shows_damage(error) else reason)
             return
         gc.freeze()  # the state has no cycles, and scanning it would block the event loop

@@ -108,7 +108,7 @@ class Acceptor:
     async def stop(self) -> None:
         """Stop listening and abort the handshakes in progress."""
         for task in self._tasks:
-            task.cancel()
+            task.cancel("the cluster port is closing")
         await asyncio.gather(*self._tasks, return_exceptions=True)
         for item in self._sockets:
             item.close()
@@ -143,7 +143,7 @@ class Acceptor:
         except TimeoutError:
             refusals.note("", address, f"no handshake in {self._handshake:.0f} s")
         except OSError as error:
-            refusals.note("", address, f"no handshake: {error or 'the connection was closed'}")
+            refusals.note("", address, f"no handshake: {str(error) or 'the connection was closed'}")
         except asyncio.CancelledError as error:
             refusals.note("", address, str(error))
             raise

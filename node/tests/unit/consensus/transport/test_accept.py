@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Tests of which connection is evicted when there are too many pending handshakes."""
+"""Tests of which connection is evicted when there are too many pending handshakes, and of the logged reasons."""
 
 from __future__ import annotations
 
@@ -11,8 +11,10 @@ from typing import Any
 
 import pytest
 
+from holdfast.consensus.transport import accept
 from holdfast.consensus.transport.accept import MAX_HANDSHAKES, MAX_HANDSHAKES_PER_ADDRESS, Handshakes, hand_over
 from tests.certificates import issue
+from tests.polling import eventually
 
 
 def test_an_address_with_too_many_pushes_out_its_own_oldest() -> None:
@@ -66,3 +68,28 @@ async def test_a_handshake_evicted_as_it_completes_leaks_no_descriptor(tmp_path:
     await asyncio.sleep(0.01)
     assert here.fileno() == -1
     shaken.close()
+
+
+@pytest.mark.real_clock
+@pytest.mark.parametrize(
+    ("peer_closes", "reason"),
+    [(True, "no handshake: the connection was closed"), (False, "the cluster port is closing")],
+)
+async def test_an_unfinished_handshake_is_logged_with_a_reason(monkeypatch, peer_closes, reason) -> None:
+    reasons = []
+    monkeypatch.setattr(accept.refusals, "note", lambda _peer, _address, text: reasons.append(text))
+
+    class Protocol(asyncio.Protocol):
+        transport = None
+
+    acceptor = accept.Acceptor(Protocol, ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER), handshake=60)
+    sockets = accept.listening("127.0.0.1", 0)
+    acceptor.start(sockets)
+    with socket.create_connection(sockets[0].getsockname()) as peer:
+        await eventually(lambda: len(acceptor._handshakes))
+        await asyncio.sleep(0)  # Let the handshake's task begin.
+        if peer_closes:
+            peer.close()
+            await eventually(lambda: reasons)
+        await acceptor.stop()
+    assert reasons == [reason]
