@@ -66,8 +66,17 @@
       ansible.builtin.include_tasks: tasks/before_host.yml
       when: holdfast_before_host | default('', true) | length > 0
 
-    - name: Restart the server, or reboot its host
-      ansible.builtin.include_tasks: "tasks/{{ 'reboot' if _hf_reboot else holdfast_plan.restart_tasks }}.yml"
+    - name: Restart the server
+      ansible.builtin.include_tasks: tasks/restart.yml
+      when: not _hf_reboot and holdfast_plan.restart_tasks == 'restart'
+
+    - name: Restart the unmanaged service
+      ansible.builtin.include_tasks: tasks/restart_service.yml
+      when: not _hf_reboot and holdfast_plan.restart_tasks == 'restart_service'
+
+    - name: Reboot the server's host
+      ansible.builtin.include_tasks: tasks/reboot.yml
+      when: _hf_reboot
 
     - name: Run the tasks of holdfast_after_host
       ansible.builtin.include_tasks: "{{ holdfast_after_host | holdfast.raft.absolute }}"

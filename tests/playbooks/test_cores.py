@@ -34,6 +34,10 @@ def test_the_cluster_lifecycle_works(version: str, tmp_path: pathlib.Path, archi
         assert cluster.play("upgrade", *hosts).changed == 2  # a snapshot, and its directory
         cluster.play("snapshot", *hosts, "-e", "holdfast_snapshot_keep=1")
         assert len(list(snapshots.iterdir())) == 1
+        old_pid = cluster.pid("n1")
+        assert "restart lock on the host" not in cluster.play("rolling_restart", *hosts).output
+        assert cluster.pid("n1") != old_pid
+        assert list(tmp_path.glob("cluster/etc/*/turn"))
         cluster.play("status", *hosts)
         cluster.play("decommission", *hosts, "-e", "holdfast_confirm=local")
         assert len(list(snapshots.glob("*.snap"))) == 2

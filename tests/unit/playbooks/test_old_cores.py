@@ -84,3 +84,11 @@ def test_all_templates_work_on_old_versions(path: pathlib.Path) -> None:
         fault for key, text in expressions(yaml.load(path.read_text(), yaml.CSafeLoader)) for fault in faults(key, text)
     ]
     assert not found
+
+
+def test_own_task_files_are_included_by_a_fixed_name() -> None:
+    """If such a file imports another, the older versions evaluate its name again, without the host's variables."""
+    for path in FILES:
+        for key, text in expressions(yaml.load(path.read_text(), yaml.CSafeLoader)):
+            is_users_file = "holdfast.raft.absolute" in text
+            assert is_users_file or not key.endswith("include_tasks"), f"{path.name}: {text}"
