@@ -106,10 +106,11 @@ def release(program: str, place: pathlib.Path) -> pathlib.Path:
     version = re.search(r"v(\d+\.\d+\.\d+[0-9A-Za-z.+~-]*)", said)
     if version is None:
         raise ValueError(f"{program} does not say its version: {said}")
-    path = place / f"{pathlib.Path(program).name}_{version.group(1)}_linux_{platform.machine()}.zip"
+    name = "bao" if said.startswith("OpenBao") else "vault"
+    path = place / f"{name}_{version.group(1)}_linux_{platform.machine()}.zip"
     if not path.exists():
         with zipfile.ZipFile(path, "w") as packed:  # Compression would be slow.
-            packed.write(program, pathlib.Path(program).name)
+            packed.write(program, name)
     return path
 
 
