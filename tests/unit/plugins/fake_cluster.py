@@ -147,6 +147,7 @@ class FakeNode:
         self.standby_reads = False  # It answers reads as a standby, even if the cluster's other servers do not.
         self.stale = False  # It answers from the state before a restore.
         self.damage = ""  # A problem of its snapshot file, which it cannot repair.
+        self.version = "2.0.0-HEAD"
         self.repairs = 0
         self.file_bytes = 4096
         self.verifying = 0.0  # The number of requests before a verification of its files ends.
@@ -262,7 +263,7 @@ class FakeNode:
         status: dict[str, t.Any] = {"type": self.seal_type, "initialized": self.initialized, "sealed": sealed}
         shares = FakeCluster.registry[cluster.key_id].shares if cluster else []
         status.update(t=cluster.threshold if cluster else 0, n=len(shares), progress=len(self.given))
-        status.update(nonce="nonce" if self.given else "", recovery_seal=False, version="2.0.0-HEAD", commit_date="")
+        status.update(nonce="nonce" if self.given else "", recovery_seal=False, version=self.version, commit_date="")
         status.update(migration=False, storage_type="raft")
         if cluster and not sealed:
             status.update(cluster_name="fake", cluster_id=cluster.cluster_id)
@@ -281,7 +282,7 @@ class FakeNode:
             "replication_performance_mode": "unknown" if self.sealed else "primary",
             "replication_dr_mode": "unknown" if self.sealed else "disabled",
             "server_time_utc": int(time.time()),
-            "version": "2.0.0-HEAD",
+            "version": self.version,
         }
 
     def leader(self) -> dict[str, t.Any]:

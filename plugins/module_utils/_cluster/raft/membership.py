@@ -18,6 +18,7 @@ from .. import capabilities
 from ..models import ClusterView
 from ..session import POLL_INTERVAL_S, RAFT, Cluster, check_not_removed, read_nodes, try_node
 from ..workers import MIN_REQUEST_TIMEOUT_S
+from .mixed_versions import correct_health_by_count
 from .planner import ABSENT, Step, Wanted, after, check_transfer, describe_unknown, next_step, plan
 from .replication import proven
 
@@ -148,6 +149,7 @@ def hand_over(
             check_transfer(view, leader, excluded)
         except Refused:
             view = _wait_for_autopilot(cluster, view, waiter)
+            view = correct_health_by_count(view, read_nodes(cluster.urls, cluster.settings))
         if view.leader and view.leader_id != leader:  # An election has ended during that wait.
             leader = view.leader_id
             continue

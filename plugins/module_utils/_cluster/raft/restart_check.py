@@ -16,6 +16,7 @@ from ..._base.waiter import Waiter
 from ..models import ClusterView, Node, hostport
 from ..session import Cluster, check_not_removed, read_nodes
 from ..workers import within
+from .mixed_versions import correct_health
 from .planner import check_restart, inabilities
 from .replication import proven
 
@@ -90,14 +91,16 @@ def observe(
 
     # This comes last, because the test of the log leaves out a server that has just failed.
     settings = within(cluster.settings, waiter) if waiter else cluster.settings
-    nodes = read_nodes(list(member_urls.values()), settings)
+    nodes = dict(zip(member_urls, read_nodes(list(member_urls.values()), settings)))
+    if view is not None:
+        view = correct_health(view, nodes)
     serving = {}
     versions = {}
-    for node_id, node in zip(member_urls, nodes):
+    for node_id, node in nodes.items():
         serving[node_id] = unsealed(node)
         if node.reachable and node.product not in ("", HOLDFAST.name):
             versions[node_id] = node.version
-    return ClusterObservation(view, serving, error, versions, dict(zip(member_urls, nodes)))
+    return ClusterObservation(view, serving, error, versions, nodes)
 
 
 def name_of(view: ClusterView | None, node_id: str, url: str | None) -> str:

@@ -178,7 +178,7 @@ def test_the_last_leader_of_a_version_waits_for_all_others(lab: Lab, monkeypatch
     assert gate(lab, cluster, "dispensable", "n1")["way_back"]
     for name in ("n2", "n3", "n4", "n5"):
         node = lab.nodes[name]
-        monkeypatch.setattr(node, "seal_status", lambda status=node.seal_status: {**status(), "version": "3.0.0"})
+        monkeypatch.setattr(node, "seal_status", lambda status=node.seal_status: {**status(), "version": "2.1.0"})
     assert not gate(lab, cluster, "dispensable", "n1")["way_back"]
     cluster.members["n5"].healthy = False
     refused(

@@ -1,0 +1,67 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""The health of followers whose version cannot send heartbeats to the leader's. This module does no I/O.
+
+OpenBao 2.6 has renamed the service that carries these heartbeats. Raft still works between the versions, but autopilot
+soon calls such a follower unhealthy. An upgrade could then never finish, so the follower's own status decides.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import typing as t
+
+from ..._base.products import OPENBAO, version_numbers
+from ..models import ClusterView, Node
+
+RENAMED_IN = (2, 6)
+MAX_LAG = 1000  # In log entries, as in autopilot's default for max_trailing_logs.
+
+
+def correct_health(view: ClusterView, nodes: t.Mapping[str, Node]) -> ClusterView:
+    """Return `view` with the members that lack only heartbeats marked healthy. `nodes` has their status by node ID."""
+    leader = nodes.get(view.leader_id)
+    if leader is None:
+        return view
+    node_ids = [node_id for node_id, node in nodes.items() if follows_without_heartbeats(node, leader)]
+    return _with_healthy(view, node_ids)
+
+
+def correct_health_by_count(view: ClusterView, nodes: t.Sequence[Node]) -> ClusterView:
+    """Return `view` with all voters marked healthy, if as many servers lack only heartbeats as there are other voters.
+
+    This is for callers without node IDs. Without heartbeats, the leader does not know a follower's API address.
+    """
+    leader = next((node for node in nodes if node.is_leader), None)
+    if leader is None:
+        return view
+    followers = [node for node in nodes if follows_without_heartbeats(node, leader)]
+    other_voters = [server.node_id for server in view.voters if not server.leader]
+    if len(followers) < len(other_voters):
+        return view
+    return _with_healthy(view, other_voters)
+
+
+def follows_without_heartbeats(node: Node, leader: Node) -> bool:
+    """Return whether a server keeps up with the leader's log, and its version cannot send heartbeats to that leader."""
+    if {node.product, leader.product} != {OPENBAO.name}:
+        return False
+    older, newer = sorted([version_numbers(node.version), version_numbers(leader.version)])
+    if not older or not older < RENAMED_IN <= newer:
+        return False
+    if node.sealed or node.leader_address != leader.leader_address:
+        return False
+    if not node.applied_index or not leader.applied_index:
+        return False
+    return leader.applied_index - node.applied_index <= MAX_LAG
+
+
+def _with_healthy(view: ClusterView, node_ids: t.Collection[str]) -> ClusterView:
+    """Return `view` with these members marked healthy, unless they have failed the test of the log."""
+    for server in view.servers:
+        if server.node_id in node_ids and server.healthy is False and not server.behind:
+            view = view.having(dataclasses.replace(server, healthy=True))
+            view = dataclasses.replace(view, failure_tolerance=view.spare_voters)
+    return view
