@@ -226,7 +226,8 @@ class Actions:
         self._detector.follow({})
         model = self._oracle.model
         if self._lab.service == OURS and self._lab.release not in THEIRS:
-            model = dataclasses.replace(model, token="")  # Tokens do not move from holdfast to another product.
+            # Tokens do not move from holdfast to another product.
+            model = dataclasses.replace(model, token="", member_token="")
         self._saved["old"] = Saved(Span(time.monotonic(), math.inf), model)
         self._lab.succeed(cluster)
 
