@@ -58,7 +58,8 @@ def command(words: str, playbooks: str, sources: t.Sequence[str]) -> str:
     if "ansible_collections/holdfast/raft" in playbooks:
         playbook_argument = f"holdfast.raft.{name}"
     else:
-        playbook_argument = shlex.quote(os.path.relpath(os.path.join(playbooks, f"{name}.yml")))
+        directory = playbooks.removesuffix("/steps")  # The plays that several playbooks share are there.
+        playbook_argument = shlex.quote(os.path.relpath(os.path.join(directory, f"{name}.yml")))
     sources = [min(source, os.path.relpath(source), key=len) for source in sources]
     return f"{program('ansible-playbook')}{options(sources)} {playbook_argument}{space}{extra_options}"
 

@@ -95,3 +95,9 @@ def test_only_make_restore_is_given_a_command_to_undo_it(monkeypatch, tmp_path):
     assert command_line.restore_by_make(backup) == ""
     monkeypatch.setenv(command_line.MAKE_RESTORE, "make restore")
     assert command_line.restore_by_make(backup) == "make restore FILE='my snapshots/a.snap'"
+
+
+@pytest.mark.parametrize("playbook_dir", ["playbooks", "playbooks/steps"])
+def test_every_play_of_a_clone_names_the_same_playbook(playbook_dir):
+    variables = RunVariables({"playbook_dir": playbook_dir})
+    assert command_line.for_this_inventory("upgrade", variables).endswith(" playbooks/upgrade.yml")
