@@ -1636,6 +1636,8 @@ releases:
       - playbooks - after a change, the summary waits up to 15 seconds for autopilot
         before it calls a member unhealthy. It leaves the advice to remove a dead
         member to ``status``.
+      - playbooks - in a clone, a suggested command no longer names a missing file
+        in ``playbooks/steps``.
       - playbooks - the error for a variable that needs a fact says that the playbooks
         gather none.
       - playbooks - the final summary no longer lists a problem that has passed during
@@ -1679,6 +1681,9 @@ releases:
         one too.
       - status - without root, the data files are no longer listed as not checked
         if their server has verified them.
+      - upgrade, rolling_restart, raft_gate, raft_step_down - an upgrade from OpenBao
+        2.5 or earlier to 2.6 could stop halfway, because autopilot calls the upgraded
+        followers unhealthy. Repeat the run to finish such an upgrade.
       known_issues:
       - OpenBao 2.6 - with ``disable_standby_reads``, a standby forwards ``sys/generate-root``
         and ``sys/rekey`` without a token, although its listener disables them. They
@@ -1753,6 +1758,7 @@ releases:
     - latest.yml
     - lockout.yml
     - migrate-tls12.yml
+    - mixed-versions.yml
     - ordinary-use.yml
     - own-plays.yml
     - plain-molecule.yml
