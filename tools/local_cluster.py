@@ -171,7 +171,7 @@ def stop(state: pathlib.Path, name: str) -> None:
     if done.returncode:
         raise PlayFailed(f"{name} does not stop: {done.stderr.strip()}")
     if not json.loads(done.stdout)["changed"]:
-        raise PlayFailed(f"No node '{name}' runs below {state}. Name one that does, such as n2")
+        raise PlayFailed(f"No node '{name}' runs below {state}. make status shows those that do")
 
 
 def controller_environment(ansible_home: pathlib.Path) -> dict[str, str]:

@@ -143,7 +143,7 @@ def restore_options(is_local: bool) -> list[str]:
         raise Refused("With your own INVENTORY, name the snapshot with FILE=. Nothing was restored.")
     file = file or newest_snapshot()
     if not os.path.isfile(file):
-        raise Refused(f"There is no file {os.path.abspath(file)}. Nothing was restored.")
+        raise Refused(f"There is no file {os.path.abspath(file)}. Nothing was restored. Correct FILE, and try again.")
     print(f"Restoring {file}")
     # The tag keeps Ansible from reading the name as a template.
     return ["-e", f"{{holdfast_snapshot_file: !unsafe {json.dumps(os.path.abspath(file), ensure_ascii=False)}}}"]

@@ -137,7 +137,7 @@ def test_restore_takes_the_named_file(monkeypatch: pytest.MonkeyPatch) -> None:
     install(THREE)
     path = pathlib.Path('a "b" é.snap')
     monkeypatch.setenv("FILE", str(path))
-    with pytest.raises(Refused, match="There is no file"):
+    with pytest.raises(Refused, match=r"There is no file .*Correct FILE"):
         restored_file()
     path.touch()
     assert restored_file() == str(path.absolute())
@@ -185,7 +185,7 @@ def test_the_undo_command_keeps_the_settings(monkeypatch: pytest.MonkeyPatch) ->
 def test_stop_reports_a_killed_supervisor(tmp_path: pathlib.Path) -> None:
     (tmp_path / "run" / "n2").mkdir(parents=True)
     (tmp_path / "run" / "n2" / "state.json").write_text('{"supervisor": 2147483647}')
-    with pytest.raises(local_cluster.PlayFailed, match="No node 'n2' runs"):
+    with pytest.raises(local_cluster.PlayFailed, match=r"No node 'n2' runs .*make status"):
         local_cluster.stop(tmp_path, "n2")
 
 
