@@ -44,7 +44,7 @@ PLAY = "ansible-playbook -i production.yml holdfast.raft."
 SERVERS = 3
 LATER = {
     "holdfast.raft.recover_quorum": "this cluster has a quorum; test_recover_quorum.py does it",
-    "holdfast_shares_file=ann.asc": "the keys of keepers are in test_keepers.py",
+    "holdfast_shares_file=ann.asc": "this cluster has no key holders; test_key_holders.py does it",
     "holdfast_rotate_seal_key=true": "this cluster has no static seal; test_seal_key_rotation.py does it",
     "holdfast_reboot=true": (
         "the machine of the tests cannot be rebooted; tests/hosts/scenarios/maintenance.yml does it"

@@ -8,6 +8,7 @@ import functools
 import os
 import pathlib
 import re
+import runpy
 import signal
 
 import pytest
@@ -137,6 +138,7 @@ def test_a_pass_counts_only_for_the_same_product(clone):
         ("echo 'SKIPPED [1] a.py:1: rclone is not installed'", False),
         ("echo 'upgrade: skipped, only root can start machines'", False),
         ("echo 'SKIPPED [1] a.py:1: Vault has no static seal'", True),
+        ("echo 'SKIPPED [1] a.py:1: only holdfast has the provider dns'", True),
     ],
 )
 def test_a_part_with_an_avoidable_skip_is_incomplete(clone, capsys, command, remembered):
@@ -144,6 +146,13 @@ def test_a_part_with_an_avoidable_skip_is_incomplete(clone, capsys, command, rem
     clone.run()
     assert ("sim/one: incomplete: " in capsys.readouterr().out) != remembered
     assert clone.run("--strict", status=int(not remembered)) == ([] if remembered else ["one"])
+
+
+def test_the_skips_of_documented_commands_are_expected(clone):
+    reasons = runpy.run_path(str(ROOT / "tests/playbooks/test_documented_commands.py"))["LATER"]
+    output = "\n".join(f"SKIPPED [1] a.py:1: {reason}" for reason in reasons.values())
+    part = Part("plays/documented_commands", ("echo", output))
+    assert Runner(clone.root, minutes=1).run([part])[part.name].status == "passed"
 
 
 @pytest.mark.parametrize(
