@@ -10,4 +10,5 @@ COMMITS = {
     "0.4.0": "4546e64d67eac93efd8f20ff97e936cf17c2abc5",
     "0.5.0": "b7ab2a468e4ac57c2d2b69955fa2c0efe5c061e6",
     "0.6.0": "e2d6c78f3f6101fec6ec57647529ebab70bdaaa2",
+    "0.7.0": "3353aa4a8d1b304f2d1a8e77368f40f6457c3866",
 }
