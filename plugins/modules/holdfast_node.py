@@ -452,6 +452,12 @@ audit_blocks:
   type: dict
   sample: {configured: [], added: [file/]}
   version_added: 0.4.0
+changes_leader_setup:
+  description: Private. Whether the server gets other audit blocks, plugin settings or environment variables.
+  returned: O(state) is V(present), V(planned) or V(restarted)
+  type: bool
+  sample: false
+  version_added: 0.8.0
 planned:
   description: The changes that O(state=present) would make, one string each.
   returned: O(state=planned)

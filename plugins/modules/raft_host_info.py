@@ -24,6 +24,12 @@ options:
     elements: str
     default: []
     version_added: 0.5.0
+  audit_devices:
+    description: Private. The cluster's audit devices without their secrets, by path. The host tries them, and those in
+      the server's configuration.
+    type: dict
+    default: {}
+    version_added: 0.8.0
 author:
   - The holdfast developers (@holdfast)
 extends_documentation_fragment:
@@ -204,6 +210,17 @@ next_start:
       description: Whether a file with such a key has changed since the server started.
       type: bool
       sample: false
+    audit_devices:
+      description: Private. The result of trying each audit device, by path.
+      type: dict
+      sample: {file/: {type: file, block: {}, obstacles: [], can_be_set_up: true, is_tried: true}}
+      version_added: 0.8.0
+    plugin_trial:
+      description: Private. The plugins that the server has and runs, and why it could not use them as the leader.
+        Missing without a plugin directory.
+      type: dict
+      sample: {files: {}, running: {}, registration_obstacles: [], start_obstacles: []}
+      version_added: 0.8.0
 connections:
   description: For each URL in O(connect_to), the reason why two connections have failed, or an empty string.
   returned: unless there is an RV(error)
@@ -311,7 +328,7 @@ def commands_of(server: location.Installation) -> dict[str, str]:
 def inspect(module: AnsibleModule, probes: Probes) -> HostInfo:
     """Return the facts about the server. A probe that does not pass leaves its facts unknown."""
     server = location.locate(module)
-    trial = Trial(server, probes)
+    trial = Trial(server, probes, module.params["audit_devices"])
     info = HostInfo(
         changed=False,
         error="",
@@ -347,7 +364,11 @@ def inspect(module: AnsibleModule, probes: Probes) -> HostInfo:
 
 
 def main() -> None:
-    options = {**location.SPEC, "connect_to": {"type": "list", "elements": "str", "default": []}}
+    options = {
+        **location.SPEC,
+        "connect_to": {"type": "list", "elements": "str", "default": []},
+        "audit_devices": {"type": "dict", "default": {}},
+    }
     module = AnsibleModule(argument_spec=options, supports_check_mode=True)
     probes = Probes()
     info = HostInfo(changed=False)

@@ -39,6 +39,7 @@ AUDIT_CONFLICT = Check("audit_conflict", "add an audit device to OpenBao without
 MOUNT_TYPES = Check("mount_types", "start a version that lacks the type of a mount or of the seal")
 DIFFERENCES = Check("version_differences", "start a version in which a policy or role stops working or grants more")
 DAMAGED_FILES = Check("damaged_files", "restart the only server with the data, although its files may be damaged")
+TAKEOVER = Check("takeover", "move the leadership although a possible successor would fail its clients")
 # Members
 CLOSED_PORTS = Check("closed_ports", "add a server although a port between two hosts is closed")
 UNHEALTHY_VOTERS = Check("unhealthy_voters", "remove a server although the healthy voters are then no quorum")

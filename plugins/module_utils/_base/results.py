@@ -173,6 +173,7 @@ class Inspection(TaskResult, total=False):
     log_command: str
     seal: t.Mapping[str, t.Any]  # See `_cluster.seal.blocks.HostSeal`.
     audit_blocks: dict[str, list[str]]
+    changes_leader_setup: bool
     archive_for: str
     restart: bool
     pending_diff: list[str]
@@ -202,6 +203,25 @@ class Obstacle(t.TypedDict):
     commands: list[str]
 
 
+class AuditTrial(t.TypedDict):
+    """The result of trying one audit device on a host."""
+
+    type: str
+    block: dict[str, t.Any]  # its declaration in the server's configuration, without secrets, or empty
+    obstacles: list[Obstacle]
+    can_be_set_up: bool  # If it has obstacles, they only keep it from delivering its entries.
+    is_tried: bool  # A UDP receiver cannot be tried, nor can one behind a proxy.
+
+
+class PluginTrial(t.TypedDict):
+    """The state of the plugins on a host that has a plugin directory."""
+
+    files: dict[str, str]  # the SHA-256 of each executable there, by name
+    running: dict[str, str]  # the same for those that the server runs now
+    registration_obstacles: list[Obstacle]  # With these, OpenBao does not become the leader.
+    start_obstacles: list[Obstacle]  # With these, no plugin starts.
+
+
 class NextStart(t.TypedDict, total=False):
     """The settings of a running server's next start. raft_host_info documents the keys."""
 
@@ -212,6 +232,8 @@ class NextStart(t.TypedDict, total=False):
     seals: list[str]
     seal_keys: list[str]
     seal_keys_edited: bool
+    audit_devices: dict[str, AuditTrial]
+    plugin_trial: PluginTrial
 
 
 class HostInfo(TaskResult, total=False):

@@ -12,6 +12,7 @@ import json
 import os
 import re
 import typing as t
+import urllib.parse
 
 from .._base.errors import RaftError
 
@@ -152,6 +153,26 @@ def masked(table: Table) -> dict[str, dict[str, t.Any]]:
                 options[name] = hashlib.sha256(value.encode()).hexdigest()
         devices[path] = {**device.request(), "options": options, "local": bool(listing.get("local"))}
     return devices
+
+
+def for_trial(table: Table) -> dict[str, dict[str, t.Any]]:
+    """Return masked devices that a host can still try. Each has the `origin` of its URI, or ""."""
+    devices = masked(table)
+    for path, listing in table.items():
+        uri = Device.listed(path, listing).options.get("uri", "")
+        devices[path]["origin"] = origin_of(uri)
+    return devices
+
+
+def origin_of(uri: str) -> str:
+    """Return the scheme, host and port of an HTTP URL, without its credentials and path. Return "" for any other."""
+    try:
+        parts = urllib.parse.urlsplit(uri)
+    except ValueError:
+        return ""
+    if parts.scheme not in ("http", "https"):
+        return ""
+    return f"{parts.scheme}://{parts.netloc.rpartition('@')[2]}"
 
 
 def entry(path: str, listing: t.Mapping[str, t.Any], declare: bool = True) -> str:

@@ -44,6 +44,31 @@ FOLLOWER = {"node": {"is_leader": False}}
 NO_LEADER = {"leader": "", "view": None}
 
 
+def audit_trial(kind: str, cause: str = "", can_be_set_up: bool = True, **block_options: str) -> Changes:
+    """Return a host's result for an audit device. With options, its configuration declares the device."""
+    obstacles = [{"kind": "host", "cause": cause, "remedy": "Repair it", "commands": []}] if cause else []
+    block = {"type": kind, "description": "", "options": block_options, "local": False} if block_options else {}
+    return {"type": kind, "block": block, "obstacles": obstacles, "can_be_set_up": can_be_set_up, "is_tried": True}
+
+
+CONNECTED = audit_trial("socket")
+REFUSED = audit_trial("socket", "the receiver accepts no connection")
+WRITABLE = audit_trial("file")
+UNWRITABLE = audit_trial("file", "it could not write its audit log", can_be_set_up=False)
+
+
+def audited(enabled: t.Collection[str] | None = None, **trials_by_host: Changes) -> Changes:
+    """Return the arguments of `evidence` for hosts that have tried devices. By default, all of those are enabled."""
+    facts: Changes = {}
+    devices = {}
+    for host, trials in trials_by_host.items():
+        facts[host] = {"report": {"pid": 7, "next_start": {"audit_devices": trials}}}
+        for path, trial in trials.items():
+            if enabled is None or path in enabled:
+                devices.setdefault(path, trial["block"] or {"type": trial["type"], "options": {}})
+    return {**facts, "observed": {"audit_devices": devices}}
+
+
 def evidence(
     product: str = "holdfast",
     service: str = "",

@@ -39,6 +39,8 @@ LISTS = {"sys/namespaces", "sys/quotas/rate-limit"}
 NEEDLESS = {("auth/token/lookup-self", "read")}
 # Only status and upgrade depend on the mounts. The other playbooks check them at their end if the token allows it.
 MOUNTS = {("sys/mounts", "read"), ("sys/auth", "read"), *((path, "list") for path in LISTS)}
+# Only holdfast-members may list the audit devices. With another policy, they are reported as not checked.
+AUDIT = {("sys/audit", "read"), ("sys/audit", "sudo")}
 # The scheduled job runs on the hosts. tests/servers/test_scheduled_job.py tries these permissions with real servers.
 OF_THE_JOB = {
     *(("holdfast/snapshot", capability) for capability in ("create", "read", "update", "delete")),
@@ -139,6 +141,8 @@ def test_each_policy_is_sufficient_and_minimal(lab: Lab, tmp_path: pathlib.Path,
         # Nor has it a cert auth method. tests/servers/test_cert_logins.py runs status with and without these.
         optional |= {("auth/+/crls/*", "read"), ("auth/+/crls/*", "list")}
     needless = NEEDLESS if job in ("status", "upgrade") else NEEDLESS | MOUNTS
+    if job != "members":
+        needless = needless | AUDIT
     assert (asked(work.cluster) - needless) | (OF_THE_JOB if job == "snapshot" else set()) == rights(job) - optional
 
 

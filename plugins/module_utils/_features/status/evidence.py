@@ -14,6 +14,7 @@ import functools
 import typing as t
 
 from ..._base.products import HOLDFAST, KINDS
+from ..._cluster.audit import Table
 from ..._cluster.backup.record import Record
 from ..._cluster.models import ClusterView, Node, Server
 from ..._cluster.raft.split_brain import still_lost
@@ -105,7 +106,12 @@ class Observation:
       is None, and `snapshots_error` names the missing permission.
     - `failed_probes`, `not_checked`: the probes that have failed or were not possible, each as "what: reason".
     - `validities`: of the CAs and CRLs in the PKI mounts. `login_crls`: the CRLs of the cert auth methods.
-    - `plugins`: the SHA-256 of the external plugin that serves a mount, by the mount's path.
+    - `plugins`: the SHA-256 of the external plugin that serves a mount, by the mount's path. `has_all_mounts`: the
+      token may list the mounts of the root namespace. `has_databases`: a mount may use plugins for databases.
+    - `audit_devices`: the enabled ones as from `audit.for_trial`, or None if they were not read.
+      `is_audit_denied`: the token may not read them.
+    - `own_seals`: for each namespace of OpenBao that has its own seal, whether it is sealed. `has_all_seals`: there is
+      no other such namespace.
     """
 
     time: float
@@ -128,6 +134,12 @@ class Observation:
     login_crls: t.Sequence[LoginCrl] = ()
     dead_mounts: t.Sequence[DeadMount] = ()
     plugins: t.Mapping[str, str] = dataclasses.field(default_factory=dict)
+    has_all_mounts: bool = True
+    has_databases: bool = False
+    audit_devices: Table | None = None
+    is_audit_denied: bool = False
+    own_seals: t.Mapping[str, bool] = dataclasses.field(default_factory=dict)
+    has_all_seals: bool = True
 
     def with_probe(self, url: str, **results: t.Any) -> Observation:
         """Return a copy with more results for one API address."""
@@ -197,6 +209,7 @@ class Controller:
     - `retired_leaders`: the retired or removed hosts that lead a copy of the cluster. If there is one, `retired` has
       the node ID of every retired or removed host.
     - `descendants`: the histories of snapshots that descend from the cluster's, each with the place of its files.
+    - `audit_devices`: those of the inventory, as from `audit.for_trial`.
     - `retired_states`: the state of the server on each such host that is no member, as in `_cluster.raft.removed`.
     """
 
@@ -221,6 +234,7 @@ class Controller:
     history_doubt: str = ""  # the reason why a descendant may be the cluster's own
     retired_states: t.Mapping[str, str] = dataclasses.field(default_factory=dict, hash=False)
     retired: t.Mapping[str, str] = dataclasses.field(default_factory=dict, hash=False)
+    audit_devices: Table = dataclasses.field(default_factory=dict, hash=False)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -266,6 +280,11 @@ class ServerFacts:
     @property
     def unsealed(self) -> bool:
         return self.node.reachable and self.node.initialized and not self.node.sealed and not self.node.removed
+
+    @property
+    def may_lead(self) -> bool:
+        """Return whether the server has a vote, or is meant to get one."""
+        return not self.expected.non_voter or bool(self.member and self.member.voter)
 
     @property
     def fails_clients(self) -> str:

@@ -37,6 +37,7 @@ class MountProbe:
 
     - `plugins`: the checksum of each working mount's external plugin, by path.
     - `serving`: the type of each working mount, by namespace and path.
+    - `namespaces`: the path of each namespace that was listed. `has_all_namespaces`: there are no others.
     - `pause`: the seconds between two requests.
     """
 
@@ -44,6 +45,8 @@ class MountProbe:
         self.dead: list[DeadMount] = []
         self.plugins: dict[str, str] = {}
         self.serving: dict[str, dict[str, str]] = {}
+        self.namespaces: list[str] = []
+        self.has_all_namespaces = True
         self.pause = 0.0
         self._probes = probes
 
@@ -90,15 +93,20 @@ class MountProbe:
     def try_namespaces(self, parent: Client) -> None:
         """Try the mounts of all namespaces below that of the client."""
         parent_path = parent.settings.namespace or ""
-        names: list[str] = []
+        names: list[str] | None = None
         subject = f"the namespaces in {parent_path}" if parent_path else "the namespaces"
         with self._probes.attempt(subject):
             names = _read(parent, "sys/namespaces?list=true").get("keys") or []
-        for name in names:
+        if names is None:
+            self.has_all_namespaces = False
+        for name in names or ():
+            self.namespaces.append(parent_path + name)
             child = in_namespace(parent, parent_path + name)
             if types := self.read_types(child):
                 self.try_mounts(child, types)
                 self.try_namespaces(child)
+            else:
+                self.has_all_namespaces = False
 
 
 def in_namespace(client: Client, namespace: str) -> Client:

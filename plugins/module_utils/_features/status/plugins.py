@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import typing as t
 
+from ..._base.results import Obstacle, PluginTrial
 from ..._base.text import shortened
 from .evidence import Evidence, ServerFacts
 from .finding import Diagnosis
@@ -16,19 +17,29 @@ MAX_PATHS = 5
 
 
 def plugin_missing(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
-    """Find a host that lacks a needed plugin which another host has."""
-    if "plugins" not in server.report.next_start:
+    """Find a host that lacks a needed plugin which another host has, or that could not start it."""
+    next_start = server.report.next_start
+    if "plugins" not in next_start:
         return None
-    missing = _installed(evidence).difference(server.report.next_start["plugins"])
-    paths = [path for path, checksum in evidence.observed.plugins.items() if checksum in missing]
-    if not paths:
-        return None
-    return Diagnosis(
-        server.name,
-        f"{server.label} could not serve {shortened(paths, MAX_PATHS)} after an election: its plugin_directory has no "
-        "executable with the plugin's checksum",
-        "Copy the plugin from another host, with its name, owner and mode",
-    )
+    if server.node.is_leader and any(fault["kind"] != "warning" for fault in server.report.obstacles):
+        return None  # The rule restart_would_fail names the missing file of a running plugin.
+    trial = next_start.get("plugin_trial")
+    if trial and trial["registration_obstacles"]:
+        return _from_obstacles(server, "could not become the leader", trial["registration_obstacles"])
+
+    needed = _needed(evidence)
+    paths = [path for path, checksum in needed.items() if _lacks(evidence, server, checksum)]
+    if paths:
+        return Diagnosis(
+            server.name,
+            f"{server.label} could not serve {shortened(paths, MAX_PATHS)} after an election: its plugin_directory "
+            "has no executable with the plugin's name and checksum",
+            "Copy the plugin from another host, with its name, owner and mode",
+        )
+    if needed and trial and trial["start_obstacles"]:
+        consequence = f"could not serve {shortened(list(needed), MAX_PATHS)} after an election"
+        return _from_obstacles(server, consequence, trial["start_obstacles"])
+    return None
 
 
 def plugin_in_doubt(evidence: Evidence) -> t.Iterator[Diagnosis]:
@@ -41,6 +52,41 @@ def plugin_in_doubt(evidence: Evidence) -> t.Iterator[Diagnosis]:
             f"no inspected host has an executable with the checksum of the plugin of {shortened(paths, MAX_PATHS)}",
             "Restore the file before the next restart. If it is a new version, register and reload it",
         )
+
+
+def _from_obstacles(server: ServerFacts, consequence: str, obstacles: t.Sequence[Obstacle]) -> Diagnosis:
+    causes = "; ".join(fault["cause"] for fault in obstacles)
+    return Diagnosis(server.name, f"{server.label} {consequence}: {causes}", obstacles[0]["remedy"])
+
+
+def _lacks(evidence: Evidence, server: ServerFacts, checksum: str) -> bool:
+    """Return whether a host lacks a plugin that others have, or has it only under another name than the leader."""
+    if checksum not in server.report.next_start["plugins"]:
+        return checksum in _installed(evidence)
+    leader_trial = _leader_trial(evidence)
+    trial = server.report.next_start.get("plugin_trial")
+    if not leader_trial or not trial:
+        return False
+    names = [name for name, leader_checksum in leader_trial["files"].items() if leader_checksum == checksum]
+    return bool(names) and all(trial["files"].get(name) != checksum for name in names)
+
+
+def _needed(evidence: Evidence) -> dict[str, str]:
+    """Return the checksum of each plugin in use, by the path of its mount or else by a description.
+
+    The leader's host also shows the plugins of databases, and of mounts that the token may not list.
+    """
+    needed = dict(evidence.observed.plugins)
+    if leader_trial := _leader_trial(evidence):
+        for name, checksum in leader_trial["running"].items():
+            if checksum not in needed.values():
+                needed[f"the mounts that use the plugin {name}"] = checksum
+    return needed
+
+
+def _leader_trial(evidence: Evidence) -> PluginTrial | None:
+    leaders = [server for server in evidence.servers if server.node.is_leader]
+    return leaders[0].report.next_start.get("plugin_trial") if leaders else None
 
 
 def _installed(evidence: Evidence) -> set[str]:

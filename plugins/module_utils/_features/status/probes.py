@@ -14,6 +14,7 @@ import typing as t
 from ..._base.address import endpoint
 from ..._base.errors import Forbidden, NotFound, ProxyError
 from ..._base.products import HOLDFAST, OPENBAO
+from ..._cluster import audit
 from ..._cluster.backup import record
 from ..._cluster.models import ClusterView, Node, Server
 from ..._cluster.raft import replication
@@ -25,7 +26,7 @@ from ..._host.probing import Probes
 from ..._http.client import Client, Settings
 from ..._http.proxy.connect import connect
 from ..._http.tls import unverified_context
-from . import file_probe, issuers, login_crls, metrics, mounts, standbys
+from . import file_probe, issuers, login_crls, metrics, mounts, namespace_probe, standbys
 from .evidence import Observation, Probe, lagging
 
 LISTENER_TIMEOUT_S = 5.0
@@ -107,7 +108,16 @@ def examine(
         mount_probe.try_mounts(client, mount_types)
         if leader.product != HOLDFAST.name:
             mount_probe.try_namespaces(client)
-    observed = dataclasses.replace(observed, dead_mounts=mount_probe.dead, plugins=mount_probe.plugins)
+    observed = dataclasses.replace(
+        observed,
+        dead_mounts=mount_probe.dead,
+        plugins=mount_probe.plugins,
+        has_all_mounts=bool(mount_types),
+        has_databases=any("database" in types.values() for types in mount_probe.serving.values()),
+    )
+    observed = namespace_probe.examine(observed, leader, client, mount_probe, probes)
+    with probes.attempt("the audit devices"):
+        observed = _with_audit_devices(observed, client)
     unlisted = _unlisted_standbys(observed, view, nodes, short, probes)
     observed = _with_standby_reads(observed, unlisted, cluster.settings, probes)
     standby_nodes = _standbys(observed, [*unsealed, *unlisted], probes)
@@ -224,3 +234,15 @@ def _with_snapshots(observed: Observation, leader: Client) -> Observation:
         return dataclasses.replace(observed, snapshots=record.Record())
     except Forbidden:
         return dataclasses.replace(observed, snapshots_error=NO_RECORD)
+
+
+def _with_audit_devices(observed: Observation, leader: Client) -> Observation:
+    """Add the enabled audit devices, if the token may read them. Only a playbook has hosts that can try them."""
+    try:
+        table = mounts.impatient(leader).get("sys/audit").data
+    except NotFound:  # Early versions of holdfast have none.
+        table = {}
+    except Forbidden:
+        return dataclasses.replace(observed, is_audit_denied=True)
+    devices = {path: listing for path, listing in table.items() if path.endswith("/")}
+    return dataclasses.replace(observed, audit_devices=audit.for_trial(devices))

@@ -17,7 +17,7 @@ from ..._base.products import HOLDFAST
 from ..._base.versions import without_packaging
 from ..._cluster.backup import record
 from ..._cluster.backup.names import ID_LENGTH, file_safe
-from . import remedies
+from . import namespaces, remedies
 from .certificate_names import names_behind_tunnel
 from .evidence import Evidence, Probe, ServerFacts, Validity
 from .finding import Command, Diagnosis, on_host, playbook
@@ -379,5 +379,12 @@ def standby_reads(evidence: Evidence) -> t.Iterator[Diagnosis]:
             "Add `disable_standby_reads = true` to each server's configuration, and restart it. `false` accepts the "
             "risk"
         )
+    if own_seals := list(evidence.observed.own_seals):
+        remedy = (
+            "Choose a value for disable_standby_reads. `false` accepts the risk. `true` removes it, but each change of "
+            f"leader then seals {namespaces.describe(own_seals)}"
+        )
+    elif not evidence.observed.has_all_seals:
+        remedy += ". With `true`, each change of leader seals any namespace that has its own seal"
     cause = "OpenBao's standbys answer reads, so one that was away can serve old secrets and withdrawn permissions"
     yield Diagnosis("", cause, remedy)

@@ -13,12 +13,14 @@ from __future__ import annotations
 import typing as t
 
 from . import (
+    audit,
     availability,
     certificate_names,
     connections,
     damage,
     former_members,
     membership,
+    namespaces,
     plugins,
     risks,
     seal,
@@ -67,6 +69,8 @@ OUT_OF_SERVICE = (
     "no_log",
     "standby_failing",
 )
+# The rules for a server that works as a standby, and would fail clients as the leader. It does not count either.
+CANNOT_TAKE_OVER = ("audit_unusable", "plugin_missing")
 
 # With these findings, the membership may be that of the wrong side. Every other remedy could then harm the right one.
 SPLIT_BRAIN = ("two_leaders", "old_leader")
@@ -173,7 +177,8 @@ RULES = (
     Rule("seal_failing", "problem", _each(seal.seal_failing)),
     Rule("retired_serving", "problem", former_members.retired_serving),
     Rule("dead_mount", "problem", risks.dead_mount),
-    Rule("plugin_missing", "problem", _each(plugins.plugin_missing), (*_OUTSIDE, "restart_would_fail")),
+    Rule("audit_unusable", "problem", _each(audit.audit_unusable), _OUTSIDE),
+    Rule("plugin_missing", "problem", _each(plugins.plugin_missing), _OUTSIDE),
     Rule(
         "certificate_expiring",
         "problem",
@@ -191,6 +196,14 @@ RULES = (
     Rule("snapshot_failing", "warning", risks.snapshot_failing, ("snapshot_overdue",)),
     Rule("later_history", "warning", risks.later_history),
     Rule("standby_reads", "warning", risks.standby_reads),
+    Rule("namespace_sealed", "warning", namespaces.namespace_sealed),
+    Rule("namespace_would_seal", "warning", namespaces.namespace_would_seal),
+    Rule(
+        "audit_device_failing",
+        "warning",
+        _each(audit.audit_device_failing),
+        (*_OUTSIDE, "restart_would_fail", "audit_blocked", "audit_unusable"),
+    ),
     Rule("restore_unfinished", "warning", startup.restore_unfinished),
     Rule("files_repaired", "warning", _each(damage.files_repaired), ("damaged_files",)),
     Rule("restart_in_doubt", "warning", _each(startup.restart_in_doubt), ("restart_would_fail",)),

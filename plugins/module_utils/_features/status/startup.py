@@ -13,7 +13,7 @@ from ..._base.address import endpoint
 from ..._base.products import VAULT
 from ..._base.results import Obstacle
 from ..._http.proxy import connect
-from . import remedies
+from . import audit, remedies
 from .evidence import Evidence, ServerFacts
 from .finding import Command, Diagnosis, on_host, only_if, playbook
 
@@ -55,7 +55,8 @@ def restart_would_fail(evidence: Evidence, server: ServerFacts) -> Diagnosis | N
     """Find a running server that would not come back after a restart."""
     if _is_down(server) or not server.report.pid:
         return None
-    obstacles = restart_obstacles(evidence, server)
+    reported = audit.blocking_obstacles(evidence, server)
+    obstacles = [fault for fault in restart_obstacles(evidence, server) if fault not in reported]
     if server.probe.file_damage:  # The rule damaged_files has the remedy for the data.
         obstacles = [fault for fault in obstacles if fault["kind"] != "data"]
     if not obstacles:

@@ -13,7 +13,7 @@ from ..._http.proxy.connect import is_route_error
 from .connections import broken_connections
 from .evidence import Evidence
 from .finding import Finding
-from .rules import OUT_OF_SERVICE, SPLIT_BRAIN
+from .rules import CANNOT_TAKE_OVER, OUT_OF_SERVICE, SPLIT_BRAIN
 
 
 def failure_tolerance(evidence: Evidence, findings: t.Sequence[Finding]) -> int:
@@ -79,7 +79,8 @@ def is_healthy(evidence: Evidence, findings: t.Sequence[Finding], node_id: str) 
     server = servers[0]
     if is_route_error(server.node.error):  # Only the leader knows anything about it.
         return member.healthy
-    if any(finding.server == server.name and finding.rule in OUT_OF_SERVICE for finding in findings):
+    rules = {finding.rule for finding in findings if finding.server == server.name}
+    if rules.intersection(OUT_OF_SERVICE) or (rules.intersection(CANNOT_TAKE_OVER) and not member.leader):
         return False
     if member.healthy is None and server.unsealed:
         return True

@@ -104,14 +104,14 @@ def _output_error(device: Device, environment: t.Mapping[str, str]) -> str:
     """Return why this host cannot deliver the test entry of a new device, or ""."""
     name = f"the audit device {device.path}/"
     options = device.options
-    if device.type == "syslog" and not any(map(os.path.exists, SYSLOG)):
+    if device.type == "syslog" and not has_syslog():
         return f"{name} needs a syslog service, and this host has no {SYSLOG[0]}: start one, or use a file"
     if device.file and not options.get("mode", "0600").strip("0") and not os.path.exists(device.file):
         return (
             f"{name} has the mode 0000, with which OpenBao does not create {device.file}: create it, or remove the mode"
         )
-    target = _receiver_of(device, environment)
-    if target and options.get("skip_test") != "true" and not _accepts_connections(target):
+    target = receiver_of(device, environment)
+    if target and options.get("skip_test") != "true" and not accepts_connections(target):
         return (
             f"the receiver of {name} accepts no connection from this host: start it, or correct its "
             f"{audit.OPENBAO_TYPES[device.type]}"
@@ -119,7 +119,11 @@ def _output_error(device: Device, environment: t.Mapping[str, str]) -> str:
     return ""
 
 
-def _receiver_of(device: Device, environment: t.Mapping[str, str]) -> str:
+def has_syslog() -> bool:
+    return any(map(os.path.exists, SYSLOG))
+
+
+def receiver_of(device: Device, environment: t.Mapping[str, str]) -> str:
     """Return the URL or Unix socket that a device connects to directly, or "" if there is none to test."""
     options = device.options
     socket_type = options.get("socket_type", "tcp")
@@ -133,7 +137,7 @@ def _receiver_of(device: Device, environment: t.Mapping[str, str]) -> str:
     return ""
 
 
-def _accepts_connections(target: str) -> bool:
+def accepts_connections(target: str) -> bool:
     """Return whether a connection can be opened to `target`, which is a URL or the path of a Unix socket."""
     try:
         if "://" in target:

@@ -103,6 +103,16 @@ def check_file_system(role: str, path: str) -> t.Iterator[Obstacle]:
         yield obstacle("host", f"the file system of its {role} {path} has no free inodes", remedy)
 
 
+def check_disk(launch: Launch, role: str, path: str, existing: str) -> t.Iterator[Obstacle]:
+    """Find out why the disk would take no write to `path`. `existing` is that file, or the directory above it."""
+    disk = os.statvfs(existing)
+    if faults := list(check_file_system(role, existing)):
+        yield from faults
+    elif disk.f_blocks and not (disk.f_bavail if launch.identity.uid else disk.f_bfree):
+        cause = f"it could not write its {role} {path}, because its disk is full"
+        yield obstacle("host", cause, "Free some space on that disk")
+
+
 def check_output(launch: Launch, role: str, path: str, mode: int = 0) -> t.Iterator[Obstacle]:
     """Find out why the server could not write to a file, or create it. It sets the file's `mode`, unless that is 0."""
     faults = list(_check_output(launch, role, path, mode))
@@ -132,12 +142,9 @@ def _check_output(launch: Launch, role: str, path: str, mode: int) -> t.Iterator
     if target.startswith(("/dev/", "/proc/")) and not target.startswith("/dev/shm/"):
         return
     status = os.stat(existing)
-    disk = os.statvfs(existing)
     sets_mode = mode and existing == target and (not launch.is_holdfast or stat.S_IMODE(status.st_mode) != mode)
-    if faults := list(check_file_system(role, existing)):
+    if faults := list(check_disk(launch, role, path, existing)):
         yield from faults
-    elif disk.f_blocks and not (disk.f_bavail if identity.uid else disk.f_bfree):
-        yield obstacle("host", f"{cause}, because its disk is full", "Free some space on that disk")
     elif not identity.may(existing, os.W_OK) or (sets_mode and identity.uid not in (0, status.st_uid)):
         commands = _provide(identity, path, existing)
         yield obstacle("host", f"{cause}, for lack of permission on {existing}", GRANT, *commands)

@@ -43,17 +43,58 @@ def check_plugins(launch: Launch) -> t.Iterator[Obstacle]:
             yield obstacle("host", f"its plugin {path} does not have the declared sha256sum", f"Restore {path}")
 
 
-def _child_programs(pid: int) -> t.Iterator[str]:
+def _child_programs(pid: int) -> dict[str, str]:
+    """Return the path of each program that a process has started, with its link in /proc."""
+    programs = {}
     for listing in glob.glob(f"/proc/{pid}/task/*/children"):
         for child in text_of(listing).split():
+            link = f"/proc/{child}/exe"
             with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # It has ended.
-                yield os.readlink(f"/proc/{child}/exe").partition(" (deleted)")[0]
+                programs[os.readlink(link).partition(" (deleted)")[0]] = link
+    return programs
 
 
-def usable_checksums(launch: Launch) -> list[str]:
-    """Return the SHA-256 of each file in the plugin directory that the server may run."""
+def usable_files(launch: Launch) -> dict[str, str] | None:
+    """Return the SHA-256 of each plugin that the server may run, by name. Return None without a plugin directory."""
     directory = launch.settings.value("plugin_directory")
     if not directory:
-        return []
+        return None
     executables = PluginSetup(launch.absolute(directory)).executables()
-    return [file_digest(path) for path in executables if launch.identity.may(path, MODE)]
+    return {os.path.basename(path): file_digest(path) for path in executables if launch.identity.may(path, MODE)}
+
+
+def check_registration(launch: Launch) -> t.Iterator[Obstacle]:
+    """Find the declared plugins that are missing. OpenBao registers them when it becomes the leader, or gives up."""
+    setup = PluginSetup.of(launch.settings.items)
+    if not setup.directory or not setup.auto_register:
+        return
+    for plugin in setup.declarations:
+        path = launch.absolute(setup.path(plugin))
+        if plugin.kind != "kms" and "image" not in plugin.settings and permissions.is_missing(path):
+            yield obstacle("host", f"its declared plugin {path} is missing", "Copy it from another host")
+
+
+def check_socket_directory(launch: Launch) -> t.Iterator[Obstacle]:
+    """Find a temporary directory in which no plugin could create its socket."""
+    directory = launch.settings.value("plugin_tmpdir") or launch.settings.environment.get("TMPDIR", "")
+    if not directory.startswith("/") or launch.settings.variable("PLUGIN_TMPDIR"):
+        return
+    if permissions.is_missing(directory) or not launch.identity.may(directory, os.W_OK | os.X_OK):
+        cause = f"its plugins could not create their sockets in the temporary directory {directory}"
+        yield obstacle("host", cause, f"Create that directory, and let the account {launch.identity.user} write there")
+
+
+def running_checksums(launch: Launch) -> dict[str, str]:
+    """Return the SHA-256 of each plugin that the server runs now, by the name of its file, except those of seals."""
+    setup = PluginSetup.of(launch.settings.items)
+    if not setup.directory:
+        return {}
+    directory = os.path.realpath(launch.absolute(setup.directory))
+    seal_files = [plugin.file for plugin in setup.declarations if plugin.kind == "kms"]
+    checksums = {}
+    for path, link in _child_programs(launch.pid).items():
+        name = os.path.basename(path)
+        if os.path.dirname(path) == directory and name not in seal_files:
+            with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # It has ended.
+                checksums[name] = file_digest(link)  # The file in the directory may be a newer version.
+    return checksums

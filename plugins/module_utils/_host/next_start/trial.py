@@ -13,17 +13,22 @@ import os
 import typing as t
 
 from ..._base.errors import NotPossible
-from ..._base.results import NextStart, Obstacle
+from ..._base.results import NextStart, Obstacle, PluginTrial
+from ..._cluster.audit import Table
 from ..location import Installation
 from ..probing import Probes
-from . import configuration, data, files, permissions, plugins, required_units, service
+from . import audit, configuration, data, files, permissions, plugins, required_units, service
 from .launch import Launch, obstacle
 
 
 class Trial:
-    """The obstacles to a server's next start, and the settings that only the cluster can confirm."""
+    """The obstacles to a server's next start, and the settings that only the cluster can confirm.
 
-    def __init__(self, server: Installation, probes: Probes) -> None:
+    `audit_devices` are those that the cluster has enabled.
+    """
+
+    def __init__(self, server: Installation, probes: Probes, audit_devices: Table | None = None) -> None:
+        self._audit_devices = audit_devices or {}
         self.obstacles: list[Obstacle] = []
         self.next_start = NextStart()
         self._probes = probes
@@ -72,15 +77,26 @@ class Trial:
         self._passes("the audit log", files.check_outputs)
         self._passes("the plugins", plugins.check_plugins)
         self._passes("the ports", configuration.check_ports)
+        plugin_files = plugins.usable_files(launch)
         self.next_start = NextStart(
             edited=launch.is_edited,
             listening=[f"[{host}]:{port}" if ":" in host else f"{host}:{port}" for host, port in launch.listening],
             listeners=configuration.listener_urls(launch),
-            plugins=plugins.usable_checksums(launch),
+            plugins=list((plugin_files or {}).values()),
             seals=launch.settings.auto_seals,
             seal_keys=files.seal_key_checksums(launch),
             seal_keys_edited=launch.has_changed(*map(launch.absolute, files.seal_key_files(launch))),
         )
+        with self._probes.attempt("the audit devices"):
+            self.next_start["audit_devices"] = audit.try_devices(launch, self._audit_devices)
+        if plugin_files is not None:
+            with self._probes.attempt("the plugins of a leader"):
+                self.next_start["plugin_trial"] = PluginTrial(
+                    files=plugin_files,
+                    running=plugins.running_checksums(launch),
+                    registration_obstacles=list(plugins.check_registration(launch)),
+                    start_obstacles=list(plugins.check_socket_directory(launch)),
+                )
 
 
 def _check_account(launch: Launch) -> t.Iterator[Obstacle]:

@@ -16,8 +16,9 @@ from ..._base.products import HOLDFAST
 from ..._cluster.seal import blocks
 from .. import facts
 from ..changes import kept_text
-from ..configuration import diff, unit_file
+from ..configuration import audit_blocks, diff, unit_file
 from ..configuration.config_file import ConfigFile
+from ..configuration.plugins import PluginSetup
 from ..configuration.settings import parse_environment
 from ..service import replaced_unit
 from .instance import Instance
@@ -70,6 +71,17 @@ def change_id(instance: Instance, home: str, wanted: str, pending: bool) -> str:
     new_lines = set(diff.masked_configuration(wanted, ConfigFile(wanted)).splitlines())
     difference = [sorted(old_lines - new_lines), sorted(new_lines - old_lines)]
     return sha256(repr(difference))[:12]
+
+
+def changes_leader_setup(instance: Instance, old_texts: t.Mapping[str, str], texts: t.Mapping[str, str]) -> bool:
+    """Return whether the new files have other audit blocks, plugin settings or environment variables."""
+
+    def setup(files: t.Mapping[str, str]) -> object:
+        configuration = files[instance.paths.configuration]
+        environment = parse_environment(files[instance.paths.environment])
+        return audit_blocks.declared(configuration), PluginSetup.of(ConfigFile(configuration).items), environment
+
+    return setup(old_texts) != setup(texts)
 
 
 def describe_seal(instance: Instance, old_texts: t.Mapping[str, str], texts: t.Mapping[str, str]) -> blocks.HostSeal:

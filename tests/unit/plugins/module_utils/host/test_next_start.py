@@ -3,13 +3,16 @@
 
 from __future__ import annotations
 
+import contextlib
 import datetime
 import hashlib
 import os
 import pathlib
 import socket
+import ssl
 import subprocess
 import tempfile
+import threading
 import time
 import types
 import typing as t
@@ -18,6 +21,7 @@ import pytest
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster import audit
 from ansible_collections.holdfast.raft.plugins.module_utils._host import location
 from ansible_collections.holdfast.raft.plugins.module_utils._host.next_start import data, files, permissions
 from ansible_collections.holdfast.raft.plugins.module_utils._host.next_start.trial import Trial
@@ -66,10 +70,10 @@ class Host:
     def shell(self, command: str) -> None:
         subprocess.run(command, shell=True, cwd=self.home, check=True)
 
-    def trial(self, not_checked: int = 0) -> Trial:
+    def trial(self, not_checked: int = 0, devices: audit.Table | None = None) -> Trial:
         module = types.SimpleNamespace(params={"location": {"service": "bao"}}, run_command=self.systemctl)
         probes = Probes()
-        trial = Trial(location.locate(module), probes)
+        trial = Trial(location.locate(module), probes, audit.for_trial(devices or {}))
         assert probes.failed == []
         assert len(probes.not_checked) == not_checked or (os.getuid() and trial.obstacles), probes.not_checked
         return trial
@@ -304,3 +308,95 @@ def test_an_open_log_is_tried_if_its_path_is_known(host: Host, monkeypatch: pyte
         text_of = files.text_of
         monkeypatch.setattr(files, "text_of", lambda path: "" if path.endswith("mountinfo") else text_of(path))
         assert host.trial().obstacles == []
+
+
+def try_device(host: Host, kind: str, **options: str) -> dict[str, t.Any]:
+    """Return the result for a device that was enabled through the API."""
+    return host.trial(devices={"api/": {"type": kind, "options": options}}).next_start["audit_devices"]["api/"]
+
+
+def causes_of(trial: dict[str, t.Any]) -> str:
+    return "; ".join(fault["cause"] for fault in trial["obstacles"])
+
+
+@pytest.mark.parametrize("is_listening", [True, False])
+@pytest.mark.parametrize(
+    ("kind", "options"),
+    [
+        ("socket", {"address": "127.0.0.1:{port}"}),
+        ("socket", {"address": "127.0.0.1:{port}", "skip_test": "true"}),
+        ("http", {"uri": "http://user:secret@127.0.0.1:{port}/secret?secret"}),
+    ],
+)
+def test_a_receiver_must_accept_a_connection(host: Host, kind: str, options: dict, is_listening: bool) -> None:
+    with socket.socket() as receiver:
+        receiver.bind(("127.0.0.1", 0))
+        if is_listening:
+            receiver.listen()
+        port = receiver.getsockname()[1]
+        trial = try_device(host, kind, **{name: value.format(port=port) for name, value in options.items()})
+    assert (f"127.0.0.1:{port} accepts no connection" in causes_of(trial)) != is_listening
+    assert trial["is_tried"]
+    assert trial["can_be_set_up"]
+    assert "secret" not in str(trial)
+
+
+def test_a_udp_receiver_is_not_said_to_work(host: Host) -> None:
+    assert not try_device(host, "socket", address="127.0.0.1:1", socket_type="udp")["is_tried"]
+
+
+@pytest.mark.parametrize(
+    ("path", "can_be_set_up"), [("log/api.log", True), ("stdout", True), ("data", False), ("log/new/api.log", False)]
+)
+def test_the_file_of_a_device_from_the_api_is_tried(host: Host, path: str, can_be_set_up: bool) -> None:
+    trial = try_device(host, "file", file_path=path)
+    assert (trial["can_be_set_up"], not trial["obstacles"]) == (can_be_set_up, can_be_set_up)
+
+
+@pytest.mark.parametrize(
+    ("uri", "words"), [("env://AUDIT_URI", "lacks the variable AUDIT_URI"), ("file://uri.txt", "uri.txt is missing")]
+)
+def test_a_declared_uri_must_resolve(host: Host, uri: str, words: str) -> None:
+    host.shell(f"""echo 'audit "http" "web" {{ options {{ uri = "{uri}" }} }}' >> server.hcl""")
+    trial = host.trial().next_start["audit_devices"]["web/"]
+    assert words in causes_of(trial)
+    assert not trial["can_be_set_up"]
+
+
+@pytest.mark.parametrize(("trusted", "is_rejected"), [("a.pem", False), ("b.pem", True)])
+def test_the_host_must_trust_an_https_receiver(host: Host, trusted: str, is_rejected: bool) -> None:
+    host.shell(f"echo SSL_CERT_FILE={host.home}/tls/{trusted} > env")
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(host.home / "tls/a.pem", host.home / "tls/a.key")
+
+    def accept_twice(receiver: socket.socket) -> None:
+        for _connection in range(2):
+            with contextlib.suppress(OSError):
+                context.wrap_socket(receiver.accept()[0], server_side=True).close()
+
+    with socket.create_server(("127.0.0.1", 0)) as receiver:
+        thread = threading.Thread(target=accept_twice, args=[receiver], daemon=True)
+        thread.start()
+        trial = try_device(host, "http", uri=f"https://127.0.0.1:{receiver.getsockname()[1]}/")
+        thread.join(10)
+    assert ("rejects the certificate" in causes_of(trial)) == is_rejected
+
+
+@pytest.mark.parametrize(
+    ("change", "obstacles", "words"),
+    [
+        ("true", "", ""),
+        ("rm plugins/otp", "registration_obstacles", "plugins/otp is missing"),
+        ("rm plugins/otp; sed -i /auto_register/s/true/false/ server.hcl", "", ""),
+        ("echo TMPDIR=$PWD/missing > env", "start_obstacles", "temporary directory"),
+    ],
+)
+def test_a_leader_needs_its_declared_plugins_and_a_place_for_their_sockets(
+    host: Host, change: str, obstacles: str, words: str
+) -> None:
+    settings = 'plugin_directory = "plugins"\nplugin_auto_register = true\nplugin "secret" "otp" { command = "otp" }'
+    host.shell(f"mkdir plugins; cp bao plugins/otp; echo '{settings}' >> server.hcl; {change}")
+    trial = host.trial().next_start["plugin_trial"]
+    assert list(trial["files"]) == ([] if "rm" in change else ["otp"])
+    assert [name for name in ("registration_obstacles", "start_obstacles") if trial[name]] == obstacles.split()
+    assert words in str(trial)

@@ -32,9 +32,12 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.clusters import (
     LOST,
     NO_LEADER,
     NOW,
+    REFUSED,
     SEALED,
     STOPPED,
     URL,
+    WRITABLE,
+    audited,
     evidence,
 )
 
@@ -114,6 +117,8 @@ def edited(node_id: str = "n3", **changes: object) -> dict[str, object]:
     return {"report": {"pid": 7, "node_id": node_id, "data_dir": "/data", "next_start": next_start | changes}}
 
 
+BAO = {"product": "OpenBao"}
+NO_RECEIVER = {**VAULT, **audited(n3={"socket/": REFUSED})}
 NO_RESTART = ["restart_would_fail n3"]
 OLD_KEY = edited("n1", edited=False, seal_keys=["old"])
 SECOND_LEADER = {"node": {"is_leader": True, "leader_address": URL["n3"]}}
@@ -692,6 +697,14 @@ CASES = {
         ["plugin_missing n3"],
         [],
     ),
+    "a host has no audit receiver": (NO_RECEIVER, ["audit_unusable n3"], []),
+    "a host cannot use one of two audit devices": (
+        {**VAULT, **audited(n3={"socket/": REFUSED, "file/": WRITABLE})},
+        ["audit_device_failing n3"],
+        [],
+    ),
+    "a sealed namespace": ({**BAO, "observed": {"own_seals": {"team/": True}}}, ["namespace_sealed "], []),
+    "a namespace with a seal": ({**BAO, "observed": {"own_seals": {"team/": False}}}, ["namespace_would_seal "], []),
     "no host has a plugin": (
         {"observed": {"plugins": {"a/": "1"}}, "n3": edited(plugins=[])},
         ["plugin_in_doubt "],
@@ -812,6 +825,10 @@ def test_a_rule_is_hidden_only_by_earlier_ones() -> None:
         ({"n3": {**STOPPED, "member": {}}}, 0),
         ({"n3": SOON}, 1),
         ({"n3": FILES_DAMAGED}, 0),
+        (NO_RECEIVER, 0),
+        ({**VAULT, **audited(n1={"socket/": REFUSED})}, 1),  # The leader still has its connection.
+        ({**VAULT, **audited(n3={"socket/": REFUSED, "file/": WRITABLE})}, 1),
+        ({"observed": {"plugins": {"a/": "1"}}, "n1": edited("n1", plugins=["1"]), "n3": edited(plugins=[])}, 0),
         ({"n3": {"probe": {"file_repairs": 1}}}, 1),
         ({"n3": {"member": {"healthy": None}}}, 1),
         ({"hosts": ["n1"], "n3": {"member": {"healthy": None}}}, -1),
