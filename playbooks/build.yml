@@ -213,6 +213,9 @@
     - name: Stop if an earlier host was lost
       ansible.builtin.import_tasks: tasks/check_earlier_hosts.yml
 
+    - name: Check the successors of the leader
+      ansible.builtin.import_tasks: tasks/check_changed_successors.yml
+
     - name: Check the restart
       block:
         - name: Wait until this server can restart without quorum loss
@@ -228,6 +231,10 @@
 
     - name: Restart this server
       ansible.builtin.import_tasks: tasks/restart.yml
+
+    - name: Try what a leader needs after the restart
+      ansible.builtin.include_tasks: tasks/try_successor.yml
+      when: inventory_hostname in holdfast_plan.changed_successors | default([])
 
 - name: Roll back a configuration with which no server can lead
   ansible.builtin.import_playbook: steps/roll_back.yml

@@ -37,6 +37,9 @@
     - name: Stop if an earlier host was lost
       ansible.builtin.import_tasks: tasks/check_earlier_hosts.yml
 
+    - name: Check the successors of the leader
+      ansible.builtin.import_tasks: tasks/check_changed_successors.yml
+
     - name: Check the restart
       block:
         # A restart could hide the reason why an unmanaged server has failed.
@@ -83,6 +86,10 @@
       vars:
         holdfast_api: false  # Modules in the user's tasks keep their normal target.
       when: holdfast_after_host | default('', true) | length > 0
+
+    - name: Try what a leader needs after the restart
+      ansible.builtin.include_tasks: tasks/try_successor.yml
+      when: inventory_hostname in holdfast_plan.changed_successors | default([])
 
 - name: Roll back a configuration with which no server can lead
   ansible.builtin.import_playbook: steps/roll_back.yml

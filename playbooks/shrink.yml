@@ -41,6 +41,16 @@
         step: warn_of_logins
       run_once: true
 
+    - name: Try what a leader needs
+      ansible.builtin.import_tasks: tasks/try_successor.yml
+      when: inventory_hostname in holdfast_plan.successor_hosts | default([])
+
+    - name: Refuse a successor that would fail its clients
+      holdfast.raft.cluster_plan:
+        step: check_successors
+      run_once: true
+      when: holdfast_plan.successor_hosts | default([]) | length > 0
+
     - name: Remove, one safe step at a time, the servers that are not wanted
       holdfast.raft.raft_peer:
         url: "{{ holdfast_plan.asked }}"

@@ -22,6 +22,7 @@
       holdfast.raft.raft_host_info:
         location: "{{ _hf_location }}"
         connect_to: "{{ holdfast_plan.cluster_urls }}"
+        audit_devices: "{{ holdfast_plan.audit_devices }}"
       register: _hf_host
       become: "{{ _hf_become }}"
       vars:

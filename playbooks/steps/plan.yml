@@ -79,6 +79,9 @@
         step: check_seals
       run_once: true
 
+- name: Check that the standbys can take over
+  ansible.builtin.import_playbook: check_successors.yml
+
 - name: Check the policies and roles
   hosts: >-
     {{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='checking_differences') }}

@@ -24,6 +24,16 @@
   throttle: "{{ 0 if holdfast_plan.joins_at_once | default(false) else 1 }}"
   when: inventory_hostname in holdfast_plan.joining
 
+- name: Try what a leader needs on the changed hosts that do not restart
+  ansible.builtin.include_tasks: try_successor.yml
+  when:
+    - inventory_hostname in holdfast_plan.changed_successors | default([])
+    - inventory_hostname not in holdfast_plan.restarting
+
+- name: Check the successors of a leader that loses its vote
+  ansible.builtin.import_tasks: check_changed_successors.yml
+  when: _hf_non_voter
+
 - name: Wait until all of them vote
   holdfast.raft.raft_peer:
     node_ids: "{{ holdfast_plan.voters }}"

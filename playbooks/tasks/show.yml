@@ -13,9 +13,9 @@
           register: _hf_summary
           run_once: true
 
-    - name: Find out why a server does not receive the log
+    - name: Add what only the hosts know
       ansible.builtin.include_tasks: show_with_logs.yml
-      when: _hf_summary.log_hosts | length > 0
+      when: (_hf_summary.log_hosts + _hf_summary.successor_hosts) | length > 0
   rescue:
     - name: Fail with the errors in the logs
       ansible.builtin.import_tasks: fail.yml

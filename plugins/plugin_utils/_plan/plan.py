@@ -82,6 +82,12 @@ class Plan(t.TypedDict, total=False):
     pki: Options
     certificates_due: bool
     seal_key_due: bool
+    # The check of the possible successors, if the run moves the leadership
+    successor_hosts: list[str]  # the hosts that try what a leader needs, before the first change
+    changed_successors: list[str]  # the hosts that try it after the run has changed them
+    audit_devices: Options  # the devices that they try, without secrets
+    departing_leader: str  # the host whose restart or demotion moves the leadership, or empty
+    sealing_namespaces: list[str]  # the paths of the namespaces that the change of leader seals
     # The summary and the closing check read these from any playbook that sets them.
     closing: list[str]  # the hosts of the run
     before: StateBefore
@@ -90,12 +96,15 @@ class Plan(t.TypedDict, total=False):
     info: ClusterInfo
     versions: list[str]  # the servers' versions before the run
     checks_policies: bool
+    installing: list[str]  # the wanted hosts on which something may have to change
     restarting: list[str]
     waiting: list[str]
     new_members: list[str]  # the hosts that are no members yet, and that the run joins
     standby_setting: str  # the value of disable_standby_reads for the servers that have none of their own yet
     rotating: list[str]
     leaving: list[str]  # node IDs
+    leaving_hosts: list[str]  # the hosts of those members
+    removes_leader: bool
     removal_error: str
     restored_file: str
     standby_error: str  # the description of the standbys that keep the old state, or empty

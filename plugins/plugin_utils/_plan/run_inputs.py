@@ -362,12 +362,13 @@ class RunInputs:
         entries: Plan = {"members": {}, "url_of": {}, "host_of": {}}
         for host, member in self.members.items():
             node_id = node_ids.get(host, member.node_id)
-            entries["members"][host] = self._entry(member, node_id)
+            entries["members"][host] = self.entry(member, node_id)
             entries["url_of"][node_id] = member.url
             entries["host_of"][node_id] = host
         return entries
 
-    def _entry(self, member: Member, node_id: str) -> MemberEntry:
+    def entry(self, member: Member, node_id: str) -> MemberEntry:
+        """Return the plan's description of a server."""
         values = self.hostvars[member.host]
         if configuration := self.registered(member.host).inspection.get("configuration"):
             directory = os.path.dirname(configuration)

@@ -12,7 +12,7 @@ from ...module_utils._base.ephemeral import in_execution_environment, under_runn
 from ...module_utils._base.errors import RaftError
 from .._features.restore import standbys
 from .._features.servers import failure, ports, restarts, rollback, seal_check, version_change
-from .._features.status import closing, leaders, reminders, show
+from .._features.status import closing, leaders, reminders, show, successors
 from .._plan import cluster_settings, installed, jobs, lock, written_paths
 from .._plan.inventory.generated import GeneratedFiles
 from .._plan.inventory.overrides import FORCE_WARNING
@@ -33,6 +33,7 @@ SHARED_STEPS: dict[str, Step[RunInputs]] = {
     "check_ports": Step(ports.check_ports),
     "check_mounts": Step(restarts.check_mounts),
     "check_seals": Step(seal_check.check_seals),
+    "check_successors": Step(successors.check_successors),
     "report_rollback_snapshot": Step(version_change.report_rollback_snapshot),
     "show": Step(show.show_and_record),
     "check_result": Step(closing.check_result),
@@ -112,10 +113,14 @@ def run_step(
     result = dict(step.function(inputs, run_module, plan))
     if step.stage is Stage.PLAN:
         _protect_new_keys(inputs, run_module, t.cast(Plan, result))
+    if step.stage:
+        result = {**inputs.described(), **closing_plan, **result}
+    if step.stage is Stage.PLAN and closing_plan:
+        result.update(successors.plan_check(inputs, run_module, t.cast(Plan, result)))
 
     if notices := _override_notices(inputs, is_first):
         result["warnings"] = [*result.get("warnings", ()), *notices]
-    return {**inputs.described(), **closing_plan, **result} if step.stage else result
+    return result
 
 
 def _validate(

@@ -25,7 +25,7 @@ ADOPT = Playbook[RunInputs](
         "holdfast_confirm",
     ),
     includes=(BUILD,),
-    overrides=(overrides.STATUS_PROBLEMS,),
+    overrides=(overrides.STATUS_PROBLEMS, overrides.TAKEOVER),
     rules=(validation.check_in_service, rules.check_adoption, *SERVER_RULES, *SCHEDULE_RULES),
     limit_error="An adoption needs all servers, and the play leaves out {hosts}. Run it without --limit",
     policies=("members", "snapshot", "status"),

@@ -87,7 +87,6 @@ class JoinPlan(Plan, total=False):
 class BuildPlan(NetworkPlan, JoinPlan, total=False):
     """The plan of a build or restart. The documentation of cluster_plan describes some keys."""
 
-    installing: list[str]  # the wanted hosts on which something may have to change
     fresh: list[str]
     unsettled: list[str]
     predicted: list[str]
@@ -132,7 +131,6 @@ class ShrinkPlan(NetworkPlan, total=False):
     """The plan for removing servers."""
 
     removed: list[str]
-    leaving_hosts: list[str]  # the hosts of those members
     wiped: list[str]
     left_behind: dict[str, str]  # the warning for each host, in case it is unreachable
     removal_warnings: list[str]

@@ -53,6 +53,7 @@ RESTART_CHECKS = (
     overrides.DIFFERENCES,
     overrides.DAMAGED_FILES,
     overrides.OLDER_CERTIFICATES,
+    overrides.TAKEOVER,
 )
 ZONE_RULES = (zones.check_zones, zones.check_active_zone)
 SERVER_RULES = (
@@ -132,7 +133,7 @@ SHRINK = Playbook[RunInputs](
         "holdfast_wipe",
         "holdfast_confirm",
     ),
-    overrides=(overrides.UNHEALTHY_VOTERS,),
+    overrides=(overrides.UNHEALTHY_VOTERS, overrides.TAKEOVER),
     rules=(validation.check_service_is_known, validation.check_removed_hosts, validation.check_removed_hosts_cluster),
     policies=("members",),
     steps={

@@ -71,6 +71,7 @@ def shrink(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> ShrinkPlan:
         "pruning": [host for host in inputs.wanted if host in rules["node_ids"]],
         "removed": inputs.removed,
         "leaving": list(removals.leave),
+        "removes_leader": _removes_leader(info, removals),
         "leaving_hosts": [host for host, node_id in removals.called.items() if node_id in removals.leave],
         "wiped": wiped,
         "departures": departures.find(inputs, run_module, info, removals),
@@ -78,6 +79,10 @@ def shrink(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> ShrinkPlan:
         "removal_warnings": [f"WARNING: {warning}" for warning in warnings],
         "still_listed": _still_listed(inputs),
     }
+
+
+def _removes_leader(info: ClusterInfo, removals: removal.RemovalPlan) -> bool:
+    return any(member.get("state") == "leader" for member in info["members"] if member["node_id"] in removals.leave)
 
 
 def _still_listed(inputs: RunInputs) -> str:

@@ -13,6 +13,7 @@ from ....module_utils._base.errors import RaftError
 from ....module_utils._base.waiter import Waiter
 from ....module_utils._cluster.models import Node
 from ....module_utils._cluster.raft.split_brain import rival_leaders
+from ....module_utils._features.status import namespaces
 from ....module_utils._features.status.availability import outage
 from ....module_utils._features.status.evidence import Evidence
 from ....module_utils._features.status.rules import diagnose
@@ -84,6 +85,8 @@ def check_result(
     if failed_hosts := [host for host in inputs.initial_hosts if host not in inputs.play_hosts]:
         lines.append(f"this run has failed on {', '.join(failed_hosts)}: see the error above")
     lines += [f"WARNING: {warning}" for warning in inputs.variables.value("_hf_closing_warnings") or ()]
+    if plan.get("sealing_namespaces") and not summary and not inputs.check_mode:
+        lines.append(f"WARNING: the change of leader has sealed {namespaces.describe(plan['sealing_namespaces'])}")
     lines += [*notes, *state_lines]
     if next_steps and "next:" not in lines:
         lines.append("next:")

@@ -14,7 +14,9 @@ import typing as t
 
 from ansible.errors import AnsibleError
 
-from ....module_utils._base.results import ClusterInfo, HostInfo
+from ....module_utils._base.errors import RaftError
+from ....module_utils._base.results import ClusterInfo, HostInfo, NextStart
+from ....module_utils._cluster import audit
 from ....module_utils._cluster.models import Node
 from ....module_utils._features.status.connections import can_test, cluster_url
 from ....module_utils._features.status.evidence import Controller, Evidence, Expected, Observation
@@ -29,11 +31,17 @@ from ..._plan.plan import MemberEntry, Options, Plan
 from ..._plan.run_inputs import RunInputs
 from .plan import StatusPlan
 
+# The keys of `next_start`, in the result of raft_host_info, that matter for a change of leader.
+LEADER_NEEDS = ("audit_devices", "plugin_trial", "plugins")
 
-def gather(inputs: RunInputs, info: ClusterInfo, plan: Plan, with_reports: bool = False) -> Evidence:
+
+def gather(
+    inputs: RunInputs, info: ClusterInfo, plan: Plan, with_reports: bool = False, successors: t.Collection[str] = ()
+) -> Evidence:
     """Return the evidence about the servers that `info` describes.
 
-    The results of raft_host_info are current in the playbook status, or if `with_reports` says so.
+    The results of raft_host_info are current in the playbook status, or if `with_reports` says so. The hosts in
+    `successors` have just tried what a leader needs.
     """
     nodes = {node["url"]: from_mapping(Node, node) for node in info["nodes"]}
     members = [member for member in plan["members"].values() if member["url"] in nodes]
@@ -46,7 +54,9 @@ def gather(inputs: RunInputs, info: ClusterInfo, plan: Plan, with_reports: bool 
     status_plan = t.cast(StatusPlan, plan)  # Other playbooks lack its keys.
     retired_leaders = status_plan.get("retired_leaders", ())
     retired = inputs.servers(inputs.leavers) if retired_leaders else {}
+    observed = Observation.from_dict(info["observed"])
     controller = Controller(
+        audit_devices=_audit_devices(inputs) if observed.is_audit_denied else {},
         active_zone=inputs.active_zone,
         descendants=status_plan.get("descendants", {}),
         history_doubt=status_plan.get("history_doubt", ""),
@@ -69,12 +79,29 @@ def gather(inputs: RunInputs, info: ClusterInfo, plan: Plan, with_reports: bool 
         wrong_keys=status_plan.get("wrong_keys", ()),
         old_keys=inputs.paths.old_keys if glob.glob(f"{glob.escape(inputs.paths.old_keys)}/*") else "",
     )
-    observed = Observation.from_dict(info["observed"])
     has_standby_reads = any(probe.serves_reads for probe in observed.probes.values())
     expected = [_expected(inputs, member, with_reports or inputs.playbook.diagnoses) for member in members]
+    expected = [_with_leader_needs(inputs, server) if server.host in successors else server for server in expected]
     if has_standby_reads:
         expected = [_with_standby_setting(inputs, plan, server) for server in expected]
     return Evidence(observed, [nodes[member["url"]] for member in members], expected, controller)
+
+
+def _audit_devices(inputs: RunInputs) -> audit.Table:
+    """Return the devices of holdfast_audit. It may be invalid, or need a variable that this playbook lacks."""
+    try:
+        devices = audit.devices_in(inputs.variables.value("holdfast_audit") or [])
+    except (AnsibleError, RaftError):
+        return {}
+    return audit.for_trial({f"{device.path}/": device.request() for device in devices})
+
+
+def _with_leader_needs(inputs: RunInputs, server: Expected) -> Expected:
+    """Add the host's audit devices and plugins. Only the playbook status reports its other faults."""
+    next_start = inputs.registered(server.host).successor_info.get("next_start", {})
+    needs = {name: value for name, value in next_start.items() if name in LEADER_NEEDS}
+    report = dataclasses.replace(server.report, next_start=t.cast(NextStart, {**server.report.next_start, **needs}))
+    return dataclasses.replace(server, report=report)
 
 
 def _with_standby_setting(inputs: RunInputs, plan: Plan, server: Expected) -> Expected:

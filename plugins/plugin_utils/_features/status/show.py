@@ -22,6 +22,7 @@ from ....module_utils._base.products import HOLDFAST, KINDS, Product
 from ....module_utils._base.results import ClusterInfo
 from ....module_utils._base.waiter import Waiter
 from ....module_utils._cluster.raft.standbys import HEALTH_LAG_S
+from ....module_utils._features.status import audit
 from ....module_utils._features.status.availability import outage
 from ....module_utils._features.status.evidence import Evidence
 from ....module_utils._features.status.finding import Finding, Shell
@@ -33,7 +34,7 @@ from ..._plan.inventory.values import Variables, flag
 from ..._plan.modules import ANONYMOUS, RunModule, cluster_id_of, raft_info
 from ..._plan.plan import ModuleResult, Options, Plan
 from ..._plan.run_inputs import RunInputs
-from . import key_summary, reminders, summary
+from . import key_summary, leader_needs, reminders, summary
 from .evidence import gather, missing_files, needed_files, uninspected, unread_elections, unread_snapshots
 from .plan import StatusPlan
 
@@ -55,14 +56,16 @@ def show(inputs: RunInputs, run_module: RunModule, plan: StatusPlan) -> ModuleRe
     """Return the summary (`said`), any errors, and the new content of the shell file (`shell`) if it has to change.
 
     The closing check prints the summary, after the run's changes. With `ends_run`, the run does not get that far.
-    If the logs of the hosts in `log_hosts` may explain a finding, the playbook reads them and repeats this step.
+    If the logs of the hosts in `log_hosts` may explain a finding, the playbook reads them and repeats this step. It
+    does the same if the hosts in `successor_hosts` have to try what a leader needs.
     """
     info = plan["info"] if plan.get("settled") else _serving(inputs, run_module, plan)
     # After a removal, the shell file may name a host that has left.
     has_shell = os.path.isfile(inputs.paths.environment)
     writes_shell = inputs.playbook.builds or (inputs.playbook.removes_servers and has_shell)
     has_logs = flag(inputs.result.get("has_logs"), False)
-    evidence = gather(inputs, info, plan, with_reports=has_logs)
+    tried_hosts = inputs.result.get("tried_hosts", [])
+    evidence = gather(inputs, info, plan, with_reports=has_logs, successors=tried_hosts)
     commands = _commands(inputs, plan)
     product = KINDS.get(evidence.product, HOLDFAST)
     shell = ""
@@ -73,7 +76,8 @@ def show(inputs: RunInputs, run_module: RunModule, plan: StatusPlan) -> ModuleRe
     due = reminders.Reminders([], []) if inputs.playbook.diagnoses else due_reminders(inputs, info)
     keys += due.lines
     run = run_facts(inputs, plan, bool(shell) or has_shell)
-    unchecked = []
+    checks_successors = _checks_successors(inputs, plan, evidence)
+    unchecked = leader_needs.unchecked(inputs, evidence, tried_hosts) if checks_successors else []
     if inputs.playbook.diagnoses:
         unchecked = [
             *info["not_checked"],
@@ -81,6 +85,7 @@ def show(inputs: RunInputs, run_module: RunModule, plan: StatusPlan) -> ModuleRe
             *unread_elections(evidence),
             *plan.get("unproven_keys", ()),
             *uninspected(inputs, evidence),
+            *leader_needs.unread_devices(evidence),
         ]
         keys, run = [], dataclasses.replace(run, environment="")  # It asks for nothing but the remedies of faults.
     run = dataclasses.replace(
@@ -110,6 +115,9 @@ def show(inputs: RunInputs, run_module: RunModule, plan: StatusPlan) -> ModuleRe
         "findings": [finding.as_dict(commands) for finding in findings],
         "has_logs": has_logs,
         "log_hosts": hosts_to_inspect(inputs, evidence, findings),
+        "tried_hosts": tried_hosts,
+        "successor_hosts": leader_needs.hosts_to_try(inputs, evidence) if checks_successors else [],
+        "audit_devices": dict(audit.devices_to_try(evidence)),
         "fault": "",
         "key_fault": key_error,
         "shell": shell,
@@ -138,10 +146,22 @@ def refreshed(inputs: RunInputs, run_module: RunModule, plan: Plan, shown: Varia
     except RaftError:  # The run has succeeded, and must print its report.
         return shown
     current_plan = t.cast(StatusPlan, {**plan, "info": info, "settled": True})
-    current = show(dataclasses.replace(inputs, result={"has_logs": shown["has_logs"]}), run_module, current_plan)
+    reports = {"has_logs": shown["has_logs"], "tried_hosts": shown.get("tried_hosts", [])}
+    current = show(dataclasses.replace(inputs, result=reports), run_module, current_plan)
     if current["key_fault"]:
         raise RaftError(current["key_fault"])
     return {**current, "shell": shown["shell"]}  # The playbook has written the shell file in between.
+
+
+def _checks_successors(inputs: RunInputs, plan: Plan, evidence: Evidence) -> bool:
+    """Return whether the hosts try what a leader needs for this summary.
+
+    The playbook status has done that already, and a rebuild ends with that playbook.
+    """
+    if inputs.playbook.diagnoses or inputs.variables.has("_hf_replaced"):
+        return False
+    changes_nothing = bool(plan.get("settled")) and not plan.get("restarting")
+    return not changes_nothing or leader_needs.has_needs_outside_build(evidence)
 
 
 def hosts_to_inspect(inputs: RunInputs, evidence: Evidence, findings: t.Sequence[Finding]) -> list[str]:

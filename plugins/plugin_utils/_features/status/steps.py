@@ -13,6 +13,7 @@ from ....module_utils._base.errors import KeyStoreError
 from ....module_utils._base.results import ClusterInfo
 from ....module_utils._cluster.seal import pgp
 from ....module_utils._cluster.seal.key_sources import from_file
+from ....module_utils._features.status import audit
 from ....module_utils._features.status.connections import cluster_url
 from ....module_utils._features.status.evidence import Observation
 from ..._plan.inventory.hosts import api_address
@@ -60,6 +61,7 @@ def status(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> StatusPlan:
     exists = summary.is_built(info, run_facts(inputs, inputs.described(), has_shell=False))
     urls = [url for url in map(cluster_url, evidence.servers) if url]
     entries["cluster_urls"] = urls if len(urls) > 1 else []
+    entries["audit_devices"] = dict(audit.devices_to_try(evidence))
     entries["inspecting"] = []
     if exists and inputs.variables.flag("holdfast_status_hosts", True):
         entries["inspecting"] = [server.name for server in evidence.servers if server.probe.port != "silent"]

@@ -1,0 +1,94 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The choice of the hosts that try what a leader needs, and the list of what stays unchecked. No I/O."""
+
+from __future__ import annotations
+
+import typing as t
+
+from ....module_utils._base.products import HOLDFAST
+from ....module_utils._features.status import audit
+from ....module_utils._features.status.evidence import Evidence
+from ..._plan.run_inputs import RunInputs
+
+SUBJECT = "the audit devices and plugins"
+# The probes of raft_host_info without which nothing is known about those.
+HOST_PROBES = ("the host", "the next start", "the audit devices")
+
+
+def hosts_to_try(inputs: RunInputs, evidence: Evidence) -> list[str]:
+    """Return the hosts that try the audit devices and plugins, if the cluster may have any."""
+    if not _may_have_needs(evidence) or not inputs.variables.flag("holdfast_status_hosts", True):
+        return []
+    return [server.name for server in evidence.servers if server.node.reachable and server.name in inputs.play_hosts]
+
+
+def has_needs_outside_build(evidence: Evidence) -> bool:
+    """Return whether a leader certainly needs something that the playbook build neither installs nor tests."""
+    has_receiver = any(device["type"] != "file" for device in audit.devices_to_try(evidence).values())
+    return has_receiver or bool(evidence.observed.plugins)
+
+
+def _has_standbys(evidence: Evidence) -> bool:
+    """Return whether a leader serves, and the cluster or the inventory has another server."""
+    return evidence.observed.view is not None and len(evidence.servers) + len(evidence.unmatched) > 1
+
+
+def _may_have_needs(evidence: Evidence) -> bool:
+    observed = evidence.observed
+    if not _has_standbys(evidence):
+        return False
+    if audit.devices_to_try(evidence) or observed.plugins:
+        return True
+    may_hide_plugins = observed.has_databases or not observed.has_all_mounts
+    return evidence.product != HOLDFAST.name and (may_hide_plugins or observed.is_audit_denied)
+
+
+def unread_devices(evidence: Evidence) -> list[str]:
+    """Return the audit devices that were not tried although the hosts were, each as "what: reason"."""
+    observed = evidence.observed
+    if not _has_standbys(evidence):
+        return []
+    checks = []
+    if observed.is_audit_denied:
+        checks.append("the audit devices that no inventory or configuration names: the token may not read sys/audit")
+    for server in evidence.servers:
+        for path in audit.untried(evidence, server):
+            checks.append(f"the audit device {path} of {server.name}: it uses UDP, a proxy or an indirect address")
+    return checks
+
+
+def unchecked(inputs: RunInputs, evidence: Evidence, tried_hosts: t.Collection[str]) -> list[str]:
+    """Return all that a playbook other than status has not checked for a change of leader, each as "what: reason"."""
+    observed = evidence.observed
+    checks = unread_devices(evidence)
+    if not observed.has_all_seals:
+        checks.append("the namespaces that have their own seal: the token may not read them")
+    if not _may_have_needs(evidence):
+        return checks
+    reports = [server.report.next_start for server in evidence.servers]
+    has_no_plugins = all("plugins" in report and "plugin_trial" not in report for report in reports)
+    if not (observed.has_all_mounts or has_no_plugins or evidence.product == HOLDFAST.name):
+        checks.append("the plugins that the leader does not run now: the token may not list the mounts")
+    for server in evidence.servers:
+        if server.may_lead and not server.node.is_leader and "audit_devices" not in server.report.next_start:
+            checks.append(f"{SUBJECT} of {server.name}: {_reason(inputs, server.name, tried_hosts)}")
+    return checks
+
+
+def _reason(inputs: RunInputs, host: str, tried_hosts: t.Collection[str]) -> str:
+    """Return why a host has reported nothing about its audit devices and plugins."""
+    if not inputs.variables.flag("holdfast_status_hosts", True):
+        return "holdfast_status_hosts is false"
+    if host not in inputs.play_hosts:
+        return "not in this run"
+    if host not in tried_hosts:
+        return "its server does not run"
+    report = inputs.registered(host).successor_info
+    for probe in (*report.get("failed_probes", ()), *report.get("not_checked", ())):
+        subject, _colon, reason = probe.partition(": ")
+        if subject in HOST_PROBES:
+            return str(reason)
+    return "its host has another fault, which the playbook status names"

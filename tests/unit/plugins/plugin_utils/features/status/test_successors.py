@@ -1,0 +1,223 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Tests of the checks before a run moves the leadership, and of the same facts in its closing report."""
+
+from __future__ import annotations
+
+import dataclasses
+from unittest import mock
+
+import pytest
+
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status import show, successors
+from ansible_collections.holdfast.raft.tests.unit.plugins.clusters import (
+    CONNECTED,
+    NO_LEADER,
+    REFUSED,
+    UNWRITABLE,
+    URL,
+    WRITABLE,
+    evidence,
+)
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import Servers, run_inputs, step
+
+ALL = ["n2", "n3", "n1"]
+SOCKET = {"audit_devices": {"a/": {"type": "socket", "options": {}}}}
+FILE = {"audit_devices": {"a/": {"type": "file", "options": {}}}}
+PLUGIN = {"audit_devices": {}, "plugins": {"otp/": "1"}}
+NAMESPACE = {"audit_devices": {}, "own_seals": {"team/": False}}
+READS = {"probe": {"serves_reads": True}}
+
+
+def tried(*trials, plugins=("1",), **inspection):
+    """Return the registered results of a host that has tried the devices a/ and b/."""
+    next_start = {"audit_devices": dict(zip(("a/", "b/"), trials)), "plugins": list(plugins)}
+    return {"_hf_successor": {"next_start": next_start}, "_holdfast_node_seen": inspection}
+
+
+class Run:
+    """A run against three servers, of which n1 leads. n3 has the given results."""
+
+    def __init__(self, playbook, observed, n3, restarting=ALL, facts=None, **variables):
+        hosts = {"n1": tried(CONNECTED), "n2": tried(CONNECTED), "n3": n3}
+        hosts = {name: {"holdfast_node_api_addr": URL[name], **values} for name, values in hosts.items()}
+        self.warnings = []
+        self.inputs = dataclasses.replace(run_inputs(playbook, hosts=hosts, **variables), warn=self.warnings.append)
+        state = evidence("OpenBao", observed=observed, **(facts or {}))
+        self.info = {
+            "nodes": [node.as_dict() for node in state.nodes],
+            "observed": dataclasses.asdict(state.observed),
+            "initialized": True,
+            "members": [],
+            "leader": URL["n1"],
+        }
+        self.servers = Servers(raft_info=self.info)
+        before = {"leaders": ["n1"], "sealed": []}
+        self.plan = {**self.inputs.described(), "before": before, "restarting": restarting}
+        self.plan["removes_leader"] = playbook == "shrink"
+
+    def prepare(self):
+        self.plan.update(successors.plan_check(self.inputs, self.servers, self.plan))
+        return self
+
+    def check(self, is_last=False):
+        inputs = dataclasses.replace(self.inputs, result={"is_last": is_last})
+        step(inputs.playbook.name, "check_successors")(inputs, self.servers, self.plan)
+        return "\n".join(self.warnings)
+
+    def show(self, tried_hosts=()):
+        inputs = dataclasses.replace(self.inputs, result={"tried_hosts": list(tried_hosts)})
+        with mock.patch.object(show, "as_message", list):
+            return show.show(inputs, self.servers, self.plan)
+
+
+@pytest.mark.parametrize("playbook", ["build", "grow", "rolling_restart", "upgrade", "adopt", "shrink"])
+@pytest.mark.parametrize(
+    ("observed", "n3", "words"),
+    [(SOCKET, tried(REFUSED), "n3 .* audit device a/"), (PLUGIN, tried(CONNECTED, plugins=()), "n3 .* otp/")],
+)
+def test_planned_maintenance_is_refused_before_the_first_change(playbook, observed, n3, words):
+    run = Run(playbook, observed, n3, restarting=[] if playbook == "shrink" else ALL).prepare()
+    with pytest.raises(RaftError, match=f"{words}.*\\nNothing was changed.*holdfast_override=takeover"):
+        run.check()
+
+
+@pytest.mark.parametrize(
+    ("playbook", "variables"),
+    [
+        ("rekey", {}),
+        ("rotate_certificates", {}),
+        ("build", {"_hf_rebuilt": True}),
+        ("rolling_restart", {"holdfast_override": "takeover"}),
+        ("rolling_restart", {"holdfast_force": True}),
+    ],
+)
+def test_a_remedy_or_an_override_only_warns(playbook, variables):
+    run = Run(playbook, SOCKET, tried(REFUSED), **variables).prepare()
+    assert "n3 at" in run.check()
+    run.check(is_last=True)
+
+
+@pytest.mark.parametrize(
+    ("playbook", "observed", "n3", "variables"),
+    [
+        ("build", SOCKET, tried(REFUSED, changes_leader_setup=True), {}),
+        ("build", FILE, tried(UNWRITABLE, planned=["directory /var/log/audit"]), {}),
+        ("rolling_restart", SOCKET, tried(REFUSED), {"holdfast_reboot": True}),
+        ("rolling_restart", SOCKET, tried(REFUSED), {"holdfast_before_host": "update.yml"}),
+    ],
+)
+def test_a_fault_that_the_run_may_repair_is_decided_before_the_leader_restarts(playbook, observed, n3, variables):
+    run = Run(playbook, observed, n3, **variables).prepare()
+    assert (run.plan["departing_leader"], run.plan["changed_successors"]) == ("n1", ["n2", "n3"])
+    assert "n3 at" in run.check()
+    with pytest.raises(RaftError, match="n1 still leads"):
+        run.check(is_last=True)
+    run.inputs.hostvars["n3"].update(tried(CONNECTED))
+    run.check(is_last=True)
+
+
+@pytest.mark.parametrize("leaving", [["n1"], ["n1", "n3"]])
+def test_the_host_of_a_removed_leader_shows_what_its_successors_need(leaving):
+    run = Run("shrink", PLUGIN, tried(plugins=()), restarting=[], holdfast_remove=leaving)
+    run.inputs.hostvars["n2"].update(tried(plugins=()))
+    run.plan.update(leaving_hosts=leaving, before={"leaders": []})
+    with pytest.raises(RaftError, match="n2 at") as refusal:
+        run.prepare().check()
+    assert ("n3 at" in str(refusal.value)) == ("n3" not in leaving)
+
+
+def test_another_change_does_not_postpone_the_refusal():
+    with pytest.raises(RaftError, match="Nothing was changed"):
+        Run("build", SOCKET, tried(REFUSED, planned=["file holdfast.hcl"])).prepare().check()
+
+
+def test_a_failing_device_beside_a_working_one_is_a_warning():
+    assert "could not use every audit device" in Run("build", SOCKET, tried(REFUSED, WRITABLE)).prepare().check()
+
+
+def test_a_non_voter_is_no_successor():
+    n3 = {**tried(CONNECTED, plugins=()), "holdfast_node_non_voter": True}
+    assert "otp/" in Run("build", PLUGIN, n3, facts={"n3": {"member": {"voter": False}}}).prepare().check()
+
+
+def test_devices_that_the_token_may_not_list_cause_no_refusal():
+    audit = [{"type": "socket", "path": "a", "options": {"address": "127.0.0.1:1"}}]
+    run = Run("build", {"is_audit_denied": True}, tried(REFUSED), holdfast_audit=audit).prepare()
+    assert list(run.plan["audit_devices"]) == ["a/"]
+    warnings = run.check()
+    assert "n3 at" in warnings
+    assert "not checked: the audit devices that no inventory" in warnings
+
+
+@pytest.mark.parametrize(
+    ("n3", "variables", "reason"),
+    [
+        ({"_hf_successor": {"not_checked": ["the host: no login"]}}, {}, "n3: no login"),
+        ({"_hf_successor": {"failed_probes": ["the host: it crashed"]}}, {}, "n3: it crashed"),
+        (tried(REFUSED), {"limit": ["n1", "n2"]}, "n3: not in this run"),
+        (tried(REFUSED), {"limit": ["n1"]}, "n2, n3: not in this run"),
+        (tried(REFUSED), {"holdfast_status_hosts": False}, "n2, n3: holdfast_status_hosts is false"),
+    ],
+)
+def test_a_host_that_was_not_tried_is_named(n3, variables, reason):
+    run = Run("rolling_restart", SOCKET, n3, **variables).prepare()
+    if run.plan["successor_hosts"]:
+        run.check()
+    assert f"not checked: the audit devices and plugins of {reason}" in "\n".join(run.warnings)
+
+
+def test_a_run_that_leaves_the_leader_alone_sends_no_request():
+    run = Run("build", SOCKET, tried(REFUSED), restarting=["n3"]).prepare()
+    assert not run.servers.asked
+    assert "successor_hosts" not in run.plan
+
+
+def test_a_leader_that_loses_its_vote_departs():
+    run = Run("build", SOCKET, tried(REFUSED), restarting=[])
+    run.plan["members"]["n1"]["non_voter"] = True
+    assert run.prepare().plan["departing_leader"] == "n1"
+
+
+@pytest.mark.parametrize("observed", [{"audit_devices": {}}, {**SOCKET, **NO_LEADER, "membership_status": 500}])
+def test_no_host_is_tried_without_a_need_or_a_serving_leader(observed):
+    run = Run("rolling_restart", observed, tried(REFUSED)).prepare()
+    assert not run.plan.get("successor_hosts")
+    assert not run.warnings
+
+
+@pytest.mark.parametrize("check_mode", [False, True])
+@pytest.mark.parametrize(
+    ("facts", "settings", "is_named"),
+    [
+        ({}, {}, True),
+        ({"n2": READS}, {}, True),
+        ({"n2": READS, "n3": READS}, {}, False),
+        ({"n2": READS, "n3": READS}, {"disable_standby_reads": True}, True),
+    ],
+)
+def test_the_namespaces_that_a_run_seals_are_named_first(facts, settings, is_named, check_mode):
+    run = Run("build", NAMESPACE, {"holdfast_node_settings": settings}, facts=facts, check_mode=check_mode).prepare()
+    assert ("seals the namespace team/" in "".join(run.warnings)) == is_named
+
+
+def test_namespaces_that_the_token_cannot_see_are_not_checked():
+    run = Run("rolling_restart", {"audit_devices": {}, "has_all_seals": False}, {}).prepare()
+    assert "not checked: the namespaces that have their own seal" in "".join(run.warnings)
+
+
+@pytest.mark.parametrize(("observed", "n3"), [(SOCKET, tried(REFUSED)), (PLUGIN, tried(CONNECTED, plugins=()))])
+def test_the_closing_report_does_not_count_a_host_that_cannot_lead(observed, n3):
+    run = Run("rolling_restart", observed, n3, restarting=["n3"])
+    hosts = run.show()["successor_hosts"]
+    assert hosts == ["n1", "n2", "n3"]
+    lines = run.show(hosts)["said"]
+    assert lines[0] == "cluster holdfast, failure tolerance: 0"
+    assert any(line.startswith("problem: n3 at") for line in lines)
+
+
+@pytest.mark.parametrize(("observed", "is_tried"), [(FILE, False), (SOCKET, True), (PLUGIN, True)])
+def test_an_unchanged_run_tries_only_what_it_does_not_install(observed, is_tried):
+    run = Run("rolling_restart", observed, {}, restarting=[])
+    run.plan.update(settled=True, info=run.info)
+    assert bool(run.show()["successor_hosts"]) == is_tried
