@@ -106,7 +106,8 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.job }} stops when one more voter fails"
-          description: Bring the unhealthy servers back, or grow the cluster to three voters. Restart nothing meanwhile.
+          description: Unseal the sealed servers, bring the unhealthy ones back, or grow the cluster to three voters.
+            Restart nothing meanwhile.
 
       - alert: HoldfastMemberUnhealthy
         expr: >-

@@ -69,6 +69,12 @@ def test_restart_of_everything_waits_for_keys_but_not_for_replication(make_clust
         return bool(leader.get("sys/storage/raft/autopilot/state").data.get("failure_tolerance") == 1)
 
     wait_for(tolerant, "failure tolerance is 1 while a server is sealed")
+    assert followers[1].post("sys/seal").status == 204
+    wait_for(lambda: not tolerant(), "no other server could lead")
+    state = leader.get("sys/storage/raft/autopilot/state").data
+    assert (state["healthy"], state["failure_tolerance"]) == (True, 0)
+    gauges = {gauge["Name"]: gauge["Value"] for gauge in leader.get("sys/metrics").json["Gauges"]}
+    assert gauges["vault.autopilot.failure_tolerance"] == 0
     for server in cluster.servers.values():
         server.kill()
     for server in cluster.servers.values():

@@ -37,6 +37,21 @@ def three(group: Group) -> Group:
     return group
 
 
+def test_sealed_standbys_leave_no_failure_tolerance(three: Group) -> None:
+    leader = three.leader()
+    standbys = [server for server in three.servers.values() if server is not leader]
+
+    def tolerance() -> int:
+        return int(leader.get("sys/storage/raft/autopilot/state").data["failure_tolerance"])
+
+    wait_for(lambda: tolerance() == 1, "all are healthy")
+    for standby in standbys:
+        assert standby.post("sys/seal").status == 204
+    wait_for(lambda: tolerance() == 0, "no other server could lead")
+    three.unseal(standbys[0])
+    wait_for(lambda: tolerance() == 1, "one standby could lead")
+
+
 def test_end_to_end(three: Group) -> None:
     leader = three.leader()
     standby = next(server for server in three.servers.values() if server is not leader)

@@ -493,7 +493,14 @@ class FakeNode:
         }
         healthy = sum(1 for m in self.cluster.members.values() if m.voter and m.healthy)
         voters = sum(1 for m in self.cluster.members.values() if m.voter)
-        return 200, {"data": {"servers": servers, "failure_tolerance": max(0, healthy - voters // 2 - 1)}}
+        tolerance = healthy - voters // 2 - 1
+        if self.cluster.holdfast:  # Its sealed servers are healthy and vote, but cannot lead.
+            sealed = {node.node_id for node in self.lab.nodes.values() if node.sealed}
+            for node_id, server in servers.items():
+                server["sealed"] = node_id in sealed
+            candidates = [i for i, m in self.cluster.members.items() if m.voter and m.healthy and i not in sealed]
+            tolerance = min(tolerance, len(candidates) - 1)
+        return 200, {"data": {"servers": servers, "failure_tolerance": max(0, tolerance)}}
 
     def _change(self, call: str, node_id: str, dr_token: str) -> Reply:
         assert self.cluster is not None

@@ -231,7 +231,7 @@ def _autopilot(state: AutopilotState, applied: int, led: float) -> Iterator[Fami
     yield gauge("vault.autopilot.healthy", "1 when all members are healthy.", state.healthy)
     yield gauge(
         "vault.autopilot.failure_tolerance",
-        "Number of voters that can fail without quorum loss.",
+        "Number of voters that can fail while an unsealed one can still be elected.",
         state.failure_tolerance,
     )
     healthy = [({"node_id": server.node_id}, server.healthy) for server in state.servers]

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import logging
 import time
-from collections.abc import Mapping
+from collections.abc import Callable, Container, Mapping
 from dataclasses import replace
 from itertools import combinations
 
@@ -221,8 +221,28 @@ class Autopilot:
         unlinked = [pair for pair in combinations(voters, 2) if not watch.linked(*pair)]
         healthy = all(well.values()) and not unlinked
         disconnected = tuple((one, other) for one, other in unlinked if well.get(one) and well.get(other))
-        tolerance = pure.failure_tolerance(watch.configuration, well, watch.linked)
+        unsealed = {row.node_id for row in rows if not row.sealed}
+        tolerance = failure_tolerance(watch.configuration, well, unsealed, watch.linked)
         return AutopilotState(healthy, tolerance, self._node_id, tuple(rows), disconnected)
+
+
+def failure_tolerance(
+    configuration: Configuration,
+    healthy: Mapping[str, bool],
+    unsealed: Container[str],
+    linked: Callable[[str, str], bool],
+) -> int:
+    """Return how many voters can fail, whichever they are, while an unsealed one can still become the leader.
+
+    A sealed server votes, but never asks for votes. The result is only reported: no decision depends on it.
+    """
+
+    def gets_vote(candidate: str, voter: str) -> bool:
+        return candidate in unsealed and linked(candidate, voter)
+
+    candidates = [voter for voter in configuration.voters if healthy.get(voter) and voter in unsealed]
+    spare_candidates = max(0, len(candidates) - 1)
+    return min(spare_candidates, pure.failure_tolerance(configuration, healthy, gets_vote))
 
 
 def _with_promotion(configuration: Configuration, node_id: str) -> Configuration:
