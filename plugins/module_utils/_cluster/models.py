@@ -35,6 +35,7 @@ class Server:
     - `healthy`, `permanent_non_voter`: None if autopilot does not report them.
     - `unseen`: autopilot lists other servers but not yet this one, so it may be a learner or a permanent non-voter.
     - `behind`: the server responds, but did not receive the log entry that replication.py wrote as a test.
+    - `sealed`: the leader does not know it to be unsealed. Only holdfast reports that, and its sealed servers vote.
     """
 
     node_id: str
@@ -47,6 +48,7 @@ class Server:
     api_address: str = ""
     unseen: bool = False
     behind: bool = False
+    sealed: bool = False
 
     @property
     def state(self) -> str:
@@ -108,8 +110,10 @@ class ClusterView:
 
     @property
     def has_hidden_fault(self) -> bool:
-        """Return whether autopilot reports a lower failure tolerance than the health of the voters explains."""
-        return self.failure_tolerance is not None and self.failure_tolerance < self.spare_voters
+        """Return whether autopilot reports a lower failure tolerance than unhealthy and sealed voters explain."""
+        candidates = [server for server in self.voters if server.healthy and not server.sealed]
+        expected = min(self.spare_voters, len(candidates) - 1)
+        return self.failure_tolerance is not None and self.failure_tolerance < expected
 
     @property
     def is_settled(self) -> bool:
@@ -222,6 +226,7 @@ def parse_view(configuration: Json, autopilot: Json | None, ha_status: Json | No
                 last_index=state.get("last_index"),
                 api_address=addresses.get(entry.get("address", ""), ""),
                 unseen=bool(states) and node_type is None,
+                sealed=bool(state.get("sealed")),
             )
         )
     servers.sort(key=lambda server: server.node_id)

@@ -118,6 +118,16 @@ def test_sealed_servers_reduce_the_failure_tolerance(lab: Lab, forgetful: bool) 
     assert run(lab.params(cluster))["failure_tolerance"] == 0
 
 
+def test_sealed_standbys_are_not_mistaken_for_a_blocked_port(lab: Lab) -> None:
+    """They lower holdfast's own figure, also if only the leader knows that they are sealed."""
+    cluster = lab.cluster("n1", "n2", "n3")
+    cluster.holdfast = cluster.forgetful = True
+    lab.nodes["n2"].sealed = lab.nodes["n3"].sealed = True
+    result = run(lab.params(cluster, url=[lab.nodes["n1"].url]))
+    assert result["failure_tolerance"] == 0
+    assert "low_tolerance" not in [finding["rule"] for finding in result["findings"]]
+
+
 def test_a_hung_address_does_not_delay_the_others(lab: Lab, monkeypatch: pytest.MonkeyPatch) -> None:
     """The server accepts the connection but never responds."""
     monkeypatch.setattr(session, "HEAD_START", 0.01)

@@ -5,6 +5,8 @@ from __future__ import annotations
 
 import typing as t
 
+import pytest
+
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import parse_node, parse_view, role_of
 
 Transcripts = t.List[t.Dict[str, t.Any]]
@@ -37,6 +39,25 @@ def test_without_autopilot_nothing_is_guessed(transcripts: Transcripts) -> None:
     assert [s.healthy for s in view.servers] == [True, None, None]
     assert view.failure_tolerance is None
     assert [role_of(s) for s in view.servers] == ["voter", "non_voter", "non_voter"]
+
+
+@pytest.mark.parametrize(
+    ("voters", "sealed", "tolerance", "is_hidden"),
+    [
+        ("abc", "", 0, True),
+        ("abc", "c", 1, False),
+        ("abc", "c", 0, True),
+        ("abc", "bc", 0, False),
+        ("abc", "bc", 1, False),  # from a leader of version 0.7.0
+        ("abcde", "cde", 1, False),
+        ("abcde", "cde", 0, True),
+    ],
+)
+def test_sealed_voters_explain_a_low_tolerance(voters: str, sealed: str, tolerance: int, is_hidden: bool) -> None:
+    members = [{"node_id": name, "voter": True, "leader": name == "a"} for name in voters]
+    states = {name: {"healthy": True, "sealed": name in sealed} for name in voters}
+    view = parse_view({"config": {"servers": members}}, {"servers": states, "failure_tolerance": tolerance}, None)
+    assert view.has_hidden_fault == is_hidden
 
 
 def test_node_status_is_parsed(transcripts: Transcripts) -> None:
