@@ -14,6 +14,7 @@ import pathlib
 import re
 import secrets
 import shutil
+import signal
 import subprocess
 import threading
 import time
@@ -24,6 +25,7 @@ from framework import layouts, secret_search, used_vault
 from framework.oracle import Listing, Model, Oracle
 from framework.release_mirror import Mirror
 from framework.secret_search import Secret
+from framework.takeover import counted_voters, each_voter_leads
 from framework.waiting import until
 from health.cases import of_seed
 from health.cluster import Cluster
@@ -42,6 +44,7 @@ from .unmanaged import Unmanaged
 from .waits import Waits
 
 RATE_WINDOW = 5  # The seconds before a cut in which no playbook runs, and the writes are counted.
+UNIT = "$(ls /etc | grep -x -e holdfast -e openbao -e vault)"  # The server's unit, for a host's shell.
 
 
 class Unexpected(Exception):
@@ -80,6 +83,7 @@ class Actions:
         self._detector = Detector(fresh=lab.service == OURS)
         self._judged = 0.0
         self._oracle = Oracle()
+        self._report = ""  # The output of the last play.
         self._saved: dict[str, Saved] = {}  # The snapshots, keyed by file name.
         # When the cluster's data was saved and restored, for each restore or failover that has undone writes.
         self._rollbacks = [(Span(0, 0), Span(0, 0))]
@@ -463,6 +467,25 @@ class Actions:
             time.sleep(settle)
             self._judge(self._bound, unsealed=False, without=())
 
+    def take_over(self, names: list[str]) -> None:
+        """Check that the last play's report counts exactly these voters. Each must then lead, without a restart."""
+        counted = counted_voters(self._report)
+        if sorted(counted) != sorted(names):
+            raise Unexpected(f"the last play counts {counted} instead of {names}:\n{self._report}")
+        show_pid = f"systemctl show -P MainPID {UNIT}"
+        machines = self._lab.machines
+        pids = {name: machines[name].shell(show_pid).stdout.strip() for name in names}
+
+        def send_signal(name: str, number: signal.Signals) -> None:
+            machines[name].shell(f"kill -{number.value} {pids[name]}")
+
+        clients = {name: self._detector.api(self._lab.url(name)) for name in names}
+        led = each_voter_leads(self._oracle, clients, counted, send_signal)
+        print(f"           the leaders were {', '.join(led)}", flush=True)
+        for name in names:
+            self.shell(show_pid, name, prints=f"^{pids[name]}$")
+        self._judge(self._bound, unsealed=False, without=())
+
     def new_snapshot(self, timeout: float) -> None:
         """Wait for a scheduled snapshot that began after the last switchover, failover or return."""
         assert self._bucket is not None
@@ -519,6 +542,7 @@ class Actions:
                 else self._lab.play(playbook, variables, fails=bool(fails), kill_when=kill_when)
             )
         self._check_output(playbook, play)
+        self._report = play.output
         if changed is not None and play.changed != changed:
             raise Unexpected(f"{playbook} changed {play.changed} instead of {changed}:\n{play.output}")
         if not re.search(fails or prints, " ".join(play.output.split())):
@@ -693,7 +717,7 @@ class Actions:
             job = job._replace(credential=(json.loads(lab.keys.read_text())["root_token"], lab.ca.read_text()))
         self.play(job.playbook, answers, job=job, **options)
         if lab.keys.exists() and not options.get("unused"):
-            unit = "$(ls /etc | grep -x -e holdfast -e openbao -e vault)"
+            unit = UNIT
             if lab.layout:
                 unit = layouts.describe(lab.layout).unit
             lab.machines[lab.members[-1]].shell(f"systemctl restart {unit}")

@@ -12,6 +12,7 @@ import time
 
 import requests
 from framework.oracle import Mismatch
+from framework.takeover import CannotLead
 
 from .actions import Actions, Unexpected
 from .lab import Lab, PlayFailed
@@ -34,7 +35,15 @@ def main(scenario: Scenario, packages: Packages, place: pathlib.Path, report: pa
         for step in scenario.steps:
             print(f"  {time.monotonic() - began:5.0f} s  {step}", flush=True)
             step.run(actions)
-    except (Unexpected, Mismatch, PlayFailed, MachineFailed, TimeoutError, requests.RequestException) as exc:
+    except (
+        Unexpected,
+        Mismatch,
+        CannotLead,
+        PlayFailed,
+        MachineFailed,
+        TimeoutError,
+        requests.RequestException,
+    ) as exc:
         print(f"{type(exc).__name__}: {exc}")
         if isinstance(exc, MachineFailed) and step is scenario.steps[0]:  # The collection has not run yet.
             return NO_MACHINES

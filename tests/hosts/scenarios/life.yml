@@ -49,3 +49,4 @@ steps:
     unsealed: true
   - play: status
     changed: 0
+  - take_over: [vault1, vault2, vault3]

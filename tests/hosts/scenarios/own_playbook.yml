@@ -47,6 +47,7 @@ steps:
     outage: 2
   - play: status
     prints: "is healthy, failure tolerance: 1"
+  - take_over: [vault2, vault3, vault4]
   - lose: vault1
   - members: [vault2, vault3, vault4]  # The host also leaves the group of retired hosts.
   - seeds: [171, 92]  # A harmless change and a sealed leader.
