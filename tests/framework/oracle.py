@@ -10,7 +10,9 @@ from __future__ import annotations
 import base64
 import contextlib
 import dataclasses
+import hashlib
 import itertools
+import pathlib
 import time
 import typing as t
 
@@ -23,6 +25,7 @@ TRANSIT = "oracle-transit"
 KEY = "key"
 POLICY = "oracle"
 USERPASS = "oracle-users"
+PLUGIN = "oracle-plugin"
 GROUP = "identity/group/name/oracle"
 GROUP_POLICY = "oracle-group"
 LATEST = f"{KV}/latest"
@@ -72,6 +75,7 @@ class Model:
     ciphertexts: tuple[str, ...] = ()  # One for each version of the transit key.
     token: str = ""  # The one token that is not revoked.
     member_token: str = ""  # The token of the one user in the group. Those of former members stay valid.
+    has_plugin: bool = False  # The mount PLUGIN exists.
 
 
 class Oracle:
@@ -101,6 +105,14 @@ class Oracle:
         leader.call(GROUP, policies=[GROUP_POLICY], member_entity_ids=[login["entity_id"]])
         self._user_tokens.append(login["client_token"])
         self.model = dataclasses.replace(self.model, member_token=login["client_token"])
+
+    def mount_plugin(self, leader: Api, program: pathlib.Path) -> None:
+        """Mount an external TOTP plugin from the leader's plugin directory, and give it a key."""
+        checksum = hashlib.sha256(program.read_bytes()).hexdigest()
+        leader.call(f"sys/plugins/catalog/secret/{PLUGIN}", command=program.name, sha256=checksum)
+        leader.call(f"sys/mounts/{PLUGIN}", type=PLUGIN)
+        leader.call(f"{PLUGIN}/keys/{KEY}", generate=True, issuer="oracle", account_name="oracle")
+        self.model = dataclasses.replace(self.model, has_plugin=True)
 
     def write(self, server: Api) -> None:
         """Try to write a new secret, as a client does during a playbook. Expect it if it was acknowledged."""
@@ -161,7 +173,8 @@ class Oracle:
         leader.call(f"sys/policies/acl/{POLICY}", policy=_policy(secret))
         ciphertext = leader.call(f"{TRANSIT}/encrypt/{KEY}", plaintext=PLAINTEXT)["data"]["ciphertext"]
         token = leader.call("auth/token/create", policies=[POLICY])["auth"]["client_token"]
-        self.model = Model(mount, secret, secrets, old.written, (*old.ciphertexts, ciphertext), token)
+        ciphertexts = (*old.ciphertexts, ciphertext)
+        self.model = Model(mount, secret, secrets, old.written, ciphertexts, token, has_plugin=old.has_plugin)
         self._history.append(self.model)
         self.replace_member(leader)
         self.write(leader)
@@ -176,6 +189,7 @@ class Oracle:
                 self._probe_transit(client, model),
                 self._probe_tokens(client, model),
                 self._probe_group(client, model),
+                _probe_plugin(client, model),
                 *(_probe_listing(client, listing) for listing in listings),
             )
             try:
@@ -242,6 +256,11 @@ class _Client(t.NamedTuple):
         if field and response.ok:
             return response.json()["data"].get(field)
         return response.status_code
+
+
+def _probe_plugin(client: _Client, model: Model) -> t.Iterator[Probe]:
+    if model.has_plugin:
+        yield Probe("plugins", f"a read in {PLUGIN}", client.ask("GET", f"{PLUGIN}/code/{KEY}"), 200)
 
 
 def _probe_listing(client: _Client, listing: Listing) -> t.Iterator[Probe]:

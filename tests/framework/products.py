@@ -12,6 +12,7 @@ from framework.single_server import HOLDFAST
 LIVE = os.environ.get("BAO_BIN", "")
 IS_VAULT = "vault" in os.path.basename(LIVE)
 IS_OPENBAO = bool(LIVE) and not IS_VAULT
+PLUGIN = os.environ.get("BAO_PLUGIN", "")  # The TOTP engine as an external plugin, which both products can run.
 STANDBY_READS = {"disable_standby_reads": False}  # For holdfast_node_settings. Only OpenBao acts on it.
 PRODUCTS = [pytest.param(HOLDFAST, id="holdfast")]
 LIVE_GATE = []

@@ -18,6 +18,7 @@ import re
 import shutil
 import signal
 import threading
+import time
 import typing as t
 
 from framework.interruptions import TaskCountdown, run_until
@@ -26,11 +27,13 @@ from framework.processes import FAST
 from framework.products import STANDBY_READS
 from framework.sequence_steps import HOSTS, Step
 from framework.single_server import Api, SingleServer, leader_of, shares_in
+from framework.takeover import counted_voters, each_voter_leads
 from framework.waiting import until
 from tools.local_cluster import LocalCluster, PlayFailed
 
 START_SECONDS = 120  # The time for servers to elect a leader when no playbook waits for that.
 TRAILING_LOGS = 50  # The entries that OpenBao and Vault keep after a compaction, in a sequence with `catch_up`.
+KEY_OFFER_SECONDS = 125  # OpenBao and Vault offer standbys a new data key for two minutes. No setting shortens it.
 HOLDFAST_LOG_BYTES = 64 * 1024 * 1024  # More than holdfast's log holds. No setting shortens it.
 
 
@@ -75,6 +78,7 @@ class Sequence:
             self.cluster.variables["holdfast_node_settings"] = "{{ settings_by_host.get(inventory_hostname, {}) }}"
         self.seal_key = self.cluster.shares_file.with_name("seal.key")
         self.seal, self.hosts = "shamir", ["n1"]
+        self.absent_host = ""  # A member that a step has stopped.
         self.oracle = Oracle()
         self.kill_after = 0
         self.snapshots: dict[pathlib.Path, State] = {}
@@ -83,11 +87,19 @@ class Sequence:
         self.history: list[str] = []
         self.numbers = itertools.count()
 
+    def __enter__(self) -> Sequence:
+        return self
+
+    def __exit__(self, *_error: object) -> None:
+        print(", ".join(self.history))
+        self.cluster.stop_all()
+        shutil.rmtree(self.home / "cluster" / "opt", ignore_errors=True)
+
     def run(self, steps: t.Sequence[Step]) -> None:
-        """Take the steps, and kill every server at the end."""
+        """Take the steps. At the end, let each voter lead, and then kill every server."""
         if not self.product.is_holdfast and any(step.name == "catch_up" for step in steps):
             self.cluster.variables["holdfast_node_storage_settings"] = {**FAST, "trailing_logs": str(TRAILING_LOGS)}
-        try:
+        with self:
             for step in steps:
                 self.history.append(" ".join([step.name, *map(str, step.arguments)]))
                 if step.name != "build":
@@ -98,11 +110,9 @@ class Sequence:
                     self.history[-1] += " (ended before the kill)"
                     self.kill_after = 0
                 self.check()
+            self.history.append("take_over")
+            self.take_over()
             self.power_failure()
-        finally:
-            print(", ".join(self.history))
-            self.cluster.stop_all()
-            shutil.rmtree(self.home / "cluster" / "opt", ignore_errors=True)
 
     # The steps
 
@@ -173,6 +183,16 @@ class Sequence:
             self.play("rekey", **variables)
         assert not self.leader().makes_a_root_token(sorted(before.shares)), "the old keys are retired"
 
+    def rekey_without(self, *candidates: str) -> None:
+        """Rekey while the first standby among `candidates` is stopped, and bring it back too late for the new key."""
+        standbys = self.standbys()
+        with self.stopped(next(host for host in candidates if host in standbys)):
+            self.rekey()
+            self.oracle.advance(self.servers())
+            if not self.product.is_holdfast:
+                time.sleep(KEY_OFFER_SECONDS)
+        self.play("build")
+
     def rotate_seal_key(self, *numbers: int) -> None:
         old = self.seal_key.read_text()
         self.rekey(*numbers, holdfast_rotate_seal_key=True)
@@ -210,14 +230,13 @@ class Sequence:
         Prefer a standby that forwards its reads.
         """
         absent_host = (self.forwarding_standbys() or self.standbys())[-1]
-        running = {host: server for host, server in self.servers().items() if host != absent_host}
-        self.cluster.stop(absent_host)
-        installed_before = self.installed_snapshot_count(absent_host)
-        if changes_only_group:
-            self.oracle.replace_member(leader_of(running.values()))
-        else:
-            self.oracle.advance(running)
-        self.compact_log(leader_of(running.values()))
+        with self.stopped(absent_host):
+            installed_before = self.installed_snapshot_count(absent_host)
+            if changes_only_group:
+                self.oracle.replace_member(self.leader())
+            else:
+                self.oracle.advance(self.servers())
+            self.compact_log(self.leader())
         self.play("build")
         until(
             lambda: self.installed_snapshot_count(absent_host) > installed_before,
@@ -245,6 +264,24 @@ class Sequence:
         assert ("keep their keys in memory" in prediction) == bool(forwarding_standbys), prediction
         self.history[-1] += f" ({len(unsealed_hosts)} left unsealed)"
         self.play("unseal")
+
+    def take_over(self) -> None:
+        """Require that `status` counts every server, and let each of them lead."""
+        report = self.play("status")
+        assert "is healthy" in report, report
+        assert sorted(counted_voters(report)) == sorted(self.hosts), report
+        self.let_counted_voters_lead(report)
+
+    def let_counted_voters_lead(self, report: str) -> None:
+        """Let each voter lead that a playbook's output calls healthy. No server may restart meanwhile."""
+        counted = counted_voters(report)
+        if not counted:
+            return
+        pids = {host: self.cluster.pid(host) for host in self.hosts}
+        began = time.monotonic()
+        led = each_voter_leads(self.oracle, self.servers(), counted, lambda host, number: os.kill(pids[host], number))
+        self.history.append(f"({' '.join(led)} led in {time.monotonic() - began:.0f} s)")
+        assert {host: self.cluster.pid(host) for host in self.hosts} == pids, "a server has restarted"
 
     def power_failure(self) -> None:
         """Kill all servers. Their supervisors start them again, and the stored keys have to be enough."""
@@ -388,7 +425,7 @@ class Sequence:
         )
 
     def servers(self) -> dict[str, Api]:
-        return {host: self.server(host) for host in self.hosts}
+        return {host: self.server(host) for host in self.hosts if host != self.absent_host}
 
     def leader(self) -> Api:
         return leader_of(self.servers().values())
@@ -402,6 +439,14 @@ class Sequence:
         if self.product.is_holdfast:
             return []
         return [host for host in self.standbys() if host not in self.reading_hosts]
+
+    @contextlib.contextmanager
+    def stopped(self, host: str) -> t.Iterator[None]:
+        """Stop a server, and keep the clients away from it while the block runs. A later `build` starts it."""
+        self.cluster.stop(host)
+        self.absent_host = host
+        yield
+        self.absent_host = ""
 
     @contextlib.contextmanager
     def writing(self) -> t.Iterator[None]:

@@ -45,9 +45,12 @@ def lifecycle(catches_up: bool) -> list[Step]:
         Step("grow", (5,)),
         Step("snapshot", ()),
         *catch_up,
+        Step("rekey_without", ("n3", "n2")),
         Step("shrink", ("n2", "n3", "n4")),
+        Step("take_over", ()),  # The next step unseals, which would give every server the new data key.
         Step("seal_and_unseal", ()),
         Step("restore", (0,)),
+        Step("take_over", ()),
         Step("rebuild", (1,)),
     ]
 

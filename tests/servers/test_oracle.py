@@ -3,6 +3,8 @@
 
 from __future__ import annotations
 
+import dataclasses
+
 import pytest
 from framework.oracle import GROUP, KEY, LATEST, POLICY, TRANSIT, WRITTEN, Listing, Mismatch, Model, Oracle
 from framework.single_server import Api
@@ -62,6 +64,11 @@ def test_a_former_member_who_keeps_access_is_noticed(server, oracle):
     error = mismatch(oracle, {"n1": server})
     assert error.parts == {"n1": {"groups"}}
     assert "user 0 gives 200 instead of 403" in str(error)
+
+
+def test_a_plugin_that_does_not_serve_is_noticed(server, oracle):
+    model = dataclasses.replace(oracle.model, has_plugin=True)
+    assert mismatch(oracle, {"n1": server}, model=model).parts == {"n1": {"plugins"}}
 
 
 def test_a_restore_must_change_every_part(server, oracle):
