@@ -49,6 +49,7 @@ class NodeStatus(t.TypedDict):
     applied_index: int | None
     committed_index: int | None
     seal_warning: str
+    lacks_data_key: bool
     active_time: str
     clock_offset: int | None
 

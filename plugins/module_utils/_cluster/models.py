@@ -273,6 +273,7 @@ class Node:
     applied_index: int | None = None
     committed_index: int | None = None
     seal_warning: str = ""  # the server's explanation of why auto-unseal is failing
+    lacks_data_key: bool = False  # it cannot decrypt the leader's address
     active_time: str = ""  # when this server became the leader
     clock_offset: int | None = None  # seconds by which the server's clock is ahead of this machine's
 

@@ -31,6 +31,7 @@ HEAD_START = 1.0
 # The error that an unsealed OpenBao standby returns for its seal status until the leader has finished a seal migration.
 SEAL_MIGRATION_ERROR = "barrier seal type of"
 NO_ACTIVE = "active cluster node not found"  # A standby of OpenBao or Vault knows no leader to forward to.
+NO_DATA_KEY = "no decryption key available for term"  # A server of OpenBao or Vault has missed a new data key.
 ELECTION_TIMEOUT_S = 45.0  # seconds to wait for a leader; OpenBao needs 15 to 30 after all servers were sealed
 POLL_INTERVAL_S = 0.25
 T = t.TypeVar("T")
@@ -50,12 +51,14 @@ def read_node(client: Client) -> Node:
     if health.get("server_time_utc"):
         clock_offset = int(health["server_time_utc"]) - int(time.time())
     leader: t.Mapping[str, t.Any] = {}
+    lacks_data_key = False
     if seal.get("initialized") and not seal.get("sealed"):
         try:
             leader = client.get("sys/leader").body
-        except (ApiError, Unreachable):
-            leader = {}  # it was sealed or lost its cluster between the two requests, which is a valid state
-    return dataclasses.replace(parse_node(client.url, seal, health, leader), clock_offset=clock_offset)
+        except (ApiError, Unreachable) as exc:  # It may have been sealed or lost its cluster between the two requests.
+            lacks_data_key = isinstance(exc, ApiError) and exc.says(NO_DATA_KEY)
+    node = parse_node(client.url, seal, health, leader)
+    return dataclasses.replace(node, clock_offset=clock_offset, lacks_data_key=lacks_data_key)
 
 
 def check_not_removed(node: Node, **details: t.Any) -> None:

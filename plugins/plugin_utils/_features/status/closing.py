@@ -234,6 +234,8 @@ def _status_error(host: str, node: Node) -> str:
         return f"{host} is not initialised"
     if node.sealed:
         return f"{host} is sealed"
+    if node.lacks_data_key:
+        return f"{host} has missed a new data key, and needs a restart"
     if node.ha_enabled and not (node.is_leader or node.leader_address):
         return f"{host} knows no leader"
     return ""
