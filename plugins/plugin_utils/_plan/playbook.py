@@ -50,6 +50,7 @@ class Change(t.NamedTuple):
     description: str  # It follows "This run" and "would have". If it is empty, the hosts are only checked.
     started: t.Sequence[str] = ()  # These must serve at the end.
     updated: t.Sequence[str] = ()  # These must serve at the end if they did before.
+    warning: str = ""  # Work that the run has left to the operator. The report shows it after the changes.
 
 
 class Stage(enum.Enum):
