@@ -1,0 +1,42 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""The rule for a server of OpenBao or Vault that has missed a new data key. No I/O.
+
+A standby that forwards shows that only when it reads an entry with the new key, such as a later leader's address.
+"""
+
+from __future__ import annotations
+
+from ..._base.products import HOLDFAST
+from ..._cluster.session import NO_DATA_KEY
+from . import remedies
+from .evidence import Evidence, ServerFacts
+from .finding import Diagnosis
+
+# The phrases in the log after which the server has read its keys again.
+KEYS_LOADED = ("server started", "vault is unsealed", "upgraded to new key term", "done reloading root key")
+
+
+def data_key_missing(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
+    """Find a server that cannot decrypt the current data. If it is elected, it seals itself."""
+    if not _lacks_key(server):
+        return None
+    cause = f"{server.label} cannot lead: it has missed a new data key"
+    if server.node.sealed:  # The rule `sealed` has the commands.
+        return Diagnosis(server.name, f"{cause}, and has sealed itself", "It loads the key when it is next unsealed")
+    # The restart check lets one of them go first, even if the others are not healthy.
+    servers = [other for other in evidence.servers if other.unsealed and _lacks_key(other)]
+    return Diagnosis(
+        server.name, cause, "Restart it, which loads the key", [remedies.rolling_restart(evidence, servers)]
+    )
+
+
+def _lacks_key(server: ServerFacts) -> bool:
+    node = server.node
+    if not node.reachable or node.is_leader or node.product == HOLDFAST.name:
+        return False
+    if node.lacks_data_key or server.probe.has_old_data_key or NO_DATA_KEY in server.fails_clients:
+        return True
+    return NO_DATA_KEY in server.report.logged(NO_DATA_KEY, *KEYS_LOADED)
