@@ -395,6 +395,8 @@ class FakeNode:
                 return 200, {"data": dict(cluster.autopilot)}
             cluster.autopilot.update(body)
             return 204, None
+        if path == "sys/key-status":
+            return 200, {"data": {"term": 1}}
         if path == "sys/step-down":
             cluster.elect()
             return 204, None

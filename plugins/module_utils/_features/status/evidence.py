@@ -36,7 +36,8 @@ class Probe:
     - `seal_error`: the error from testing its seal now. `seal_metric_fails`: its own periodic test has failed.
     - `client_error`: how a standby fails requests that the leader serves, or "" if it does not. `is_stale`: it works,
       but with other data than the leader.
-    - `serves_reads`: it is a standby of OpenBao that answers reads itself.
+    - `serves_reads`: it is a standby of OpenBao that answers reads itself. `has_old_data_key`: it reports an older
+      data key than the leader.
     - `file_damage`: the damage in its Raft files that it cannot repair. `file_repairs`: its repairs since it started.
     - `files_verified`: it has verified those files for this run.
     """
@@ -52,6 +53,7 @@ class Probe:
     client_error: str | None = None
     is_stale: bool = False
     serves_reads: bool = False
+    has_old_data_key: bool = False
     file_damage: str = ""
     file_repairs: int = 0
     files_verified: bool = False

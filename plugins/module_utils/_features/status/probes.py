@@ -26,7 +26,7 @@ from ..._host.probing import Probes
 from ..._http.client import Client, Settings
 from ..._http.proxy.connect import connect
 from ..._http.tls import unverified_context
-from . import file_probe, issuers, login_crls, metrics, mounts, namespace_probe, standbys
+from . import data_key_probe, file_probe, issuers, login_crls, metrics, mounts, namespace_probe, standbys
 from .evidence import Observation, Probe, lagging
 
 LISTENER_TIMEOUT_S = 5.0
@@ -121,6 +121,7 @@ def examine(
     unlisted = _unlisted_standbys(observed, view, nodes, short, probes)
     observed = _with_standby_reads(observed, unlisted, cluster.settings, probes)
     standby_nodes = _standbys(observed, [*unsealed, *unlisted], probes)
+    observed = data_key_probe.examine(observed, client, standby_nodes, probes)
     object_reads = []
     if standby_nodes and read_metrics and leader.product == OPENBAO.name:
         object_reads = standbys.cached_objects(client, mount_probe, probes)

@@ -18,6 +18,7 @@ from . import (
     certificate_names,
     connections,
     damage,
+    data_key,
     former_members,
     membership,
     namespaces,
@@ -50,7 +51,7 @@ def _each(check: t.Callable[[Evidence, ServerFacts], Diagnosis | None]) -> Check
 _NO_DATA = ("not_initialized", "quorum_lost")
 _EXHAUSTED = ("out_of_memory", "out_of_descriptors")
 _OUTSIDE = ("other_cluster", "removed", "empty_member", "not_joined")
-_FAILING = (*_OUTSIDE, "disk_full", "out_of_descriptors")
+_FAILING = (*_OUTSIDE, "disk_full", "out_of_descriptors", "data_key_missing")
 # The rules whose findings mean that the server does not count towards the failure tolerance.
 OUT_OF_SERVICE = (
     *_FAILING,
@@ -142,6 +143,7 @@ RULES = (
         _each(availability.not_responding),
         ("cannot_start", "stopped", "unreachable", "certificate_rejected", "not_joined", "out_of_descriptors"),
     ),
+    Rule("data_key_missing", "problem", _each(data_key.data_key_missing), ("quorum_lost", *_OUTSIDE)),
     Rule("sealed", "problem", _each(availability.sealed), ("quorum_lost", "removed", "out_of_memory")),
     Rule(
         "no_active_server", "problem", availability.no_active_server, ("quorum_lost", "disk_full", "out_of_descriptors")

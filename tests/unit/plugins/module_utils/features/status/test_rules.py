@@ -493,6 +493,11 @@ CASES = {
         ["standby_failing n2", "standby_failing n3"],
         ["rolling_restart --limit n2,n3"],
     ),
+    "a missed data key": (
+        {**VAULT, "n3": {"node": {"lacks_data_key": True}, "member": {"healthy": False}}},
+        ["data_key_missing n3"],
+        ["rolling_restart --limit n3"],
+    ),
     "a standby with errors": (
         {"n3": {"probe": {"client_error": "status 500"}}},
         ["standby_failing n3"],
