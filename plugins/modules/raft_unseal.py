@@ -49,6 +49,13 @@ options:
     type: bool
     default: false
     version_added: 0.3.0
+  old_keys_dir:
+    description:
+      - The directory in which M(holdfast.raft.raft_rekey) has saved the old keys. A server of OpenBao or Vault that
+        was sealed or stopped during a rekey refuses the current keys, and then gets those. Not used with O(partial).
+      - Such a server cannot lead until it has caught up and has been restarted once more.
+    type: path
+    version_added: 0.8.0
 seealso:
   - module: holdfast.raft.raft_seal
   - module: holdfast.raft.raft_bootstrap
@@ -97,12 +104,22 @@ import threading
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ..module_utils._base.errors import KeyStoreError, RaftError, TimedOut, Unreachable
+from ..module_utils._base.errors import KeyStoreError, RaftError, SharesRefused, TimedOut, Unreachable
 from ..module_utils._base.products import HOLDFAST
 from ..module_utils._base.waiter import Waiter
 from ..module_utils._cluster import forecasting, module_base
 from ..module_utils._cluster.models import Node
-from ..module_utils._cluster.seal.unseal import add, needed, opens_by_restart, submit, takes_shares
+from ..module_utils._cluster.seal.key_sources import from_file
+from ..module_utils._cluster.seal.rekey import replaced_key_files, unencrypted_shares
+from ..module_utils._cluster.seal.unseal import (
+    MISSED_REKEY,
+    add,
+    may_need_old_keys,
+    needed,
+    opens_by_restart,
+    submit,
+    takes_shares,
+)
 from ..module_utils._cluster.session import ELECTION_TIMEOUT_S, Cluster, check_not_removed, read_nodes, try_node
 from ..module_utils._cluster.workers import for_each, within
 from ..module_utils._http.client import Client
@@ -256,10 +273,7 @@ class Unsealing:
             server.auto_unseal = Waiter(AUTO_UNSEAL_TIMEOUT_S)
         if node.sealed and takes_shares(node):
             try:
-                if self.partial:
-                    add(client, node, self.shares)
-                else:
-                    submit(client, node, self.shares)
+                self._submit(client, node)
             except Unreachable:
                 if not self.wait:
                     raise
@@ -271,6 +285,41 @@ class Unsealing:
             server.now = try_node(client)
         server.keys_submitted = True
         return server.now
+
+    def _submit(self, client: Client, node: Node) -> None:
+        """Submit the unseal keys or, if they do not fit, those from before a rekey that the server has missed."""
+        try:
+            if self.partial:
+                add(client, node, self.shares)
+            else:
+                submit(client, node, self.shares)
+        except (SharesRefused, KeyStoreError) as exc:
+            if not may_need_old_keys(node):
+                raise
+            if self._submit_old_keys(client, node):
+                return
+            if isinstance(exc, SharesRefused):
+                raise SharesRefused(f"{exc}. {MISSED_REKEY}", **exc.details) from exc
+            raise
+
+    def _submit_old_keys(self, client: Client, node: Node) -> bool:
+        """Try the keys from before each rekey, the newest first. Return whether the server has accepted any."""
+        for path in reversed(self._old_key_files(node)):
+            try:
+                shares = unencrypted_shares(from_file(path))
+                module_base.mask(self.module, shares)
+                add(client, node, needed(node, shares), afresh=True)
+            except (SharesRefused, KeyStoreError):
+                continue
+            module_base.warn(self.module, f"{node.url} has missed a rekey, and was unsealed with the keys in {path}")
+            return True
+        return False
+
+    def _old_key_files(self, node: Node) -> list[str]:
+        directory = self.module.params["old_keys_dir"]
+        if not directory or self.partial or not self.shares or not may_need_old_keys(node):
+            return []
+        return replaced_key_files([directory])
 
     def _takes_recovery_keys(self, node: Node) -> bool:
         """Return whether to submit recovery keys to this auto-unseal server, as the option `recovery_keys` asks.
@@ -288,7 +337,8 @@ class Unsealing:
             raise RaftError(
                 f"{node.url} is not initialised: use raft_bootstrap for a new cluster, raft_join for a member"
             )
-        if node.reachable and node.initialized and node.sealed and takes_shares(node) and not self.partial:
+        needs_keys = node.reachable and node.initialized and node.sealed and takes_shares(node)
+        if needs_keys and not self.partial and not self._old_key_files(node):  # Old keys may have another threshold.
             needed(node, self.shares)
 
     def _why_sealed(self, node: Node) -> str:
@@ -375,6 +425,7 @@ def main() -> None:
         "ignore": {"type": "list", "elements": "str", "choices": ["uninitialized", "unreachable"], "default": []},
         "recovery_keys": {"type": "bool", "default": False, "no_log": False},
         "partial": {"type": "bool", "default": False},
+        "old_keys_dir": {"type": "path", "no_log": False},
     }
     module = module_base.api_module(options)
     module_base.run(module, run)

@@ -157,10 +157,8 @@ def rekey(
 
     Raises RaftError. The old keys are then still valid, unless the message says otherwise.
     """
-    backups = [path for path in saved_key_files([directory, *earlier]) if os.path.basename(path).startswith(BEFORE)]
-    # The time in the name comes first, because git does not preserve modification times.
-    backups.sort(key=lambda path: os.path.basename(path).rpartition("-")[0])
-    if not _unencrypted_shares(location.read()):
+    backups = replaced_key_files([directory, *earlier])
+    if not unencrypted_shares(location.read()):
         key_type = "recovery" if job.automatic else "unseal"
         raise KeyStoreError(
             f"{location.place} has no {key_type} keys that can be used: they are missing, or encrypted for their key "
@@ -175,7 +173,7 @@ def rekey(
     backup_path = os.path.join(directory, f"{BEFORE}{timestamp}-{nonce[:8]}.keys.json")
     try:
         location.back_up(backup_path, content)
-        response = dict(job.give(_unencrypted_shares(content), nonce))
+        response = dict(job.give(unencrypted_shares(content), nonce))
     except RaftError:
         _forget(job, nonce, backup_path)
         raise
@@ -184,7 +182,7 @@ def rekey(
     try:
         location.store(new_content)
         if verified:
-            job.give(_unencrypted_shares(new_content), response["verification_nonce"], verify=True)
+            job.give(unencrypted_shares(new_content), response["verification_nonce"], verify=True)
     except RaftError as exc:
         if not verified:
             raise KeyStoreError(
@@ -194,6 +192,13 @@ def rekey(
             ) from exc
         _undo(job, location, content, new_content, backup_path, exc)
     return response, backup_path
+
+
+def replaced_key_files(directories: t.Iterable[str]) -> list[str]:
+    """Return the files with the keys from before each rekey, the oldest first."""
+    paths = [path for path in saved_key_files(directories) if os.path.basename(path).startswith(BEFORE)]
+    # The time in the name comes first, because git does not preserve modification times.
+    return sorted(paths, key=lambda path: os.path.basename(path).rpartition("-")[0])
 
 
 def _cancel_running_rekey(job: Rekey, backups: t.Sequence[str], force: bool) -> None:
@@ -217,11 +222,11 @@ def _accepted_content(job: Rekey, location: KeyLocation, backups: t.Sequence[str
     This is the stored content, or the latest backup if a run was interrupted before its new keys took effect.
     """
     content = location.read()
-    if job.takes(_unencrypted_shares(content)):
+    if job.takes(unencrypted_shares(content)):
         return content
     if backups:
         latest_backup = from_file(backups[-1])
-        if job.takes(_unencrypted_shares(latest_backup)):
+        if job.takes(unencrypted_shares(latest_backup)):
             return latest_backup
     raise Refused(
         f"the cluster does not accept the key shares in {location.place}: they are too few, or another cluster's; "
@@ -230,7 +235,7 @@ def _accepted_content(job: Rekey, location: KeyLocation, backups: t.Sequence[str
     )
 
 
-def _unencrypted_shares(content: bytes) -> list[str]:
+def unencrypted_shares(content: bytes) -> list[str]:
     """Return the keys in `content` that are not encrypted."""
     return [share for share in shares_in(content) if share_bytes(share)]
 
@@ -252,7 +257,7 @@ def _undo(job: Rekey, location: KeyLocation, old: bytes, new: bytes, backup_path
     try:
         if nonce := job.under_way():
             job.cancel(nonce)
-        elif job.takes(_unencrypted_shares(new)):
+        elif job.takes(unencrypted_shares(new)):
             return
     except RaftError as exc:
         raise KeyStoreError(

@@ -10,6 +10,7 @@ import typing as t
 
 from ..._base import progress
 from ..._base.errors import ApiError, KeyStoreError, RaftError, SharesRefused, Unreachable
+from ..._base.products import HOLDFAST
 from ..._base.waiter import Waiter
 from ..._http.client import Client
 from ..models import Node
@@ -24,6 +25,10 @@ NOT_MIGRATING = "no seal migration is in progress"  # holdfast's error for a key
 
 SHAMIR = "shamir"
 OPENS_BY_RESTART = "uses auto-unseal. After it was sealed over the API, it unseals only when it is restarted"
+MISSED_REKEY = (
+    "If this server was sealed or stopped during a rekey, it needs the keys from before that, and one more restart "
+    "once it has caught up. The playbooks look for those keys in holdfast_old_keys_dir; see docs/operate/rekey.md"
+)
 
 
 def opens_by_restart(node: Node) -> bool:
@@ -34,6 +39,11 @@ def opens_by_restart(node: Node) -> bool:
 def takes_shares(node: Node) -> bool:
     """Return whether `node` is unsealed with keys, because it has a Shamir seal or is in a seal migration."""
     return node.seal_type in ("", SHAMIR) or node.migrates
+
+
+def may_need_old_keys(node: Node) -> bool:
+    """Return whether `node` would keep its unseal keys if it missed a rekey. A sealed holdfast server does not."""
+    return node.seal_type == SHAMIR and node.product != HOLDFAST.name and not (node.shared or node.migrates)
 
 
 def needed(node: Node, shares: t.Sequence[str]) -> list[str]:

@@ -139,6 +139,9 @@ def _threshold(nodes: t.Sequence[Node]) -> int:
         return 1
     if all(node.seal_type not in ("", SHAMIR) for node in nodes):
         return 0
+    leader = leader_among(nodes)
+    if leader and leader.seal_type == SHAMIR and not any(node.migrates for node in nodes):
+        return leader.threshold or 1  # A server that has missed a rekey reports the threshold of the old keys.
     return max(node.threshold for node in nodes) or 1
 
 
