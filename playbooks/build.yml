@@ -131,6 +131,7 @@
               holdfast.raft.raft_unseal:
                 url: "{{ holdfast_plan.asked }}"
                 recovery_keys: "{{ holdfast_plan.leaves_a_seal }}"
+                old_keys_dir: "{{ holdfast_plan.old_keys }}"
                 ignore: "{{ holdfast_plan.unseal_ignores }}"
                 wait_timeout: "{{ _hf_wait_timeout }}"
               register: _hf_unsealed
@@ -166,9 +167,43 @@
           ansible.builtin.import_tasks: tasks/join.yml
           vars:
             _hf_leader_url: "{{ _hf_bootstrap.initialized_url }}"
+
+        - name: Order the servers that were sealed or stopped
+          run_once: true
+          when: holdfast_plan.returning | length > 1
+          block:
+            - name: Find the servers that may lack the current data key
+              holdfast.raft.cluster_plan:
+                step: order_returning
+              register: _hf_returning
+
+            - name: Put those first that are known to lack it
+              ansible.builtin.set_fact:
+                holdfast_plan: "{{ [holdfast_plan, _hf_returning.entries] | combine }}"
       rescue:
         - name: Fail with the errors in the logs
           ansible.builtin.import_tasks: tasks/fail.yml
+
+# This comes before any restart that moves the leadership.
+- name: Let the servers that were sealed or stopped load the current data key, one at a time
+  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='returning') }}"
+  strategy: linear
+  gather_facts: false
+  any_errors_fatal: true
+  max_fail_percentage: 99
+  serial: 1
+  vars_files: [vars/plan.yml]
+  tasks:
+    - name: Stop if an earlier host was lost
+      ansible.builtin.import_tasks: tasks/check_earlier_hosts.yml
+
+    - name: Load the data key, or fail
+      block:
+        - name: Restart the server once more, if it may lack the key
+          ansible.builtin.import_tasks: tasks/load_data_key.yml
+      rescue:
+        - name: Fail with the errors in the logs
+          ansible.builtin.include_tasks: tasks/fail.yml
 
 # A cluster that was sealed has a leader only now.
 - name: Check the new version

@@ -3,6 +3,7 @@
 # Replaces the cluster's unseal keys (or recovery keys, with auto-unseal) and its data key, for example after a key
 # holder has left. The new keys are stored before the old ones stop working. The old ones are saved in
 # holdfast_old_keys_dir, because they open earlier snapshots. Every run replaces the keys.
+# On OpenBao and Vault, it names the members that are sealed or away, because they will need one more restart.
 #
 # No server restarts, unless holdfast_rotate_seal_key=true asks for a new static seal key first.
 - name: Plan and check the rekey
@@ -17,12 +18,7 @@
   any_errors_fatal: true
   vars_files: [vars/plan.yml]
   tasks:
-    - name: Create the directory for the old keys
-      ansible.builtin.import_tasks: tasks/create_directories.yml
-      vars:
-        _hf_directories: ["{{ holdfast_plan.old_keys }}"]
-
-    - name: Refuse a rekey that would fail after the restarts
+    - name: Refuse a rekey that would fail, and name the members that would miss it
       holdfast.raft.raft_rekey: &rekey
         backup_dir: "{{ holdfast_plan.old_keys }}"
         key_dirs: ["{{ holdfast_plan.snapshots }}"]  # Earlier versions saved old keys there.
@@ -33,10 +29,15 @@
         allow_ephemeral: "{{ holdfast_plan.new_cluster.allow_ephemeral }}"
         rotate_root_key: "{{ holdfast_plan.rotating | length > 0 }}"
         force: "{{ 'running_rekey' in holdfast_plan.overrides }}"
+        members: "{{ holdfast_plan.url_of }}"
       check_mode: true
       changed_when: false
       run_once: true
-      when: holdfast_plan.rotating | length > 0
+
+    - name: Create the directory for the old keys
+      ansible.builtin.import_tasks: tasks/create_directories.yml
+      vars:
+        _hf_directories: ["{{ holdfast_plan.old_keys }}"]
 
 - name: Replace the seal key, if requested
   ansible.builtin.import_playbook: steps/rotate_seal_key.yml

@@ -3,7 +3,8 @@
 # Unseals the servers, for example after a reboot. It uses only the API, from the controller, and needs no token or
 # access to the hosts. Each server is unsealed as soon as it answers. The play fails if one stays sealed or unreachable
 # for holdfast_wait_timeout seconds. A server with auto-unseal that the seal playbook has sealed must be restarted
-# instead.
+# instead. A server of OpenBao or Vault that has missed a rekey gets the old keys. If a server may lack the current data
+# key, the report has the command for its restart.
 #
 # If each key holder has one key, each runs this with that key in holdfast_shares_file and with holdfast_partial=true.
 # Their controllers need only the cluster's CA certificate. The servers unseal when the threshold is reached.
@@ -26,6 +27,7 @@
           holdfast.raft.raft_unseal:
             url: "{{ holdfast_plan.play_urls }}"
             recovery_keys: "{{ holdfast_plan.leaves_a_seal }}"
+            old_keys_dir: "{{ holdfast_plan.old_keys }}"
             ignore: "{{ ['uninitialized'] if _hf_partial else [] }}"
             partial: "{{ _hf_partial }}"
             wait_timeout: "{{ _hf_wait_timeout }}"

@@ -17,6 +17,9 @@ description:
     O(backup_dir), because earlier snapshots need them.
   - Every run replaces the keys. After an interrupted run, the next run determines which keys are valid and continues
     with them.
+  - On OpenBao and Vault, it warns of the members that are sealed or away, also in check mode. They miss the new keys,
+    and need one more restart after they are back. It finds them among the given addresses, and in the membership if
+    the token may read that.
   - Needs a token with the policy C(holdfast-rekey), which the playbook C(policies) writes.
 author:
   - The holdfast developers (@holdfast)
@@ -75,6 +78,11 @@ options:
     type: bool
     default: false
     version_added: 0.3.0
+  members:
+    description: The API address of each member, by node ID. The warning about absent members then uses these names.
+    type: dict
+    default: {}
+    version_added: 0.8.0
 seealso:
   - module: holdfast.raft.raft_bootstrap
 """
@@ -103,6 +111,12 @@ share_files:
   type: list
   elements: str
   sample: [/home/ada/shares/eva.asc]
+absent_members:
+  description: The state of each member of OpenBao or Vault that misses the new keys, by its node ID or its address.
+  returned: success
+  type: dict
+  sample: {n3: is sealed}
+  version_added: 0.8.0
 """
 
 from ansible.module_utils.basic import AnsibleModule
@@ -113,6 +127,7 @@ from ..module_utils._base.products import VAULT, has_auto_unseal, kind_of, rekey
 from ..module_utils._cluster import capabilities, module_base
 from ..module_utils._cluster.seal import pgp
 from ..module_utils._cluster.seal.rekey import KeyLocation, Rekey, rekey
+from ..module_utils._features.servers import data_key
 
 ROTATE = "sys/rotate"  # rotates the data encryption key
 ROTATE_ROOT = "sys/rotate/root"
@@ -129,7 +144,8 @@ def run(module: AnsibleModule) -> dict[str, object]:
         pgp.check_place(params["share_dir"], params["pgp_key_files"], params["allow_ephemeral"])
     location = KeyLocation(params["shares_file"] or "", params["shares_command"] or [])
     location.check_writable()
-    leader = module_base.cluster_of(module).leader()
+    cluster = module_base.cluster_of(module)
+    leader = cluster.leader()
     status = leader.get("sys/seal-status").body
     if kind_of(status) is None:
         raise Refused(f"{leader.url} is not a holdfast, OpenBao or Vault server; nothing was changed")
@@ -143,8 +159,11 @@ def run(module: AnsibleModule) -> dict[str, object]:
     if rotates_root_key:
         needs[ROTATE_ROOT] = capabilities.SUDO
     capabilities.check(leader, needs)
+    absent = data_key.find_absent(cluster, leader, params["members"])
+    if absent:
+        module.warn(data_key.describe_absent(absent, has_unseal_keys=not has_auto_unseal(status)))
     if module.check_mode:
-        return {"changed": True, "former_shares_file": "", "share_files": []}
+        return {"changed": True, "former_shares_file": "", "share_files": [], "absent_members": absent}
 
     request = {
         "secret_shares": len(public_keys) or params["secret_shares"] or status.get("n") or 5,
@@ -179,7 +198,7 @@ def run(module: AnsibleModule) -> dict[str, object]:
                 "data. Run this again"
             ) from exc
         module.warn(f"the new shares are valid, but the data key was not rotated: {exc}. Run: operator rotate")
-    return {"changed": True, "former_shares_file": former_file, "share_files": files}
+    return {"changed": True, "former_shares_file": former_file, "share_files": files, "absent_members": absent}
 
 
 def main() -> None:
@@ -195,6 +214,7 @@ def main() -> None:
         "allow_ephemeral": {"type": "bool", "default": False},
         "rotate_root_key": {"type": "bool", "default": False, "no_log": False},
         "force": {"type": "bool", "default": False},
+        "members": {"type": "dict", "default": {}},
     }
     module = module_base.api_module(options, required_by={"share_dir": ["pgp_key_files"]})
     if bool(module.params["shares_file"]) == bool(module.params["shares_command"]):

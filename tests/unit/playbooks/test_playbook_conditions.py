@@ -236,7 +236,6 @@ OTHER_KEYS = planned(other_shares="/old.json")
         ("migrate", "Replace the stored keys", planned(keys_due=True), planned(keys_due=False)),
         (ROTATION, "Keep the current key", planned(resumed=False), planned(resumed=True)),
         (ROTATION, "Write the new key", planned(resumed=False), planned(resumed=True)),
-        ("rekey", "Refuse a rekey", planned(rotating=["n1"]), planned(rotating=[])),
         ("shrink", "Remove the node", LEAVING, {**LEAVING, **planned(service="bao")}),
         ("shrink", "Remove the node", LEAVING, {**LEAVING, "_hf_reached": {"unreachable": True}}),
         (
@@ -323,7 +322,7 @@ def test_a_dangerous_option_follows_the_operators_choice(playbook, name, option,
             "tasks/restore/replace_keys",
             "Save the key file; Save the command's; Keep the keys that are valid from now on, in",
         ),
-        ("rekey", "Refuse a rekey; Replace the seal key; Run the rekey; Prove the new keys; Fail if"),
+        ("rekey", "Refuse a rekey; Create the dir; Replace the seal key; Run the rekey; Prove the new keys; Fail if"),
         (
             ROTATION,
             "Save the old key; Keep the current key; Write the new key; Wait until; Keep the old key; Remove the old "
@@ -337,6 +336,11 @@ def test_a_dangerous_option_follows_the_operators_choice(playbook, name, option,
 def test_checks_and_copies_come_before_the_steps_that_need_them(playbook, names):
     places = [tasks(playbook).index(task(playbook, name)) for name in names.split("; ")]
     assert places == sorted(places)
+
+
+def test_every_rekey_is_checked_before_its_first_change():
+    check = task("rekey", "Refuse a rekey")
+    assert (check["when"], check["check_mode"]) == ([], True)
 
 
 def restart_events(items, directory, variables):
@@ -385,3 +389,16 @@ def test_a_server_restarts_alone_after_its_check_and_serves_before_the_next(play
         events = list(restart_events(play["tasks"], path.parent, variables | options))
         check = [] if playbook == "steps/reload_standbys" else ["dispensable"]  # A restore may remove the token.
         assert events[-3:] == [*check, "restart", "serving"]
+
+
+@pytest.mark.parametrize(("restarts", "events"), [(True, ["dispensable", "restart", "serving"]), (False, [])])
+def test_the_restart_for_the_data_key_has_its_own_check(restarts, events):
+    variables = {"_hf_data_key": {"restarts": restarts}, "_hf_restart_lock": {}}
+    assert list(restart_events(tasks("tasks/load_data_key"), ROOT / "playbooks/tasks", variables)) == events
+
+
+def test_a_build_loads_the_data_key_before_it_can_move_the_leadership():
+    plays = yaml.load((ROOT / "playbooks/build.yml").read_text(), yaml.CSafeLoader)
+    keys = [play.get("hosts", "").partition("planned='")[2].partition("'")[0] for play in plays]
+    assert keys.index("unsettled") < keys.index("returning") < keys.index("restarting")
+    assert plays[keys.index("returning")]["serial"] == 1

@@ -24,7 +24,18 @@ from ..._plan.plan import ModuleResult, Options, Plan
 from ..._plan.run_inputs import REBOOT_LOCK_S, RESTART_LOCK_S, RunInputs
 from ..configure.rules import check_new_mounts
 from ..status import leaders
-from . import election, firewall, ports, replacement, restarts, seal_check, standby_setting, switchover, version_change
+from . import (
+    data_key,
+    election,
+    firewall,
+    ports,
+    replacement,
+    restarts,
+    seal_check,
+    standby_setting,
+    switchover,
+    version_change,
+)
 from .options import ca_key, new_cluster, pki_options, preflight_hosts, preflight_options, server_versions
 from .plan import BuildPlan
 
@@ -272,6 +283,8 @@ def rolling_restart(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> Bu
     if preflight["joining"]:
         remedy = "let them join" if service else "use the playbook build"
         raise RaftError(f"{', '.join(preflight['joining'])}: not members yet. Nothing was restarted; {remedy} first.")
+    # Until a sealed or stopped server is back, the restart check may refuse the others.
+    preflight["restarting"] = sorted(preflight["restarting"], key=lambda host: host not in sealed_hosts)
     updating = preflight["restarting"] if installs else []
     # A managed server that does not come back from a reboot is installed again.
     reinstallable = [host for host in preflight["restarting"] if inputs.registered(host).inspection.get("storage")]
@@ -333,6 +346,7 @@ def _restart_entries(inputs: RunInputs, preflight: Preflight) -> BuildPlan:
         "restarting": preflight["restarting"],
         "waiting": preflight["waiting"],
         "fresh": preflight["fresh"],
+        **data_key.plan_returning(inputs, preflight),
         "api": inputs.api(root_token=not preflight["initialized"]),
         "turn": {
             "holder": holder(inputs.paths.home),

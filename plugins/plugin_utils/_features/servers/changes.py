@@ -13,6 +13,7 @@ from ..._plan.playbook import Change
 from ..._plan.run_inputs import RunInputs
 from ..configure.changes import of_configure
 from ..snapshot.changes import of_schedule
+from .data_key import of_second_restarts
 from .plan import BuildPlan, NetworkPlan, ShrinkPlan
 
 
@@ -25,6 +26,7 @@ def of_build(inputs: RunInputs, plan: BuildPlan) -> t.Iterator[Change]:
     if not plan["initialized"]:
         yield Change("initialized the cluster")
     yield from _of_membership(inputs, plan)
+    yield from of_second_restarts(inputs, plan)
     yield from of_restarts(inputs, plan)
     old_seal = plan["before"].get("seal_type")
     new_seal = summary_of(inputs, plan).get("seal_type")
@@ -122,6 +124,11 @@ def of_restarts(inputs: RunInputs, plan: BuildPlan) -> t.Iterator[Change]:
     if restarted := in_run(plan, plan.get("restarting", ())):
         reboots = "holdfast_reboot" in inputs.playbook.variables and inputs.reboots
         yield Change(f"{'rebooted' if reboots else 'restarted'} {', '.join(restarted)}", started=restarted)
+
+
+def of_rolling_restart(inputs: RunInputs, plan: BuildPlan) -> t.Iterator[Change]:
+    yield from of_restarts(inputs, plan)
+    yield from of_second_restarts(inputs, plan)
 
 
 def of_shrink(inputs: RunInputs, plan: ShrinkPlan) -> t.Iterator[Change]:

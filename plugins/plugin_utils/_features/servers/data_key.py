@@ -1,0 +1,119 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The second restart of a server of OpenBao or Vault that may have missed a new data key while it was away."""
+
+from __future__ import annotations
+
+import shlex
+import typing as t
+
+from ....module_utils._base.products import HOLDFAST
+from ....module_utils._base.results import Preflight
+from ....module_utils._base.text import grouped
+from ....module_utils._features.servers.data_key import NO_LEADER, KeyState
+from ..._plan import command_line
+from ..._plan.changes import in_run
+from ..._plan.modules import RunModule
+from ..._plan.plan import ModuleResult, Plan
+from ..._plan.playbook import Change
+from ..._plan.run_inputs import RunInputs
+from .options import server_versions
+from .plan import BuildPlan
+
+KEY_HOLDERS = "the key holders unseal it (with their earlier keys, if it has missed a rekey)"
+RESTARTS_OFF = "holdfast_restart is false"
+OLD_COPY = "this copy of the playbook lacks that step"
+
+
+def plan_returning(inputs: RunInputs, preflight: Preflight) -> BuildPlan:
+    """Plan which of the sealed or stopped servers may have missed a data key."""
+    products = [preflight["product"]] if preflight["product"] else server_versions(inputs)
+    can_miss_key = any(not product.startswith(HOLDFAST.name) for product in products)
+    if not can_miss_key or inputs.in_database or len(inputs.members) == 1:
+        return {"returning": []}
+    return {"returning": preflight["unsealing"]}
+
+
+def read_states(run_module: RunModule, plan: Plan, hosts: t.Iterable[str], **options: t.Any) -> dict[str, KeyState]:
+    """Wait until the servers of `hosts` have caught up, and return their states by host."""
+    node_ids = [plan["members"][host]["node_id"] for host in hosts]
+    result = run_module("data_key_info", members=plan["url_of"], node_ids=node_ids, **options)
+    return {plan["host_of"][node_id]: result["servers"][node_id] for node_id in node_ids}
+
+
+def order_returning(inputs: RunInputs, run_module: RunModule, plan: BuildPlan) -> ModuleResult:
+    """Return the hosts in the order of their restarts.
+
+    A server that shows that it lacks the key comes first. It is not healthy, so the others may have to wait for it.
+    """
+    hosts = plan["returning"]
+    if inputs.check_mode or _standing_obstacle(inputs):
+        return {"entries": {}}
+    states = read_states(run_module, plan, hosts, wait_timeout=inputs.wait_timeout)
+    suspects = [host for host in hosts if not states[host]["has_key"]]
+    return {"entries": {"returning": sorted(suspects, key=lambda host: states[host]["has_key"] is None)}}
+
+
+def check_data_key(inputs: RunInputs, run_module: RunModule, plan: BuildPlan) -> ModuleResult:
+    """Return whether the run `restarts` the server of the host in `result` once more, and that server's state."""
+    host = inputs.result["host"]
+    standing_obstacle = _standing_obstacle(inputs)
+    waits = not (standing_obstacle or inputs.check_mode)
+    options = {"check_restart": waits, "wait_timeout": inputs.wait_timeout if waits else 0}
+    state = read_states(run_module, plan, [host], **options)[host]
+    obstacle = standing_obstacle or state["obstacle"]
+    if inputs.check_mode:  # The server has not really returned.
+        if state["obstacle"] == NO_LEADER:
+            return {"restarts": False}
+        obstacle = standing_obstacle
+    if state["has_key"]:
+        return {"restarts": False}
+    return {"restarts": not obstacle, "has_key": state["has_key"], "obstacle": obstacle}
+
+
+def _standing_obstacle(inputs: RunInputs) -> str:
+    """Return why this run restarts no returned server, or ""."""
+    if inputs.leave_sealed:
+        return KEY_HOLDERS
+    if "holdfast_restart" in inputs.playbook.all_variables and not inputs.variables.flag("holdfast_restart", True):
+        return RESTARTS_OFF
+    return ""
+
+
+def of_second_restarts(inputs: RunInputs, plan: BuildPlan) -> t.Iterator[Change]:
+    """Yield the restarts that have loaded the data key, and a warning for those that the run has left out."""
+    restarted = []
+    left_out = {}
+    for host in in_run(plan, plan.get("returning", ())):
+        result = inputs.registered(host).result("_hf_data_key")
+        if result.get("restarts"):
+            restarted.append(host)
+        elif result.get("obstacle"):
+            left_out[host] = KeyState(has_key=result["has_key"], obstacle=result["obstacle"])
+        elif not result and not inputs.check_mode:
+            left_out[host] = KeyState(has_key=None, obstacle=OLD_COPY)
+    if restarted:
+        yield Change(f"restarted {', '.join(restarted)} once more, to load the current data key", started=restarted)
+    for warning in describe_left_out(left_out, lambda words: command_line.for_this_inventory(words, inputs.variables)):
+        yield Change("", warning=warning)
+
+
+def describe_left_out(states: t.Mapping[str, KeyState], command: t.Callable[[str], str]) -> list[str]:
+    """Describe the servers that still need a restart. `command` turns a playbook and its options into a command."""
+    warnings = []
+    hosts_by_state = grouped((host, _describe_state(state)) for host, state in states.items())
+    for description, hosts in hosts_by_state.items():
+        restart = command(f"rolling_restart --limit {shlex.quote(','.join(hosts))}")
+        warnings.append(
+            f"{', '.join(hosts)}: {description} Once it is unsealed and has caught up, restart it: {restart}"
+        )
+    return warnings
+
+
+def _describe_state(state: KeyState) -> str:
+    cause = "it cannot lead, because it lacks the current data key"
+    if state["has_key"] is None:
+        cause = "it cannot lead if the data key was replaced while it was sealed or stopped"
+    return f"{cause}. This run has not restarted it again, because {state['obstacle']}."
