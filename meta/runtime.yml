@@ -7,6 +7,7 @@ action_groups:
     - api_objects
     - audit_devices
     - config_export
+    - data_key_info
     - migration_canaries
     - migration_check
     - migration_convert
@@ -76,6 +77,8 @@ plugin_routing:
     audit_devices:
       action_plugin: holdfast.raft.api_action
     config_export:
+      action_plugin: holdfast.raft.api_action
+    data_key_info:
       action_plugin: holdfast.raft.api_action
     migration_canaries:
       action_plugin: holdfast.raft.api_action

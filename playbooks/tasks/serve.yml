@@ -11,8 +11,16 @@
       holdfast.raft.raft_unseal:
         url: "{{ _hf_addresses.url }}"
         recovery_keys: "{{ holdfast_plan.leaves_a_seal }}"
+        old_keys_dir: "{{ holdfast_plan.old_keys }}"
         wait_timeout: "{{ _hf_wait_timeout }}"
       when: not _hf_leave_sealed
+
+    - name: Let a server that was sealed or stopped load the current data key
+      ansible.builtin.include_tasks: load_data_key.yml
+      when:
+        - inventory_hostname in holdfast_plan.returning | default([])
+        - _hf_data_key is undefined
+        - _hf_previous is undefined
 
     - name: Wait until it serves again, under the address that it is configured with
       holdfast.raft.raft_gate:

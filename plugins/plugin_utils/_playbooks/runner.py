@@ -11,7 +11,7 @@ import typing as t
 from ...module_utils._base.ephemeral import in_execution_environment, under_runner
 from ...module_utils._base.errors import RaftError
 from .._features.restore import standbys
-from .._features.servers import failure, ports, restarts, rollback, seal_check, version_change
+from .._features.servers import data_key, failure, ports, restarts, rollback, seal_check, version_change
 from .._features.status import closing, leaders, reminders, show, successors
 from .._plan import cluster_settings, installed, jobs, lock, written_paths
 from .._plan.inventory.generated import GeneratedFiles
@@ -32,6 +32,8 @@ SHARED_STEPS: dict[str, Step[RunInputs]] = {
     "read": Step(_add_nothing, Stage.READ),
     "check_ports": Step(ports.check_ports),
     "check_mounts": Step(restarts.check_mounts),
+    "order_returning": Step(data_key.order_returning),
+    "check_data_key": Step(data_key.check_data_key),
     "check_seals": Step(seal_check.check_seals),
     "check_successors": Step(successors.check_successors),
     "report_rollback_snapshot": Step(version_change.report_rollback_snapshot),

@@ -121,7 +121,7 @@ ROLLING_RESTART = Playbook[RunInputs](
         "plan": Step(build.rolling_restart, Stage.PLAN),
         "plan_rollback": Step(restarts.plan_rollback, Stage.REVISE),
     },
-    changes=changes.of_restarts,
+    changes=changes.of_rolling_restart,
     repairs=Repair.SERVERS,
 )
 SHRINK = Playbook[RunInputs](
