@@ -11,3 +11,4 @@
   run_once: false
   vars:
     ansible_ssh_timeout: 3
+  when: holdfast_status_hosts | default('') | holdfast.raft.flag(true)

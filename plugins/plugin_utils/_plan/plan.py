@@ -99,6 +99,7 @@ class Plan(t.TypedDict, total=False):
     installing: list[str]  # the wanted hosts on which something may have to change
     restarting: list[str]
     waiting: list[str]
+    returning: list[str]  # the sealed or stopped servers that may have missed a new data key
     new_members: list[str]  # the hosts that are no members yet, and that the run joins
     standby_setting: str  # the value of disable_standby_reads for the servers that have none of their own yet
     rotating: list[str]

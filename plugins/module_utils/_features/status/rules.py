@@ -71,7 +71,7 @@ OUT_OF_SERVICE = (
     "standby_failing",
 )
 # The rules for a server that works as a standby, and would fail clients as the leader. It does not count either.
-CANNOT_TAKE_OVER = ("audit_unusable", "plugin_missing")
+CANNOT_TAKE_OVER = ("audit_unusable", "plugin_missing", "data_key_missing")
 
 # With these findings, the membership may be that of the wrong side. Every other remedy could then harm the right one.
 SPLIT_BRAIN = ("two_leaders", "old_leader")

@@ -17,7 +17,7 @@ SEAL = Playbook[RunInputs](
     lock=Lock.NEVER,
     home=Home.ANY,
     policies=("seal",),
-    steps={"report_seal": Step(steps.report_seal)},
+    steps={"read": Step(steps.warn_of_new_leader, Stage.READ), "report_seal": Step(steps.report_seal)},
     sends_secrets=False,
     needs_one_leader=False,
 )

@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import os
 
 from ....module_utils._base.errors import RaftError
@@ -18,10 +19,20 @@ from ..._plan.plan import ModuleResult, Plan
 from ..._plan.playbook import Change
 from ..._plan.run_inputs import RunInputs
 from ..servers import data_key
-from ..status import closing, leaders, show
+from ..status import closing, leaders, show, successors
 
 CATCH_UP_TIMEOUT_S = 15
 NO_RESTARTS = "unseal uses only the API"
+
+
+def warn_of_new_leader(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> Plan:
+    """Warn of the effects of a change of leader, if --limit seals the leader and leaves other servers in service."""
+    if not inputs.left_out(inputs.wanted):
+        return {}
+    with contextlib.suppress(RaftError):  # Nothing may keep the servers from being sealed.
+        if any(node.is_leader for node in leaders.read_nodes(inputs, run_module, inputs.play_hosts).values()):
+            successors.prepare_move(inputs, run_module, inputs.described())
+    return {}
 
 
 def without_lost_site(inputs: RunInputs, _run_module: RunModule, _plan: Plan) -> Plan:

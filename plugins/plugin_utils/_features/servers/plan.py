@@ -102,7 +102,6 @@ class BuildPlan(NetworkPlan, JoinPlan, total=False):
     configures: bool
     configuring: list[str]  # the wanted hosts, if there are audit devices, API objects or snapshot jobs to manage
     # Restarts
-    returning: list[str]  # the sealed or stopped servers that may have missed a new data key
     turn: RestartLock
     restart_tasks: str  # the task file that restarts one server
     testing_seal: list[str]  # the hosts that try their key service

@@ -55,6 +55,8 @@ def prepare_move(inputs: RunInputs, run_module: RunModule, plan: Plan) -> Plan:
         )
     successors = [server for server in _successors(evidence) if server.name in inputs.play_hosts]
     hosts = leader_needs.hosts_to_try(inputs, evidence) if successors else []
+    if any(finding.rule in CANNOT_TAKE_OVER for finding in diagnose(evidence)):  # The API shows a missed data key.
+        hosts = hosts or [host for host in inputs.wanted if host in inputs.play_hosts]
     if not hosts:
         _warn_unchecked(inputs, leader_needs.unchecked(inputs, evidence, ()))
     changing = [*plan.get("restarting", ()), *plan.get("installing", ())]
@@ -127,6 +129,8 @@ def _may_repair(inputs: RunInputs, plan: Plan, server: ServerFacts, finding: Fin
     has_file_fault = finding.rule == "audit_unusable" and audit.has_failing_file(server)
     if has_file_fault and inspection.get("planned") and inputs.playbook.builds:
         return True  # The role prepares the directories of the logs.
+    if finding.rule == "data_key_missing" and server.name in plan.get("returning", ()):
+        return True
     if server.name not in plan.get("restarting", ()):
         return False
     needs_only_restart = any(command.text.startswith("rolling_restart") for command in finding.commands)

@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 from unittest import mock
 
@@ -199,6 +200,27 @@ def test_no_host_is_tried_without_a_need_or_a_serving_leader(observed):
 def test_the_namespaces_that_a_run_seals_are_named_first(facts, settings, is_named, check_mode):
     run = Run("build", NAMESPACE, {"holdfast_node_settings": settings}, facts=facts, check_mode=check_mode).prepare()
     assert ("seals the namespace team/" in "".join(run.warnings)) == is_named
+
+
+@pytest.mark.parametrize(("limit", "is_named"), [(["n1"], True), (["n2"], False), ([], False)])
+def test_seal_names_the_namespaces_if_another_server_takes_over(limit, is_named):
+    run = Run("seal", NAMESPACE, {}, limit=limit)
+    run.servers.answers["statuses"] = {
+        "nodes": [node for node in run.info["nodes"] if node["url"] == URL[(limit or ["n1"])[0]]]
+    }
+    step("seal", "read")(run.inputs, run.servers, {})
+    assert ("seals the namespace team/" in "".join(run.warnings)) == is_named
+
+
+@pytest.mark.parametrize(
+    ("playbook", "restarting", "is_refused"), [("shrink", [], True), ("rolling_restart", ALL, False)]
+)
+def test_a_successor_without_the_data_key_must_restart_first(playbook, restarting, is_refused):
+    facts = {"n3": {"node": {"lacks_data_key": True}}}
+    run = Run(playbook, {"audit_devices": {}}, tried(), restarting=restarting, facts=facts).prepare()
+    assert run.plan["successor_hosts"]
+    with pytest.raises(RaftError, match="missed a new data key") if is_refused else contextlib.nullcontext():
+        run.check()
 
 
 def test_namespaces_that_the_token_cannot_see_are_not_checked():
