@@ -249,7 +249,7 @@
       ansible.builtin.import_tasks: tasks/check_earlier_hosts.yml
 
     - name: Check the successors of the leader
-      ansible.builtin.import_tasks: tasks/check_changed_successors.yml
+      ansible.builtin.import_tasks: tasks/check_successors_again.yml
 
     - name: Check the restart
       block:
@@ -269,7 +269,7 @@
 
     - name: Try what a leader needs after the restart
       ansible.builtin.include_tasks: tasks/try_successor.yml
-      when: inventory_hostname in holdfast_plan.changed_successors | default([])
+      when: inventory_hostname in holdfast_plan.retried_successors | default([])
 
 - name: Roll back a configuration with which no server can lead
   ansible.builtin.import_playbook: steps/roll_back.yml

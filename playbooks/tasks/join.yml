@@ -27,11 +27,11 @@
 - name: Try what a leader needs on the changed hosts that do not restart
   ansible.builtin.include_tasks: try_successor.yml
   when:
-    - inventory_hostname in holdfast_plan.changed_successors | default([])
+    - inventory_hostname in holdfast_plan.retried_successors | default([])
     - inventory_hostname not in holdfast_plan.restarting
 
 - name: Check the successors of a leader that loses its vote
-  ansible.builtin.import_tasks: check_changed_successors.yml
+  ansible.builtin.import_tasks: check_successors_again.yml
   when: _hf_non_voter
 
 - name: Wait until all of them vote

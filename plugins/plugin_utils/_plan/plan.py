@@ -84,7 +84,7 @@ class Plan(t.TypedDict, total=False):
     seal_key_due: bool
     # The check of the possible successors, if the run moves the leadership
     successor_hosts: list[str]  # the hosts that try what a leader needs, before the first change
-    changed_successors: list[str]  # the hosts that try it after the run has changed them
+    retried_successors: list[str]  # the hosts that try it after the run has changed them
     audit_devices: Options  # the devices that they try, without secrets
     departing_leader: str  # the host whose restart or demotion moves the leadership, or empty
     sealing_namespaces: list[str]  # the paths of the namespaces that the change of leader seals

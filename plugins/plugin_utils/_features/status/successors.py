@@ -63,7 +63,7 @@ def prepare_move(inputs: RunInputs, run_module: RunModule, plan: Plan) -> Plan:
     changed = [server.name for server in successors if server.name in changing or not server.unsealed]
     return {
         "successor_hosts": hosts,
-        "changed_successors": changed if hosts and not inputs.check_mode else [],
+        "retried_successors": changed if hosts and not inputs.check_mode else [],
         "audit_devices": dict(audit.devices_to_try(evidence)),
         "sealing_namespaces": sealing,
     }
@@ -95,7 +95,7 @@ def check_successors(inputs: RunInputs, run_module: RunModule, plan: Plan) -> Mo
     Until `result` has `is_last`, a fault that the run may still repair is only a warning.
     """
     is_last = flag(inputs.result.get("is_last"), False)
-    tried_hosts = [*plan["successor_hosts"], *(plan["changed_successors"] if is_last else ())]
+    tried_hosts = [*plan["successor_hosts"], *(plan["retried_successors"] if is_last else ())]
     evidence = _read(inputs, run_module, plan, tried_hosts)
     findings = [finding for finding in diagnose(evidence) if finding.rule in WARNINGS]
 

@@ -110,7 +110,7 @@ def test_a_remedy_or_an_override_only_warns(playbook, variables):
 )
 def test_a_fault_that_the_run_may_repair_is_decided_before_the_leader_restarts(playbook, observed, n3, variables):
     run = Run(playbook, observed, n3, **variables).prepare()
-    assert (run.plan["departing_leader"], run.plan["changed_successors"]) == ("n1", ["n2", "n3"])
+    assert (run.plan["departing_leader"], run.plan["retried_successors"]) == ("n1", ["n2", "n3"])
     assert "n3 at" in run.check()
     with pytest.raises(RaftError, match="n1 still leads"):
         run.check(is_last=True)

@@ -8,4 +8,4 @@
       is_last: true
   when:
     - inventory_hostname == holdfast_plan.departing_leader | default('')
-    - holdfast_plan.changed_successors | default([]) | length > 0
+    - holdfast_plan.retried_successors | default([]) | length > 0
