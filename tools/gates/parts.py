@@ -24,7 +24,7 @@ TESTS = ("tests/live", "tests/playbooks", "tests/servers", "tests/unit")
 SEQUENCES = "tests/playbooks/test_sequences.py"
 # A file is one part, because its tests may depend on each other. These files are too long for that, and their tests are
 # independent.
-CASES_PER_PART = {"test_migrate": 3, "test_sequences": 2, "test_drill": 20}
+CASES_PER_PART = {"test_migrate": 3, "test_sequences": 1, "test_drill": 20}
 SIMULATED_SEEDS, SEEDS_PER_PART = range(1, 501), 250
 FUZZ_SECONDS = 180
 CORES = sorted(checks.CORES, key=checks.number)
