@@ -71,8 +71,11 @@ def _failure_as_leader(evidence: Evidence, server: ServerFacts) -> tuple[str, Tr
     """Return how the server would fail after an election, and the devices that cause it. They are empty otherwise."""
     if evidence.product == OPENBAO.name and (rejected := _rejected_blocks(evidence, server)):
         return NOT_ACTIVE, rejected
+    enabled = evidence.observed.audit_devices or {}
+    if any(path not in _trials(server) for path in enabled):  # The host was not given this device, which may work.
+        return "", {}
     # OpenBao and Vault set up the stored devices first, also those that the new leader then removes.
-    stored = {path: trial for path, trial in _trials(server).items() if path in (evidence.observed.audit_devices or ())}
+    stored = {path: _trials(server)[path] for path in enabled}
     if evidence.product != HOLDFAST.name and stored and not any(trial["can_be_set_up"] for trial in stored.values()):
         return NOT_ACTIVE, stored
     used = _used_as_leader(evidence, server)

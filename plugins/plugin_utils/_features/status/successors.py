@@ -72,7 +72,7 @@ def prepare_move(inputs: RunInputs, run_module: RunModule, plan: Plan) -> Plan:
 def _departing_leader(inputs: RunInputs, plan: Plan) -> str:
     """Return the leader's host if the run restarts its server or takes its vote, or ""."""
     for host in plan["before"]["leaders"]:
-        loses_vote = plan["members"][host]["non_voter"] and inputs.playbook.builds
+        loses_vote = inputs.playbook.builds and plan["members"][host]["non_voter"]
         if host in inputs.play_hosts and (host in plan.get("restarting", ()) or loses_vote):
             return host
     return ""

@@ -65,6 +65,7 @@ CASES = {
     "a receiver of the inventory": ("Vault", unlisted(n1={"a/": CONNECTED}, n3={"a/": REFUSED}), FAILS),
     "a block, without the list": ("OpenBao", unlisted(n3={"a/": FAILING_FILE_BLOCK}), FAILS),
     "a file that is not enabled yet": ("Vault", unlisted(n1={"a/": UNWRITABLE}, n3={"a/": UNWRITABLE}), None),
+    "beside an untried device": ("OpenBao", audited(n2={"b/": WRITABLE}, n3={"a/": FAILING_SOCKET_BLOCK}), WARNS),
     "the leader": ("Vault", audited(n1={"a/": REFUSED}), ("audit_device_failing", "n1", "if it were elected")),
 }
 
