@@ -15,6 +15,7 @@
 
     - name: Add what only the hosts know
       ansible.builtin.include_tasks: show_with_logs.yml
+      run_once: false  # The play of restore runs its tasks once.
       when: (_hf_summary.log_hosts + _hf_summary.successor_hosts) | length > 0
   rescue:
     - name: Fail with the errors in the logs

@@ -16,7 +16,7 @@ from .evidence import Evidence, ServerFacts
 from .finding import Diagnosis, on_host
 
 Trials = t.Mapping[str, AuditTrial]
-NOT_ACTIVE = "could not become the leader"
+NOT_ACTIVE = "could not become active"
 FAILS_REQUESTS = "would fail every request as the leader"
 SAME_BLOCKS = "Give it the audit blocks of the leader's configuration, and restart it"
 
@@ -39,7 +39,7 @@ def audit_device_failing(evidence: Evidence, server: ServerFacts) -> Diagnosis |
     """Find a device that a server would not log to, beside a working one or where it cannot take over."""
     consequence, trials = _failure_as_leader(evidence, server)
     if trials:
-        return _diagnosis(evidence, server, f"{consequence}, if it were elected", trials)
+        return _diagnosis(evidence, server, f"{consequence} after an election", trials)
     if trials := _failing(_used_as_leader(evidence, server)):
         return _diagnosis(evidence, server, "could not use every audit device", trials)
     declared = [path for path, trial in _leader_trials(evidence).items() if trial["block"]]
@@ -149,10 +149,13 @@ def _diagnosis(evidence: Evidence, server: ServerFacts, consequence: str, trials
     causes = []
     obstacles = []
     for path, trial in trials.items():
-        causes += [f"the audit device {path} fails, because {fault['cause']}" for fault in trial["obstacles"]]
+        causes += [f"the audit device {path} fails ({fault['cause']})" for fault in trial["obstacles"]]
         obstacles += trial["obstacles"]
     remedy = ". ".join(dict.fromkeys(fault["remedy"] for fault in obstacles))
+    is_stale = any(fault["kind"] == "stale" for fault in obstacles)
+    if not is_stale and any(trial["block"] and not trial["can_be_set_up"] for trial in trials.values()):
+        remedy += ". Do not restart it before that"
     commands = [on_host(server.name, command) for fault in obstacles for command in fault["commands"]]
-    if any(fault["kind"] == "stale" for fault in obstacles):
+    if is_stale:
         commands.append(remedies.rolling_restart(evidence, [server]))
     return Diagnosis(server.name, f"{server.label} {consequence}: {'; '.join(causes)}", remedy, commands)

@@ -25,7 +25,7 @@ def plugin_missing(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
         return None  # The rule restart_would_fail names the missing file of a running plugin.
     trial = next_start.get("plugin_trial")
     if trial and trial["registration_obstacles"]:
-        return _from_obstacles(server, "could not become the leader", trial["registration_obstacles"])
+        return _from_obstacles(server, "could not become active", trial["registration_obstacles"])
 
     needed = _needed(evidence)
     paths = [path for path, checksum in needed.items() if _lacks(evidence, server, checksum)]

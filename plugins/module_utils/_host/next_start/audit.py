@@ -126,4 +126,6 @@ def _certificate_error(launch: Launch, origin: str) -> str:
     except ssl.SSLCertVerificationError as exc:
         if exc.verify_code in (*INVALID_TIME, *UNKNOWN_ISSUER):
             return str(exc.verify_message)
+    except OSError:  # The server's own handshake may still work, so this says nothing about the certificate.
+        return ""
     return ""

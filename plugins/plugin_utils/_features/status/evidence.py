@@ -105,19 +105,23 @@ def _with_leader_needs(inputs: RunInputs, server: Expected) -> Expected:
 
 
 def _with_standby_setting(inputs: RunInputs, plan: Plan, server: Expected) -> Expected:
-    """Add the value of disable_standby_reads from the inventory, or else from the host."""
-    variables = RunVariables(inputs.hostvars[server.host])
+    return dataclasses.replace(server, standby_setting=standby_setting(inputs, plan, server.host))
+
+
+def standby_setting(inputs: RunInputs, plan: Plan, host: str) -> str:
+    """Return the value of disable_standby_reads from the inventory, or else from the host."""
+    variables = RunVariables(inputs.hostvars[host])
     value = None
     with contextlib.suppress(AnsibleError):  # The settings may need a variable that this playbook lacks.
         settings = variables.value("holdfast_node_settings")
         if not isinstance(settings, t.Mapping):
             settings = {}
         value = standby_reads.explicit_value(settings, variables.text("holdfast_node_hcl"))
-    registered = inputs.registered(server.host)
+    registered = inputs.registered(host)
     value = value or registered.inspection.get("standby_setting") or registered.host_info.get("standby_setting")
     if not value and registered.inspection and "standby_setting" not in registered.inspection:
         value = plan.get("standby_setting")  # This run has given a new server the value of its cluster.
-    return dataclasses.replace(server, standby_setting=value or "")
+    return value or ""
 
 
 def _unfinished_restore(inputs: RunInputs, plan: Plan) -> str:

@@ -9,11 +9,12 @@ from __future__ import annotations
 import typing as t
 
 from ....module_utils._base.products import HOLDFAST
-from ....module_utils._features.status import audit
-from ....module_utils._features.status.evidence import Evidence
+from ....module_utils._features.status import audit, namespaces
+from ....module_utils._features.status.evidence import Evidence, ServerFacts
 from ..._plan.run_inputs import RunInputs
 
 SUBJECT = "the audit devices and plugins"
+UNREAD_SEALS = "the namespaces that have their own seal: the token may not read them"
 # The probes of raft_host_info without which nothing is known about those.
 HOST_PROBES = ("the host", "the next start", "the audit devices")
 
@@ -60,12 +61,16 @@ def unread_devices(evidence: Evidence) -> list[str]:
     return checks
 
 
+def unread_seals(evidence: Evidence) -> list[str]:
+    """Return the note about the namespaces that a change of leader may seal, if the token does not show them."""
+    may_seal = namespaces.has_forwarding_standbys(evidence)
+    return [UNREAD_SEALS] if may_seal and not evidence.observed.has_all_seals else []
+
+
 def unchecked(inputs: RunInputs, evidence: Evidence, tried_hosts: t.Collection[str]) -> list[str]:
-    """Return all that a playbook other than status has not checked for a change of leader, each as "what: reason"."""
+    """Return the audit devices and plugins that a playbook other than status has not tried, as "what: reason"."""
     observed = evidence.observed
     checks = unread_devices(evidence)
-    if not observed.has_all_seals:
-        checks.append("the namespaces that have their own seal: the token may not read them")
     if not _may_have_needs(evidence):
         return checks
     reports = [server.report.next_start for server in evidence.servers]
@@ -74,19 +79,19 @@ def unchecked(inputs: RunInputs, evidence: Evidence, tried_hosts: t.Collection[s
         checks.append("the plugins that the leader does not run now: the token may not list the mounts")
     for server in evidence.servers:
         if server.may_lead and not server.node.is_leader and "audit_devices" not in server.report.next_start:
-            checks.append(f"{SUBJECT} of {server.name}: {_reason(inputs, server.name, tried_hosts)}")
+            checks.append(f"{SUBJECT} of {server.name}: {_reason(inputs, server, tried_hosts)}")
     return checks
 
 
-def _reason(inputs: RunInputs, host: str, tried_hosts: t.Collection[str]) -> str:
+def _reason(inputs: RunInputs, server: ServerFacts, tried_hosts: t.Collection[str]) -> str:
     """Return why a host has reported nothing about its audit devices and plugins."""
     if not inputs.variables.flag("holdfast_status_hosts", True):
         return "holdfast_status_hosts is false"
-    if host not in inputs.play_hosts:
+    if not server.node.reachable:
+        return "its server does not respond"
+    if server.name not in tried_hosts:
         return "not in this run"
-    if host not in tried_hosts:
-        return "its server does not run"
-    report = inputs.registered(host).successor_info
+    report = inputs.registered(server.name).successor_info
     for probe in (*report.get("failed_probes", ()), *report.get("not_checked", ())):
         subject, _colon, reason = probe.partition(": ")
         if subject in HOST_PROBES:

@@ -77,7 +77,9 @@ def show(inputs: RunInputs, run_module: RunModule, plan: StatusPlan) -> ModuleRe
     keys += due.lines
     run = run_facts(inputs, plan, bool(shell) or has_shell)
     checks_successors = _checks_successors(inputs, plan, evidence)
-    unchecked = leader_needs.unchecked(inputs, evidence, tried_hosts) if checks_successors else []
+    unchecked = []
+    if checks_successors:
+        unchecked = [*leader_needs.unchecked(inputs, evidence, tried_hosts), *leader_needs.unread_seals(evidence)]
     if inputs.playbook.diagnoses:
         unchecked = [
             *info["not_checked"],

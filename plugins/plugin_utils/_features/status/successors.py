@@ -24,7 +24,7 @@ from ..._plan.modules import RunModule
 from ..._plan.plan import ModuleResult, Plan
 from ..._plan.run_inputs import RunInputs
 from . import leader_needs, summary
-from .evidence import gather
+from .evidence import gather, standby_setting
 from .show import STATUS_TIMEOUT_S, read_cluster
 
 WARNINGS = (*CANNOT_TAKE_OVER, "audit_device_failing", "plugin_in_doubt")
@@ -47,12 +47,7 @@ def prepare_move(inputs: RunInputs, run_module: RunModule, plan: Plan) -> Plan:
     if evidence.observed.view is None:  # No leader serves, so a change of leader can only help.
         return {}
 
-    sealing = namespaces.unsealed(evidence) if _loses_namespace_keys(evidence) else []
-    if sealing:
-        inputs.warn(
-            f"This run moves the leadership, which seals {namespaces.describe(sealing)}. Afterwards, the key holders "
-            f"must run `bao namespace unseal NAME`. {namespaces.ALTERNATIVE}"
-        )
+    sealing = _warn_of_namespaces(inputs, plan, evidence)
     successors = [server for server in _successors(evidence) if server.name in inputs.play_hosts]
     hosts = leader_needs.hosts_to_try(inputs, evidence) if successors else []
     if any(finding.rule in CANNOT_TAKE_OVER for finding in diagnose(evidence)):  # The API shows a missed data key.
@@ -82,11 +77,30 @@ def _successors(evidence: Evidence) -> list[ServerFacts]:
     return [server for server in evidence.servers if server.may_lead and not server.node.is_leader]
 
 
-def _loses_namespace_keys(evidence: Evidence) -> bool:
-    """Return whether the next leader may lack the keys of the namespaces, which only standbys that answer reads get."""
+def _warn_of_namespaces(inputs: RunInputs, plan: Plan, evidence: Evidence) -> list[str]:
+    """Name the namespaces that the change of leader seals, and return their paths."""
     successors = _successors(evidence)
-    will_forward = any(server.expected.standby_setting == "true" for server in successors)
-    return not successors or will_forward or namespaces.has_forwarding_standbys(evidence)
+    if successors and not any(_will_forward(inputs, plan, server) for server in successors):
+        return []
+    if not evidence.observed.has_all_seals:
+        _warn_unchecked(inputs, [leader_needs.UNREAD_SEALS])
+    paths = namespaces.unsealed(evidence)
+    if paths:
+        advice = f". {namespaces.ALTERNATIVE}" if successors else ""
+        inputs.warn(
+            f"This run seals {namespaces.describe(paths)}, because the next leader lacks the key. Afterwards, the key "
+            f"holders must run {namespaces.unseal_commands(paths)}{advice}"
+        )
+    return paths
+
+
+def _will_forward(inputs: RunInputs, plan: Plan, server: ServerFacts) -> bool:
+    """Return whether a standby forwards its reads when the leadership moves. It then has no key of a namespace."""
+    setting = standby_setting(inputs, plan, server.name)
+    gets_setting = server.name in plan.get("restarting", ()) and not inputs.reboots
+    if not server.unsealed or (gets_setting and setting):
+        return setting == "true"
+    return not server.probe.serves_reads
 
 
 def check_successors(inputs: RunInputs, run_module: RunModule, plan: Plan) -> ModuleResult:

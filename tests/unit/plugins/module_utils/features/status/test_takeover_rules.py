@@ -22,7 +22,7 @@ FAILING_FILE_BLOCK = audit_trial("file", "no permission", can_be_set_up=False, f
 SOCKET_BLOCK = audit_trial("socket", address="a:1")
 FAILING_SOCKET_BLOCK = audit_trial("socket", "refused", address="a:1")
 UNTESTED_SOCKET_BLOCK = audit_trial("socket", "refused", address="a:1", skip_test="true")
-NOT_ACTIVE = ("audit_unusable", "n3", "could not become the leader")
+NOT_ACTIVE = ("audit_unusable", "n3", "could not become active")
 FAILS = ("audit_unusable", "n3", "would fail every request")
 WARNS = ("audit_device_failing", "n3", "could not use every audit device")
 DISABLES = ("audit_device_failing", "n3", "would disable the audit device a/")
@@ -66,7 +66,7 @@ CASES = {
     "a block, without the list": ("OpenBao", unlisted(n3={"a/": FAILING_FILE_BLOCK}), FAILS),
     "a file that is not enabled yet": ("Vault", unlisted(n1={"a/": UNWRITABLE}, n3={"a/": UNWRITABLE}), None),
     "beside an untried device": ("OpenBao", audited(n2={"b/": WRITABLE}, n3={"a/": FAILING_SOCKET_BLOCK}), WARNS),
-    "the leader": ("Vault", audited(n1={"a/": REFUSED}), ("audit_device_failing", "n1", "if it were elected")),
+    "the leader": ("Vault", audited(n1={"a/": REFUSED}), ("audit_device_failing", "n1", "after an election")),
 }
 
 
@@ -81,6 +81,11 @@ def test_the_audit_devices_decide_whether_a_standby_can_lead(name):
 def test_a_non_voter_without_a_receiver_is_no_problem():
     findings = diagnose(evidence("OpenBao", **non_voter(audited(n3={"a/": REFUSED}))))
     assert [finding.rule for finding in findings if finding.server == "n3"] == ["audit_device_failing"]
+
+
+def test_a_standby_that_cannot_open_its_declared_file_must_not_restart():
+    (finding,) = diagnose(evidence(**audited(n3={"a/": FAILING_FILE_BLOCK})))
+    assert finding.remedy.endswith("Do not restart it before that")
 
 
 def test_a_file_that_a_restart_needs_too_is_reported_once():
@@ -104,7 +109,7 @@ def with_plugins(files, running=(), **obstacles):
         ({"otp/": "1"}, {}, with_plugins({"otp": "2"}), "otp/"),
         ({}, {"otp": "1"}, with_plugins({}), "the mounts that use the plugin otp"),
         ({}, {}, with_plugins({}), ""),
-        ({}, {}, with_plugins({}, registration_obstacles="a"), "could not become the leader"),
+        ({}, {}, with_plugins({}, registration_obstacles="a"), "could not become active"),
         ({"otp/": "1"}, {}, with_plugins({"otp": "1"}, start_obstacles="no socket"), "no socket"),
         ({}, {}, with_plugins({"otp": "1"}, start_obstacles="no socket"), ""),
     ],
@@ -130,6 +135,11 @@ def test_a_namespace_is_named_unless_every_successor_gets_its_key(n2, n3, rules)
     assert [finding.rule for finding in findings] == rules
     assert all("team/" in finding.cause + finding.remedy for finding in findings)
     assert all("disable_standby_reads" in finding.remedy for finding in findings)
+
+
+def test_a_nested_namespace_is_unsealed_in_its_parent():
+    (finding,) = diagnose(evidence("OpenBao", observed={"own_seals": {"a/": True, "org/team/": True}}))
+    assert "`bao namespace unseal a`, `bao namespace unseal -namespace=org team`" in finding.remedy
 
 
 @pytest.mark.parametrize("has_all_seals", [True, False])

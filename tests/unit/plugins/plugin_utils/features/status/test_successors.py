@@ -15,6 +15,7 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.clusters import (
     CONNECTED,
     NO_LEADER,
     REFUSED,
+    STOPPED,
     UNWRITABLE,
     URL,
     WRITABLE,
@@ -168,6 +169,11 @@ def test_a_host_that_was_not_tried_is_named(n3, variables, reason):
     assert f"not checked: the audit devices and plugins of {reason}" in "\n".join(run.warnings)
 
 
+def test_a_stopped_server_is_not_said_to_be_left_out():
+    run = Run("build", SOCKET, {}, facts={"n3": STOPPED}, limit=["n1", "n2"]).prepare()
+    assert "plugins of n3: its server does not respond" in run.check()
+
+
 def test_a_run_that_leaves_the_leader_alone_sends_no_request():
     run = Run("build", SOCKET, tried(REFUSED), restarting=["n3"]).prepare()
     assert not run.servers.asked
@@ -193,6 +199,7 @@ def test_no_host_is_tried_without_a_need_or_a_serving_leader(observed):
     [
         ({}, {}, True),
         ({"n2": READS}, {}, True),
+        ({"n2": READS}, {"disable_standby_reads": False}, False),
         ({"n2": READS, "n3": READS}, {}, False),
         ({"n2": READS, "n3": READS}, {"disable_standby_reads": True}, True),
     ],
