@@ -144,6 +144,31 @@ def test_standbys_that_cannot_audit_are_not_counted(product: Product, tmp_path: 
         sequence.take_over()
 
 
+@pytest.mark.parametrize("product", ["holdfast"], indirect=True, scope="module")
+def test_a_standby_that_cannot_write_its_audit_log_is_not_counted(product: Product, tmp_path: pathlib.Path) -> None:
+    with Sequence(product, tmp_path) as sequence:
+        logs = str(tmp_path / "logs-{{ inventory_hostname }}" / "requests.log")
+        sequence.cluster.variables["holdfast_audit"] = [{"type": "file", "options": {"file_path": logs}}]
+        sequence.build(3, "shamir")
+        standby = sequence.standbys()[-1]
+        log = tmp_path / f"logs-{standby}" / "requests.log"
+        log.unlink()
+        log.mkdir()
+
+        pids = list(map(sequence.cluster.pid, sequence.hosts))
+        with pytest.raises(PlayFailed, match=rf"(?s){standby} at .*audit device file/.*holdfast_override=takeover"):
+            sequence.cluster.play("rolling_restart")
+        assert list(map(sequence.cluster.pid, sequence.hosts)) == pids
+
+        report = sequence.play("restore", holdfast_snapshot_file=tmp_path / "first.snap")
+        assert f"problem: {standby} at" in report
+        assert "is healthy" not in report
+        assert standby not in counted_voters(report)
+
+        log.rmdir()
+        sequence.take_over()
+
+
 @pytest.mark.gate
 @pytest.mark.skipif(not PLUGIN, reason="BAO_PLUGIN names no TOTP plugin")
 @pytest.mark.parametrize("product", [LIVE_PRODUCT], indirect=True, scope="module")
