@@ -367,7 +367,8 @@ def _needs_restart(nodes: list[Node]) -> str:
     urls = ", ".join(node.url for node in nodes)
     return (
         f"{urls} is sealed and uses auto-unseal. If it has just started, auto-unseal "
-        "is failing, and its log says why. If it was sealed over the API, it unseals only when it is restarted"
+        "is failing, and its log says why. If it was sealed over the API or has sealed itself, it unseals only when "
+        "it is restarted"
     )
 
 

@@ -11,7 +11,7 @@ from __future__ import annotations
 
 from ..._base.products import HOLDFAST
 from ..._cluster.session import NO_DATA_KEY
-from . import remedies
+from . import availability, remedies
 from .evidence import Evidence, ServerFacts
 from .finding import Diagnosis
 
@@ -24,8 +24,9 @@ def data_key_missing(evidence: Evidence, server: ServerFacts) -> Diagnosis | Non
     if not _lacks_key(server):
         return None
     cause = f"{server.label} cannot lead: it has missed a new data key"
-    if server.node.sealed:  # The rule `sealed` has the commands.
-        return Diagnosis(server.name, f"{cause}, and has sealed itself", "It loads the key when it is next unsealed")
+    if sealed := availability.sealed(evidence, server):
+        remedy = "Unseal it, which loads the key. With auto-unseal, that needs a restart"
+        return Diagnosis(server.name, f"{cause}, and has sealed itself", remedy, sealed.commands)
     # The restart check lets one of them go first, even if the others are not healthy.
     servers = [other for other in evidence.servers if other.unsealed and _lacks_key(other)]
     return Diagnosis(

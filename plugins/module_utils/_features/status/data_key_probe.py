@@ -16,6 +16,8 @@ from ..._http.client import Client
 from .evidence import Observation
 from .standbys import MAX_LAG_S
 
+SUBJECT = "the data key"
+
 
 def read_term(server: Client) -> int:
     """Return the number of the newest data key. No shipped policy allows that."""
@@ -26,7 +28,7 @@ def examine(observed: Observation, leader: Client, standbys: t.Sequence[Node], p
     """Mark the standbys that keep an older data key than the leader."""
     for node in standbys:
         if observed.probes[node.url].serves_reads and not node.lacks_data_key:
-            with probes.attempt(f"the data key of {node.url}"):
+            with probes.attempt(f"{SUBJECT} of {node.url}"):
                 observed = observed.with_probe(node.url, has_old_data_key=_lags(node, leader))
     return observed
 

@@ -144,7 +144,9 @@ RULES = (
         ("cannot_start", "stopped", "unreachable", "certificate_rejected", "not_joined", "out_of_descriptors"),
     ),
     Rule("data_key_missing", "problem", _each(data_key.data_key_missing), ("quorum_lost", *_OUTSIDE)),
-    Rule("sealed", "problem", _each(availability.sealed), ("quorum_lost", "removed", "out_of_memory")),
+    Rule(
+        "sealed", "problem", _each(availability.sealed), ("quorum_lost", "removed", "out_of_memory", "data_key_missing")
+    ),
     Rule(
         "no_active_server", "problem", availability.no_active_server, ("quorum_lost", "disk_full", "out_of_descriptors")
     ),

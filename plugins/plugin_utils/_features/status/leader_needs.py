@@ -9,7 +9,7 @@ from __future__ import annotations
 import typing as t
 
 from ....module_utils._base.products import HOLDFAST
-from ....module_utils._features.status import audit, namespaces
+from ....module_utils._features.status import audit, data_key_probe, namespaces
 from ....module_utils._features.status.evidence import Evidence, ServerFacts
 from ..._plan.run_inputs import RunInputs
 
@@ -68,9 +68,10 @@ def unread_seals(evidence: Evidence) -> list[str]:
 
 
 def unchecked(inputs: RunInputs, evidence: Evidence, tried_hosts: t.Collection[str]) -> list[str]:
-    """Return the audit devices and plugins that a playbook other than status has not tried, as "what: reason"."""
+    """Return the needs of a leader that a playbook other than status has not checked, each as "what: reason"."""
     observed = evidence.observed
-    checks = unread_devices(evidence)
+    unread_keys = [check for check in observed.not_checked if check.startswith(data_key_probe.SUBJECT)]
+    checks = [*unread_keys, *unread_devices(evidence)]
     if not _may_have_needs(evidence):
         return checks
     reports = [server.report.next_start for server in evidence.servers]

@@ -26,7 +26,7 @@ def logged(*lines):
         ({"n3": {"node": {"lacks_data_key": True}}}, ["data_key_missing"]),
         ({"n3": {"probe": {"client_error": f"status 500 ({ERROR})"}}}, ["data_key_missing"]),
         ({"n3": logged(STARTED, UNSEALED, FAILED)}, ["data_key_missing"]),
-        ({"n3": SEALED | logged(FAILED)}, ["data_key_missing", "sealed"]),
+        ({"n3": SEALED | logged(FAILED)}, ["data_key_missing"]),
         ({"n3": logged(FAILED, UPGRADED)}, []),
         ({"n3": logged(FAILED, UNSEALED)}, []),
         ({"n3": logged(FAILED, STARTED)}, []),
@@ -40,4 +40,5 @@ def test_a_server_without_the_key_is_named_and_not_counted(facts, rules):
     assert [(finding.rule, finding.server, finding.severity) for finding in findings] == [
         (rule, "n3", "problem") for rule in rules
     ]
+    assert all(finding.commands for finding in findings)
     assert failure_tolerance(cluster, findings) == (0 if rules else 1)

@@ -230,6 +230,12 @@ def test_a_successor_without_the_data_key_must_restart_first(playbook, restartin
         run.check()
 
 
+def test_a_data_key_that_the_token_cannot_read_is_not_checked():
+    observed = {"audit_devices": {}, "not_checked": [f"the data key of {URL['n3']}: denied", "the metrics: denied"]}
+    (warning,) = Run("shrink", observed, {}, restarting=[]).prepare().warnings
+    assert warning.endswith(f"not checked: the data key of {URL['n3']}: denied")
+
+
 def test_namespaces_that_the_token_cannot_see_are_not_checked():
     run = Run("rolling_restart", {"audit_devices": {}, "has_all_seals": False}, {}).prepare()
     assert "not checked: the namespaces that have their own seal" in "".join(run.warnings)
