@@ -155,6 +155,11 @@ options:
     description: The name that the run would give the CA of O(ca_key).
     type: str
     default: holdfast API CA
+  installs_ca:
+    description: Whether the hosts get the CA in O(ca_cert). With V(false), it only verifies the servers.
+    type: bool
+    default: true
+    version_added: 0.8.0
   new_ca:
     description: Replace the cluster's existing CA.
     type: bool
@@ -419,6 +424,7 @@ def main() -> None:
         "force_seal": {"type": "bool", "default": False},
         "override": {"type": "list", "elements": "str", "default": []},
         "recovery": {"type": "bool", "default": False},
+        "installs_ca": {"type": "bool", "default": True},
         "new_ca": {"type": "bool", "default": False},
         "restart": {"type": "bool", "default": True},
         "installs": {"type": "bool", "default": True},

@@ -14,11 +14,9 @@ import os
 import time
 import typing as t
 
-from ansible.module_utils.basic import AnsibleModule, env_fallback, missing_required_lib
-from ansible.module_utils.errors import AnsibleFallbackNotFound
+from ansible.module_utils.basic import AnsibleModule, missing_required_lib
 
 from .._base import progress
-from .._base.duration import seconds
 from .._base.errors import (
     TOKEN_USED,
     Forbidden,
@@ -32,9 +30,10 @@ from .._base.errors import (
 from .._base.lists import UNKNOWN_HOME, tidy
 from .._base.secret_files import DECRYPTED
 from .._base.waiter import Waiter
-from .._http.client import RATE_LIMIT_TIMEOUT_S, Settings
+from .._http.client import RATE_LIMIT_TIMEOUT_S, Settings, describe_origins
 from .._http.proxy.url import Proxy
 from . import forecasting
+from .client_variables import env, names, sources, timeout_fallback, verify_fallback
 from .seal import pgp
 from .seal.key_parser import (
     damaged_line,
@@ -69,33 +68,6 @@ def mask(module: AnsibleModule, secrets: t.Iterable[str]) -> None:
         register_secrets(values)
 
 
-def env(*suffixes: str) -> tuple[t.Any, list[str]]:
-    """Return a fallback to BAO_X and then VAULT_X, the order that OpenBao's own client uses."""
-    return env_fallback, [prefix + suffix for suffix in suffixes for prefix in ("BAO_", "VAULT_")]
-
-
-def _verify_from_env(*names: str) -> bool:
-    """Return the fallback for `validate_certs`, which is the inverse of `*_SKIP_VERIFY`."""
-    for name in names:
-        if name in os.environ:
-            return os.environ[name].strip().lower() not in ("1", "t", "true", "yes", "on")
-    raise AnsibleFallbackNotFound
-
-
-def _timeout_from_env(*names: str) -> float | str:
-    """Parse `*_CLIENT_TIMEOUT` as seconds or a Go duration.
-
-    An invalid value is returned as it is, for Ansible to reject.
-    """
-    for name in names:
-        if os.environ.get(name):
-            try:
-                return seconds(os.environ[name])
-            except RaftError:
-                return os.environ[name]
-    raise AnsibleFallbackNotFound
-
-
 def connection(many: bool = True) -> Spec:
     """Return the connection options. With `many`, `url` is a list of cluster members instead of one server."""
     url: dict[str, t.Any] = {"type": "list", "elements": "str"} if many else {"type": "str"}
@@ -106,8 +78,8 @@ def connection(many: bool = True) -> Spec:
         "client_cert": {"type": "path", "fallback": env("CLIENT_CERT")},
         "client_key": {"type": "path", "no_log": False, "fallback": env("CLIENT_KEY")},
         "tls_server_name": {"type": "str", "fallback": env("TLS_SERVER_NAME")},
-        "validate_certs": {"type": "bool", "default": True, "fallback": (_verify_from_env, env("SKIP_VERIFY")[1])},
-        "timeout": {"type": "float", "default": 30.0, "fallback": (_timeout_from_env, env("CLIENT_TIMEOUT")[1])},
+        "validate_certs": {"type": "bool", "default": True, "fallback": (verify_fallback, names("SKIP_VERIFY"))},
+        "timeout": {"type": "float", "default": 30.0, "fallback": (timeout_fallback, names("CLIENT_TIMEOUT"))},
         "proxy": {"type": "str", "no_log": True},
         "use_proxy": {"type": "bool", "default": False},
         "decrypted_files": {"type": "dict", "no_log": True},
@@ -162,6 +134,9 @@ def settings_of(module: AnsibleModule, needs_token: bool = True, extra_urls: t.I
     `extra_urls` lists API addresses from options other than `url`.
     """
     params = module.params
+    origins = sources(params)
+    if not params["timeout"] > 0 and "timeout" in origins:
+        raise RaftError(f"timeout comes from {origins['timeout']}, and is no duration above 0. Write it like 60s")
     if not params["timeout"] > 0:
         raise RaftError(f"timeout must be greater than 0, not {params['timeout']:g}")
     if not params["url"]:
@@ -169,6 +144,7 @@ def settings_of(module: AnsibleModule, needs_token: bool = True, extra_urls: t.I
     if params["client_key"] and not params["client_cert"]:
         raise RaftError(
             "client_key was given without client_cert: give both, or a client_cert that has the key in the same file"
+            + describe_origins(origins, "client_key")
         )
     token = params.get("token")
     source = ""
@@ -209,6 +185,7 @@ def settings_of(module: AnsibleModule, needs_token: bool = True, extra_urls: t.I
         use_proxy=params["use_proxy"] and not params["proxy"],
         proxy=Proxy.parse(params["proxy"]) if params["proxy"] else None,
         user_urls=(*urls, *extra_urls),
+        origins=origins,
         deadline=time.monotonic() + params.get("wait_timeout", RATE_LIMIT_TIMEOUT_S),
     )
 
@@ -222,10 +199,8 @@ def token_source(module: AnsibleModule) -> str:
         return f"; {TOKEN_USED} in {params['token_file']}"
     if not params.get("token"):
         return ""
-    _fallback, variables = env("TOKEN")
-    for name in variables:
-        if os.environ.get(name) == params["token"]:
-            return f"; {TOKEN_USED} of the environment variable {name}"
+    if origin := sources(params).get("token"):
+        return f"; {TOKEN_USED} of {origin}"
     return f"; {TOKEN_USED} of the option token (in the playbooks: holdfast_token)"
 
 

@@ -25,7 +25,7 @@ import typing as t
 from concurrent.futures import Future, ThreadPoolExecutor
 from urllib.parse import urljoin, urlsplit
 
-from .._base.errors import ApiError, MissingLibrary, OutcomeUnknown, Unreachable, Untrusted, api_error
+from .._base.errors import ApiError, MissingLibrary, OutcomeUnknown, RaftError, Unreachable, Untrusted, api_error
 from . import tls as _tls
 from .bulk import connection as bulk
 from .proxy.connect import connect, has_routes
@@ -38,6 +38,7 @@ CHUNK = 1 << 16
 REDIRECTS = (301, 302, 307, 308)
 TOO_MANY_REQUESTS = 429  # rate-limited, except on sys/health, where it means a standby
 RATE_LIMIT_TIMEOUT_S = 60.0  # default number of seconds for which rate-limited requests are retried
+TLS_OPTIONS = ("ca_cert", "ca_path", "client_cert", "client_key", "tls_server_name")
 CERTIFICATE_ERRORS = (
     "certificate required",
     "certificate verify failed",
@@ -53,6 +54,7 @@ class Settings:
 
     - `timeout`: seconds to wait for a connection, and between two packets.
     - `user_urls`: the API addresses that the user supplied. All others were reported by servers.
+    - `origins`: the environment variables from which options have their values, for error messages.
     - `deadline`: the monotonic time until which rate-limited requests are retried.
     - `sessions`: the open connections, which copies of these settings share. Each new one would cost two round trips.
     - `recent`: unless it is None, the responses of reads with their times. Each is used again for `RECENT_S`, or until
@@ -73,6 +75,7 @@ class Settings:
     follows_redirects: bool = True
     proxy: Proxy | None = None
     user_urls: tuple[str, ...] = ()
+    origins: t.Mapping[str, str] = dataclasses.field(default_factory=dict, compare=False)
     deadline: float = dataclasses.field(default_factory=lambda: time.monotonic() + RATE_LIMIT_TIMEOUT_S, compare=False)
     sessions: dict[tuple[object, ...], t.Any] = dataclasses.field(default_factory=dict, compare=False, repr=False)
     recent: dict[tuple[object, ...], tuple[float, Response]] | None = dataclasses.field(
@@ -119,6 +122,11 @@ class Response:
     def data(self) -> t.Mapping[str, t.Any]:
         """Return the payload: `data` if the response has the standard envelope, and otherwise the whole body."""
         return (self.body.get("data") or {}) if "request_id" in self.body else self.body
+
+
+def describe_origins(origins: t.Mapping[str, str], *options: str) -> str:
+    """Return the end of an error message that names the environment variables behind `options`, or ""."""
+    return "".join(f"; {option} comes from {origins[option]}" for option in options if option in origins)
 
 
 def _is_plain(url: str) -> bool:
@@ -274,7 +282,7 @@ class Client:
                     f"{url_origin} {url}: a token is never sent over plain http to an address that you did not give; "
                     "check api_addr of the servers"
                 )
-            with _transport_errors(url, has_ca=bool(self.settings.ca_cert or self.settings.ca_path)):
+            with _transport_errors(url, self.settings):
                 response = self._session.request(
                     method,
                     url,
@@ -400,7 +408,11 @@ def _session(settings: Settings) -> t.Any:
         from requests.adapters import HTTPAdapter  # pylint: disable=import-outside-toplevel
     except ImportError:
         raise MissingLibrary("requests", traceback.format_exc()) from None
-    context = _context(settings)
+    try:
+        context = _context(settings)
+    except RaftError as exc:
+        option = str(exc).partition(":")[0]
+        raise RaftError(f"{exc}{describe_origins(settings.origins, option)}") from None
 
     class Adapter(HTTPAdapter):
         """An adapter that uses only `context` for TLS, ignoring REQUESTS_CA_BUNDLE and the CAs that ship with requests.
@@ -471,11 +483,16 @@ def _proxied(pool_class: t.Any, proxy: Proxy | None) -> type:
 
 
 @contextlib.contextmanager
-def _transport_errors(url: str, has_ca: bool = True) -> t.Iterator[None]:
-    """Convert exceptions from requests to Unreachable or one of its subclasses, keeping only the innermost reason."""
+def _transport_errors(url: str, settings: Settings | None = None) -> t.Iterator[None]:
+    """Convert exceptions from requests to Unreachable or one of its subclasses, keeping only the innermost reason.
+
+    With `settings`, the errors of a new connection also name the options that may have caused them.
+    """
     import requests  # pylint: disable=import-outside-toplevel
     import urllib3  # pylint: disable=import-outside-toplevel
 
+    has_ca = not settings or settings.ca_cert or settings.ca_path
+    origins = settings.origins if settings else {}
     try:
         yield
     except _NoConnection as exc:
@@ -486,16 +503,18 @@ def _transport_errors(url: str, has_ca: bool = True) -> t.Iterator[None]:
             reason += "; name the file of the server's CA with ca_cert (in the playbooks: holdfast_ca_cert)"
         if "WRONG_VERSION_NUMBER" in str(exc) or "RECORD_LAYER_FAILURE" in str(exc):
             reason += "; the server seems to listen without TLS: set holdfast_node_tls_cert_src, or use an http address"
-        error_class = Untrusted if _is_certificate_error(reason) else Unreachable
-        raise error_class(f"no TLS connection to {url}: {reason}", url=url) from exc
+        if _is_certificate_error(reason):
+            raise _untrusted(url, reason, origins) from exc
+        raise Unreachable(f"no TLS connection to {url}: {reason}", url=url) from exc
     except requests.exceptions.ConnectTimeout:
-        raise Unreachable(f"no connection to {url}: timed out", url=url) from None
+        raise Unreachable(f"no connection to {url}: timed out{describe_origins(origins, 'timeout')}", url=url) from None
     except requests.exceptions.ReadTimeout:
-        raise OutcomeUnknown(f"{url} did not respond in time; the request may have taken effect", url=url) from None
+        message = f"{url} did not respond in time; the request may have taken effect"
+        raise OutcomeUnknown(message + describe_origins(origins, "timeout"), url=url) from None
     except (requests.exceptions.ConnectionError, requests.exceptions.ChunkedEncodingError) as exc:
         reason = _reason(exc)
         if _is_certificate_error(reason):
-            raise Untrusted(f"no TLS connection to {url}: {reason}", url=url) from exc
+            raise _untrusted(url, reason, origins) from exc
         if isinstance(exc, requests.exceptions.ChunkedEncodingError) or "reset" in reason or "closed" in reason:
             raise OutcomeUnknown(f"{url} closed the connection unexpectedly: {reason}", url=url) from exc
         raise Unreachable(f"no connection to {url}: {reason}", url=url) from exc
@@ -506,6 +525,10 @@ def _transport_errors(url: str, has_ca: bool = True) -> t.Iterator[None]:
     except (requests.exceptions.RequestException, urllib3.exceptions.HTTPError, OSError) as exc:
         # requests does not wrap every HTTPError, for example the one for an invalid host name.
         raise Unreachable(f"cannot send a request to {url}: {_reason(exc)}", url=url) from exc
+
+
+def _untrusted(url: str, reason: str, origins: t.Mapping[str, str]) -> Untrusted:
+    return Untrusted(f"no TLS connection to {url}: {reason}{describe_origins(origins, *TLS_OPTIONS)}", url=url)
 
 
 def _is_certificate_error(reason: str) -> bool:

@@ -9,6 +9,7 @@ from __future__ import annotations
 import typing as t
 
 from ...module_utils._base.address import covers, host_of
+from ...module_utils._cluster import client_variables
 from ...module_utils._host.facts import certificates
 from ...module_utils._host.network.routes import is_loopback
 from ...module_utils._host.pki.x509 import describe_certificate
@@ -48,8 +49,31 @@ def built_names(inputs: RunInputs, host: str) -> list[str] | None:
 
 def server_name(inputs: RunInputs) -> str:
     """Return the name that the controller expects in every certificate, or "" if it expects each server's address."""
-    from_environment = inputs.environment.get("BAO_TLS_SERVER_NAME") or inputs.environment.get("VAULT_TLS_SERVER_NAME")
-    return inputs.variables.text("holdfast_tls_server_name") or from_environment or ""
+    from_environment = client_variables.value(inputs.environment, "TLS_SERVER_NAME")
+    return inputs.variables.text("holdfast_tls_server_name") or from_environment
+
+
+def check_server_name(inputs: RunInputs) -> str:
+    """Refuse a name from the environment that a new server's certificate would lack. It may be another cluster's."""
+    name = server_name(inputs)
+    variables = list(filter(inputs.environment.get, client_variables.names("TLS_SERVER_NAME")))
+    skips_verification = client_variables.means_skip(client_variables.value(inputs.environment, "SKIP_VERIFY"))
+    if not variables or inputs.variables.text("holdfast_tls_server_name") or skips_verification:
+        return ""
+    for host, member in inputs.members.items():
+        if host not in inputs.play_hosts or not member.url.startswith("https:"):
+            continue
+        new_names = built_names(inputs, host)
+        if new_names is None or covers(new_names, name):
+            continue
+        if covers(names_in(inputs.registered(host).inspection.get("certificate") or "") or (), name):
+            continue  # check_certificates explains that.
+        return (
+            f"The environment sets {' and '.join(variables)} to {name}, which the certificate of {host} lacks, so this "
+            f"controller would reject it. Nothing was changed. If that is for another cluster, run: unset "
+            f"{' '.join(variables)}. Otherwise add the name to the certificates"
+        )
+    return ""
 
 
 def check_loopback(inputs: RunInputs) -> str:

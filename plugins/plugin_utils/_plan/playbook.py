@@ -120,6 +120,11 @@ class Playbook(t.Generic[InputsT]):
             return True
         return any(included.needs_all_hosts for included in self.includes)
 
+    @property
+    def issues_certificates(self) -> bool:
+        """Return whether the playbook creates the certificates that are missing, as build does."""
+        return self.builds or any(included.builds for included in self.includes)
+
     @functools.cached_property
     def all_variables(self) -> frozenset[str]:
         """Return the names of all variables that the playbook and its included playbooks read."""

@@ -121,7 +121,10 @@ class RunInputs:
 
     @functools.cached_property
     def paths(self) -> ControllerPaths:
-        return ControllerPaths.of(self.variables, self.name, not self.foreign(installs=True), self.environment)
+        paths = ControllerPaths.of(self.variables, self.name, not self.foreign(installs=True), self.environment)
+        if self.playbook.issues_certificates:
+            return dataclasses.replace(paths, certificates=paths.certificates.for_issuing())
+        return paths
 
     @functools.cached_property
     def own_certificates(self) -> list[str]:

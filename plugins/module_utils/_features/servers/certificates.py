@@ -20,10 +20,22 @@ from .work import UNCHANGED
 
 def check_ca(params: dict[str, t.Any], settings: Settings) -> None:
     """Raise Refused if the controller's CA is not the cluster's, unless the run replaces it."""
-    if params["ca_cert"] and not params["new_ca"]:
+    if not params["ca_cert"] or params["new_ca"]:
+        return
+    if params["installs_ca"]:
         ca = ca_checks.ControllerCa(params["ca_cert"], params["ca_key"] or "", params["ca_common_name"])
         certificates = [_host_certificates(entry, params) for entry in params["hosts"]]
         ca_checks.check(ca, certificates, settings.proxy)
+    elif hosts := [entry["host"] for entry in params["hosts"] if entry["ca"]]:
+        raise Refused(
+            f"{', '.join(hosts)}: the server has a CA file, which this run would remove{_ca_origin(settings)}; "
+            f"{UNCHANGED}. Set holdfast_ca_cert to a file with the CA's certificate"
+        )
+
+
+def _ca_origin(settings: Settings) -> str:
+    origin = settings.origins.get("ca_cert")
+    return f", because no host gets the CA from {origin}" if origin else ""
 
 
 def check_certificates(params: dict[str, t.Any]) -> bool:

@@ -45,6 +45,8 @@ def build(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> BuildPlan:
     may_restart = inputs.variables.flag("holdfast_restart", True)
     _check_data_directories(inputs, may_restart)
     _check_addresses(inputs, issues=True)
+    if error := addresses.check_server_name(inputs):
+        raise RaftError(error)
     pki = pki_options(inputs) if inputs.paths.certificates.issued_by_us else {}
     hosts = preflight_hosts(inputs)
     for entry in hosts:

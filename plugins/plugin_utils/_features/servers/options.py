@@ -35,7 +35,8 @@ def preflight_options(inputs: RunInputs) -> Options:
     return {
         "servers": server_versions(inputs),
         "audit_devices": audit_devices,
-        "ca_cert": paths.certificates.ca,
+        "ca_cert": paths.certificates.ca or paths.certificates.trusted,
+        "installs_ca": bool(paths.certificates.ca),
         "ca_common_name": ca_name(inputs),
         "new_ca": variables.flag("holdfast_pki_new_ca"),
         "certificate_dir": paths.certificates.directory,

@@ -16,6 +16,7 @@ import typing as t
 
 from ....module_utils._base import durable, ephemeral, installed
 from ....module_utils._base.secret_files import same_content
+from ....module_utils._cluster import client_variables
 from ....module_utils._cluster.seal.blocks import PREVIOUS_KEY_FILE
 from .values import RunVariables, absolute
 
@@ -48,7 +49,8 @@ class Keys:
             file = _existing(variables.path("holdfast_shares_file", f"{directory}/init.json"))
         token_file = _existing(variables.path("holdfast_token_file"))
         token_command = variables.argv("holdfast_token_command")
-        if token_file or token_command or variables.text("holdfast_token") or _client_variable(environment, "TOKEN"):
+        token = variables.text("holdfast_token") or client_variables.value(environment, "TOKEN")
+        if token_file or token_command or token:
             return cls(file, command, token_file, token_command, has_separate_token=True)
         return cls(file, command, file, command, has_separate_token=False)
 
@@ -96,25 +98,29 @@ class Certificates:
 
         `is_managed` is false for unmanaged servers, whose owner issues their certificates. With external certificates,
         the system's CAs are used if holdfast_ca_cert is empty, or if it is unset and no CA file exists. If the
-        controller lacks the cluster's CA file, BAO_CACERT or VAULT_CACERT is used.
+        controller lacks the cluster's CA file, it trusts the one in BAO_CACERT or VAULT_CACERT. No host gets that.
         """
         directory = _existing(variables.path("holdfast_pki_dir", f"{home}/pki"))
         issued_by_us = variables.flag("holdfast_pki", is_managed)
-        environment_ca = _client_variable(environment, "CACERT")
+        environment_ca = client_variables.value(environment, "CACERT")
         default_ca = f"{directory}/ca.pem"
 
         if not issued_by_us and variables.has("holdfast_ca_cert"):
             ca = variables.path("holdfast_ca_cert")
-        elif issued_by_us or environment_ca or os.path.isfile(default_ca):
+        elif issued_by_us or os.path.isfile(default_ca):
             ca = variables.path("holdfast_ca_cert", default_ca)
         else:
-            ca = ""
+            return cls(directory, "", environment_ca, issued_by_us, own_ca=False)
 
         trusted = ca
         if environment_ca and ca and not os.path.isfile(ca):
             trusted = environment_ca
         own_ca = issued_by_us and ca == default_ca
         return cls(directory, ca, trusted, issued_by_us, own_ca)
+
+    def for_issuing(self) -> Certificates:
+        """Return the locations for a run that creates the CA if it is missing. That run trusts no other one."""
+        return dataclasses.replace(self, trusted=self.ca) if self.own_ca else self
 
     @property
     def known(self) -> bool:
@@ -284,8 +290,3 @@ def _old_keys(parents: t.Sequence[str], state: str) -> str:
     if state and f"{parent}/".startswith(f"{state}/"):
         return f"{state}-old-keys"
     return f"{parent}/old-keys"
-
-
-def _client_variable(environment: Environment, name: str) -> str:
-    """Return the value of the environment variable BAO_<name> or VAULT_<name>."""
-    return environment.get(f"BAO_{name}") or environment.get(f"VAULT_{name}") or ""

@@ -9,6 +9,7 @@ import threading
 import typing as t
 
 import pytest
+import requests
 
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster import session
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.session import Cluster
@@ -275,11 +276,32 @@ def test_an_empty_timeout_in_the_environment_counts_as_unset(
     assert run(given)["members"]
 
 
-def test_an_invalid_timeout_in_the_environment_gives_a_clear_error(lab: Lab, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setenv("BAO_CLIENT_TIMEOUT", "soon")
-    given = {name: text for name, text in lab.params(lab.cluster("n1")).items() if name != "timeout"}
-    with pytest.raises(ModuleFailed, match="timeout"):
-        run(given)
+@pytest.mark.parametrize(
+    ("option", "suffix", "value"),
+    [
+        ("timeout", "CLIENT_TIMEOUT", "soon"),
+        ("timeout", "CLIENT_TIMEOUT", "0"),
+        ("ca_cert", "CACERT", "/no/ca.pem"),
+        ("ca_cert", "CACERT", requests.utils.DEFAULT_CA_BUNDLE_PATH),
+        ("ca_path", "CAPATH", "/no/directory"),
+        ("client_cert", "CLIENT_CERT", "/no/client.pem"),
+        ("client_key", "CLIENT_KEY", "/no/client.key"),
+        ("tls_server_name", "TLS_SERVER_NAME", "staging.example.com"),
+        ("token", "TOKEN", "s.of-another-cluster"),
+    ],
+    ids=lambda value: value.rpartition("/")[2],
+)
+def test_an_error_names_the_environment_variables_that_cause_it(
+    lab: Lab, monkeypatch: pytest.MonkeyPatch, option: str, suffix: str, value: str
+) -> None:
+    given = {name: text for name, text in lab.params(lab.cluster("n1")).items() if name != option}
+    monkeypatch.setenv(f"BAO_{suffix}", value)
+    monkeypatch.setenv(f"VAULT_{suffix}", value)
+    try:
+        error = run(given)["findings"][0]["cause"]
+    except ModuleFailed as exc:
+        error = str(exc)
+    assert f"the environment variables BAO_{suffix} and VAULT_{suffix}" in error
 
 
 def test_quorum_loss_is_reported_with_advice(lab: Lab, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -255,3 +255,11 @@ def test_a_ca_for_a_cluster_that_has_none(lab: Lab, tmp_path: pathlib.Path) -> N
     for entry in build.hosts.values():
         entry.update(running=False)
     assert build.run()["initialized"] is False
+
+
+def test_a_ca_that_only_verifies_the_servers_does_not_replace_that_of_the_hosts(pki: Build) -> None:
+    pki.options.update(ca_key="", installs_ca=False)
+    assert "n1, n2, n3: the server has a CA file, which this run would remove" in pki.refused()
+    for entry in pki.hosts.values():
+        entry.update(ca="")
+    assert pki.run()["initialized"]

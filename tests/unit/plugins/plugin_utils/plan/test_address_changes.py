@@ -6,6 +6,7 @@ from __future__ import annotations
 import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import addresses
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import first_error
 from ansible_collections.holdfast.raft.tests.unit.plugins.certificates import issued
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import run_inputs, step
@@ -107,3 +108,22 @@ def test_a_server_is_found_after_its_rollback(configured, silent, expected):
         run, lambda _name, **_options: {"not_answering": silent}, run.described()
     )
     assert (located["url"], located["url_of"]) == (expected, {"n1": expected})
+
+
+STAGING = {"VAULT_TLS_SERVER_NAME": "staging.example.com"}
+
+
+@pytest.mark.parametrize(
+    ("env", "host_variables", "variables", "is_refused"),
+    [
+        (STAGING, {}, {}, True),
+        ({}, {}, {}, False),
+        ({**STAGING, "VAULT_SKIP_VERIFY": "1"}, {}, {}, False),
+        (STAGING, {"holdfast_pki_subject_alt_names": ["DNS:staging.example.com"]}, {}, False),
+        (STAGING, {}, {"holdfast_tls_server_name": "n1"}, False),
+        (STAGING, {}, {"holdfast_pki": False}, False),
+    ],
+)
+def test_a_server_name_from_the_environment_must_be_in_new_certificates(env, host_variables, variables, is_refused):
+    error = addresses.check_server_name(run_inputs(hosts={"n1": host_variables}, env=env, **variables))
+    assert ("unset VAULT_TLS_SERVER_NAME" in error) == is_refused

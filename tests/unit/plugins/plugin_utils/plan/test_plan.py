@@ -58,11 +58,12 @@ def test_a_newly_initialised_cluster_uses_its_own_token() -> None:
         ({"holdfast_ca_cert": "/c.pem"}, {}, "/c.pem", "/c.pem", False),
         ({"holdfast_ca_cert": "", "holdfast_pki": "no"}, {"BAO_CACERT": "/awx.pem"}, "", "", False),
         ({"holdfast_pki": "no"}, {}, "", "", False),
+        ({"holdfast_pki": "no"}, {"BAO_CACERT": "/awx.pem"}, "", "/awx.pem", False),
         ({"holdfast_service": "vault"}, {}, "", "", False),
         (
             {"holdfast_service": "vault", "holdfast_pki_dir": "/p"},
             {"VAULT_CACERT": "/awx.pem"},
-            "/p/ca.pem",
+            "",
             "/awx.pem",
             False,
         ),
@@ -70,8 +71,13 @@ def test_a_newly_initialised_cluster_uses_its_own_token() -> None:
 )
 def test_the_ca_is_selected(given: dict[str, t.Any], env: dict[str, str], ca: str, trusted: str, own: bool) -> None:
     """The first CA is installed on the hosts, and the second verifies API requests."""
-    found = run_inputs(**given, env=env).paths.certificates
+    found = run_inputs("status", **given, env=env).paths.certificates
     assert (found.ca, found.trusted, found.own_ca) == (ca, trusted, own)
+
+
+@pytest.mark.parametrize("playbook", ["build", "grow", "rebuild"])
+def test_a_run_that_creates_the_ca_trusts_no_other(playbook: str) -> None:
+    assert run_inputs(playbook, env={"VAULT_CACERT": "/staging.pem"}).api()["ca_cert"] == f"{HOME}/prod/pki/ca.pem"
 
 
 def test_hosts_marked_for_removal_are_excluded() -> None:

@@ -1,0 +1,91 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""The BAO_* and VAULT_* environment variables from which the connection options take their defaults."""
+
+from __future__ import annotations
+
+import os
+import typing as t
+
+from ansible.module_utils.basic import env_fallback
+from ansible.module_utils.errors import AnsibleFallbackNotFound
+
+from .._base.duration import seconds
+from .._base.errors import RaftError
+
+# The options that can make a request fail, with the ends of their variables' names.
+SUFFIXES = {
+    "ca_cert": "CACERT",
+    "ca_path": "CAPATH",
+    "client_cert": "CLIENT_CERT",
+    "client_key": "CLIENT_KEY",
+    "tls_server_name": "TLS_SERVER_NAME",
+    "timeout": "CLIENT_TIMEOUT",
+    "token": "TOKEN",
+}
+
+
+def names(suffix: str) -> list[str]:
+    """Return BAO_X and then VAULT_X, the order that OpenBao's own client uses."""
+    return [f"BAO_{suffix}", f"VAULT_{suffix}"]
+
+
+def value(environment: t.Mapping[str, str], suffix: str) -> str:
+    """Return the value of BAO_X or else of VAULT_X, or an empty string."""
+    return next(filter(None, map(environment.get, names(suffix))), "")
+
+
+def means_skip(text: str) -> bool:
+    """Return whether a value of `*_SKIP_VERIFY` turns the verification off."""
+    return text.strip().lower() in ("1", "t", "true", "yes", "on")
+
+
+def env(suffix: str) -> tuple[t.Any, list[str]]:
+    """Return an option's fallback to the two variables."""
+    return env_fallback, names(suffix)
+
+
+def verify_fallback(*variables: str) -> bool:
+    """Return the fallback for `validate_certs`, which is the inverse of `*_SKIP_VERIFY`."""
+    for name in variables:
+        if name in os.environ:
+            return not means_skip(os.environ[name])
+    raise AnsibleFallbackNotFound
+
+
+def timeout_fallback(*variables: str) -> float:
+    """Return the fallback for `timeout`."""
+    for name in variables:
+        if os.environ.get(name):
+            return _timeout(os.environ[name])
+    raise AnsibleFallbackNotFound
+
+
+def _timeout(text: str) -> float:
+    """Parse seconds or a Go duration. Return 0 for anything else, because Ansible's error would name no variable."""
+    try:
+        return seconds(text)
+    except RaftError:
+        return 0.0
+
+
+def sources(params: t.Mapping[str, t.Any]) -> dict[str, str]:
+    """Return words such as "the environment variable BAO_CACERT" for each option that has a variable's value."""
+    found = {}
+    for option, suffix in SUFFIXES.items():
+        variables = [name for name in names(suffix) if _supplies(name, params.get(option))]
+        if variables:
+            noun = "variable" if len(variables) == 1 else "variables"
+            found[option] = f"the environment {noun} {' and '.join(variables)}"
+    return found
+
+
+def _supplies(variable: str, option_value: object) -> bool:
+    text = os.environ.get(variable)
+    if not text:
+        return False
+    if isinstance(option_value, float):
+        return option_value == _timeout(text)
+    return option_value in (text, os.path.expanduser(os.path.expandvars(text)))
