@@ -211,7 +211,7 @@ class AuditTrial(t.TypedDict):
     block: dict[str, t.Any]  # its declaration in the server's configuration, without secrets, or empty
     obstacles: list[Obstacle]
     can_be_set_up: bool  # If it has obstacles, they only keep it from delivering its entries.
-    is_tried: bool  # A UDP receiver cannot be tried, nor can one behind a proxy.
+    is_tried: bool  # It is false for a UDP receiver, one behind a proxy, and one whose TLS handshake breaks.
 
 
 class PluginTrial(t.TypedDict):

@@ -6,6 +6,8 @@
 
 from __future__ import annotations
 
+import contextlib
+import glob
 import os
 import re
 import socket
@@ -30,6 +32,10 @@ STANDARD_STREAMS = ("/dev/stdout", "/dev/stderr")
 REFERENCE = re.compile(r'(?:^|")(env|file)://([^"]+)')
 
 
+class _BrokenHandshake(Exception):
+    """A TLS handshake has failed before it showed the certificate. The server's own handshake may still work."""
+
+
 def try_devices(launch: Launch, enabled: audit.Table) -> dict[str, AuditTrial]:
     """Try the devices that the server declares, and the `enabled` ones, which come from `audit.for_trial`."""
     declared = {}
@@ -44,12 +50,18 @@ def try_devices(launch: Launch, enabled: audit.Table) -> dict[str, AuditTrial]:
             device.options["uri"] = listing["origin"]
         setup_faults = list(_check_setup(launch, device))
         receiver = receiver_of(device, launch.settings.environment)
+        is_tried = bool(receiver or setup_faults) or device.type in ("file", "syslog")
+        try:
+            obstacles = setup_faults or list(_check_receiver(launch, receiver))
+        except _BrokenHandshake:
+            obstacles = []
+            is_tried = False
         trials[path] = AuditTrial(
             type=device.type,
             block=blocks.get(path, {}),
-            obstacles=setup_faults or list(_check_receiver(launch, receiver)),
+            obstacles=obstacles,
             can_be_set_up=not setup_faults,
-            is_tried=bool(receiver or setup_faults) or device.type in ("file", "syslog"),
+            is_tried=is_tried,
         )
     return trials
 
@@ -110,14 +122,19 @@ def _check_receiver(launch: Launch, receiver: str) -> t.Iterator[Obstacle]:
 
 
 def _certificate_error(launch: Launch, origin: str) -> str:
-    """Return why the server would not trust a receiver, or "". Only an unknown issuer and the validity count."""
+    """Return why the server would not trust a receiver, or "". Only an unknown issuer and the validity count.
+
+    Raise _BrokenHandshake if that is unknown.
+    """
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.load_default_certs()
     environment = launch.settings.environment
-    if os.path.isfile(environment.get("SSL_CERT_FILE", "")):
-        context.load_verify_locations(environment["SSL_CERT_FILE"])
-    if environment.get("SSL_CERT_DIR"):
-        return ""  # OpenSSL reads only the files with hashed names there, and the server reads all.
+    ca_files = [environment.get("SSL_CERT_FILE", "")]
+    for directory in filter(None, environment.get("SSL_CERT_DIR", "").split(":")):
+        ca_files += glob.glob(f"{glob.escape(directory)}/*")  # OpenSSL would read only those with hashed names.
+    for file in filter(os.path.isfile, ca_files):
+        with contextlib.suppress(OSError):  # The server also skips a file without certificates.
+            context.load_verify_locations(file)
     context.verify_flags |= getattr(ssl, "VERIFY_X509_PARTIAL_CHAIN", 0)
     host, port = endpoint(origin, 443)
     try:
@@ -126,6 +143,6 @@ def _certificate_error(launch: Launch, origin: str) -> str:
     except ssl.SSLCertVerificationError as exc:
         if exc.verify_code in (*INVALID_TIME, *UNKNOWN_ISSUER):
             return str(exc.verify_message)
-    except OSError:  # The server's own handshake may still work, so this says nothing about the certificate.
-        return ""
+    except OSError as exc:
+        raise _BrokenHandshake from exc
     return ""

@@ -14,6 +14,7 @@ from ....module_utils._features.status.evidence import Evidence, ServerFacts
 from ..._plan.run_inputs import RunInputs
 
 SUBJECT = "the audit devices and plugins"
+UNTRIED = "it uses UDP, a proxy or an indirect address, or its TLS handshake breaks"
 UNREAD_SEALS = "the namespaces that have their own seal: the token may not read them"
 # The probes of raft_host_info without which nothing is known about those.
 HOST_PROBES = ("the host", "the next start", "the audit devices")
@@ -57,7 +58,7 @@ def unread_devices(evidence: Evidence) -> list[str]:
         checks.append("the audit devices that no inventory or configuration names: the token may not read sys/audit")
     for server in evidence.servers:
         for path in audit.untried(evidence, server):
-            checks.append(f"the audit device {path} of {server.name}: it uses UDP, a proxy or an indirect address")
+            checks.append(f"the audit device {path} of {server.name}: {UNTRIED}")
     return checks
 
 

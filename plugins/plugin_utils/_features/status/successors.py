@@ -44,6 +44,9 @@ def prepare_move(inputs: RunInputs, run_module: RunModule, plan: Plan) -> Plan:
     evidence = _read(inputs, run_module, plan, ())
     if evidence.observed.membership_status == http.HTTPStatus.FORBIDDEN:
         _warn_unchecked(inputs, ["whether the standbys can take over: the token may not read the membership"])
+    elif evidence.observed.view is None and evidence.observed.leader:
+        error = evidence.observed.membership_error
+        _warn_unchecked(inputs, [f"whether the standbys can take over: the membership cannot be read ({error})"])
     if evidence.observed.view is None:  # No leader serves, so a change of leader can only help.
         return {}
 

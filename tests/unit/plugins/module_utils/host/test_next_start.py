@@ -363,11 +363,23 @@ def test_a_declared_uri_must_resolve(host: Host, uri: str, words: str) -> None:
     assert not trial["can_be_set_up"]
 
 
-@pytest.mark.parametrize(("trusted", "is_rejected"), [("a.pem", False), ("b.pem", True)])
-def test_the_host_must_trust_an_https_receiver(host: Host, trusted: str, is_rejected: bool) -> None:
-    host.shell(f"echo SSL_CERT_FILE={host.home}/tls/{trusted} > env")
+@pytest.mark.parametrize(
+    ("trusted", "has_certificate", "is_rejected"),
+    [
+        ("SSL_CERT_FILE=$PWD/tls/a.pem", True, False),
+        ("SSL_CERT_FILE=$PWD/tls/b.pem", True, True),
+        ("SSL_CERT_DIR=/missing:$PWD/tls", True, False),
+        ("SSL_CERT_DIR=/missing", True, True),
+        ("SSL_CERT_FILE=$PWD/tls/a.pem", False, False),
+    ],
+)
+def test_the_host_must_trust_an_https_receiver(
+    host: Host, trusted: str, has_certificate: bool, is_rejected: bool
+) -> None:
+    host.shell(f"echo {trusted} > env")
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-    context.load_cert_chain(host.home / "tls/a.pem", host.home / "tls/a.key")
+    if has_certificate:
+        context.load_cert_chain(host.home / "tls/a.pem", host.home / "tls/a.key")
 
     def accept_twice(receiver: socket.socket) -> None:
         for _connection in range(2):
@@ -379,7 +391,7 @@ def test_the_host_must_trust_an_https_receiver(host: Host, trusted: str, is_reje
         thread.start()
         trial = try_device(host, "http", uri=f"https://127.0.0.1:{receiver.getsockname()[1]}/")
         thread.join(10)
-    assert ("rejects the certificate" in causes_of(trial)) == is_rejected
+    assert ("rejects the certificate" in causes_of(trial), trial["is_tried"]) == (is_rejected, has_certificate)
 
 
 @pytest.mark.parametrize(

@@ -56,6 +56,7 @@ class Run:
         self.servers = Servers(raft_info=self.info)
         before = {"leaders": ["n1"], "sealed": []}
         self.plan = {**self.inputs.described(), "before": before, "restarting": restarting}
+        self.plan.update(closing=list(hosts), leaving=[], wiped=[], pruning=[])
         self.plan["removes_leader"] = playbook == "shrink"
 
     def prepare(self):
@@ -191,6 +192,11 @@ def test_no_host_is_tried_without_a_need_or_a_serving_leader(observed):
     run = Run("rolling_restart", observed, tried(REFUSED)).prepare()
     assert not run.plan.get("successor_hosts")
     assert not run.warnings
+
+
+def test_a_leader_that_does_not_send_the_membership_is_not_taken_for_a_passed_check():
+    run = Run("rolling_restart", {**SOCKET, "view": None, "membership_error": "timed out"}, tried(REFUSED)).prepare()
+    assert "not checked: whether the standbys can take over" in run.warnings[0]
 
 
 @pytest.mark.parametrize("check_mode", [False, True])
