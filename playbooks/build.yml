@@ -248,6 +248,10 @@
     - name: Stop if an earlier host was lost
       ansible.builtin.import_tasks: tasks/check_earlier_hosts.yml
 
+    - name: Note that the server has not restarted yet
+      ansible.builtin.set_fact:
+        _hf_was_restarted: false
+
     - name: Check the successors of the leader
       ansible.builtin.import_tasks: tasks/check_successors_again.yml
 
@@ -266,6 +270,10 @@
 
     - name: Restart this server
       ansible.builtin.import_tasks: tasks/restart.yml
+
+    - name: Note the restart for the report
+      ansible.builtin.set_fact:
+        _hf_was_restarted: true
 
     - name: Try what a leader needs after the restart
       ansible.builtin.include_tasks: tasks/try_successor.yml
@@ -307,7 +315,7 @@
       ansible.builtin.import_tasks: tasks/schedule.yml
       when: holdfast_plan.serves
 
-- name: Finish the build
+- name: Inspect the cluster
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='wanted') }}"
   strategy: linear
   gather_facts: false

@@ -95,6 +95,12 @@
         _hf_rebuild: "{{ hostvars[holdfast_plan.wanted[0]].holdfast_plan.rebuild }}"
       run_once: true
 
+    - name: Announce the build
+      ansible.builtin.debug:
+        msg: "rebuild, part 1 of 3: build an empty cluster, with temporary keys"
+      run_once: true
+      when: "'build' in _hf_rebuild.phases"
+
 - name: Build an empty cluster, with temporary keys
   ansible.builtin.import_playbook: build.yml
   vars:
@@ -112,6 +118,10 @@
       run_once: true
       when: "'restore' in _hf_rebuild.phases"
       block:
+        - name: Announce the restore
+          ansible.builtin.debug:
+            msg: "rebuild, part 2 of 3: restore the snapshot"
+
         - name: Return to the plan of the rebuild
           ansible.builtin.set_fact:
             holdfast_plan: "{{ _hf_rebuild_plan }}"
@@ -146,6 +156,18 @@
     _hf_nested: true
   when: "'restore' in _hf_rebuild.phases"
 
+- name: Prepare the second build
+  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true)) }}"
+  strategy: linear
+  gather_facts: false
+  any_errors_fatal: true
+  tasks:
+    - name: Announce the second build
+      ansible.builtin.debug:
+        msg: "rebuild, part 3 of 3: prove the saved keys, and apply the configuration and the schedule"
+      run_once: true
+      when: "'finish' in _hf_rebuild.phases"
+
 - name: Prove the saved keys, and apply the configuration and the schedule
   ansible.builtin.import_playbook: build.yml
   vars:
@@ -154,7 +176,7 @@
     _hf_nested: true
   when: "'finish' in _hf_rebuild.phases"
 
-- name: Finish the rebuild
+- name: Remove the temporary keys
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true)) }}"
   strategy: linear
   gather_facts: false

@@ -37,6 +37,10 @@
     - name: Stop if an earlier host was lost
       ansible.builtin.import_tasks: tasks/check_earlier_hosts.yml
 
+    - name: Note that the server has not restarted yet
+      ansible.builtin.set_fact:
+        _hf_was_restarted: false
+
     - name: Check the successors of the leader
       ansible.builtin.import_tasks: tasks/check_successors_again.yml
 
@@ -80,6 +84,10 @@
     - name: Reboot the server's host
       ansible.builtin.include_tasks: tasks/reboot.yml
       when: _hf_reboot
+
+    - name: Note the restart for the report
+      ansible.builtin.set_fact:
+        _hf_was_restarted: true
 
     - name: Run the tasks of holdfast_after_host
       ansible.builtin.include_tasks: "{{ holdfast_after_host | holdfast.raft.absolute }}"

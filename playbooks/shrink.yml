@@ -158,12 +158,6 @@
     - name: Read the cluster's state
       ansible.builtin.import_tasks: tasks/show.yml
 
-    - name: Warn about removed hosts that are still in the group
-      ansible.builtin.debug:
-        msg: "{{ holdfast_plan.still_listed }}"
-      run_once: true
-      when: holdfast_plan.still_listed | length > 0
-
 - name: Report an incomplete removal
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='closing') }}"
   strategy: linear

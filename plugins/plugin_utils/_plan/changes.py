@@ -32,6 +32,13 @@ def describe(inputs: RunInputs, changes: t.Iterable[Change]) -> list[str]:
     return [*lines, *(f"WARNING: {change.warning}" for change in changes if change.warning)]
 
 
+def left_to_do(inputs: RunInputs, changes: t.Iterable[Change]) -> list[str]:
+    """Return the commands for the work that the run has left to the operator. Check mode leaves none."""
+    if inputs.check_mode:
+        return []
+    return [step for change in changes for step in change.next_steps]
+
+
 def _descriptions(changes: t.Iterable[Change]) -> list[str]:
     return [change.description for change in changes if change.description]
 

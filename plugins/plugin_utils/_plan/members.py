@@ -24,14 +24,22 @@ class Members(t.NamedTuple):
     cluster_id: str
     servers: list[str]
     lineage: history.Lineage | None = None  # None means unknown, as in a record of version 0.6.0 or earlier.
+    wiped: list[str] | None = None  # the former addresses whose servers the playbook shrink has wiped
 
     def after(self, earlier: Members | None) -> Members:
-        """Return this record with the lineage of the one that it replaces, if that is of the same cluster and side."""
-        if earlier is None or earlier.lineage is None or not set(self.servers) & set(earlier.servers):
+        """Return this record with the lineage of the one that it replaces, if that is of the same cluster and side.
+
+        It always keeps the wiped addresses that are not in use again.
+        """
+        if earlier is None:
             return self
+        wiped = {*(earlier.wiped or ()), *(self.wiped or ())} - set(self.servers)
+        record = self._replace(wiped=sorted(wiped) or None)
+        if earlier.lineage is None or not set(self.servers) & set(earlier.servers):
+            return record
         if self.cluster_id and earlier.cluster_id and self.cluster_id != earlier.cluster_id:
-            return self
-        return self._replace(cluster_id=self.cluster_id or earlier.cluster_id, lineage=earlier.lineage)
+            return record
+        return record._replace(cluster_id=self.cluster_id or earlier.cluster_id, lineage=earlier.lineage)
 
 
 def read(path: str) -> Members | None:
@@ -40,6 +48,8 @@ def read(path: str) -> Members | None:
         with open(path, encoding="utf-8-sig") as stream:
             fields = json.load(stream)
         members = Members(fields["name"], fields["cluster_id"], list(map(str, fields["servers"])))
+        if "wiped" in fields:
+            members = members._replace(wiped=list(map(str, fields["wiped"])))
         if "lineage" not in fields:
             return members
         lineage = history.parse(" ".join(fields["lineage"]))

@@ -105,6 +105,7 @@ class Plan(t.TypedDict, total=False):
     rotating: list[str]
     leaving: list[str]  # node IDs
     leaving_hosts: list[str]  # the hosts of those members
+    wiped_urls: list[str]  # the API addresses of the servers that the run has wiped
     removes_leader: bool
     removal_error: str
     restored_file: str

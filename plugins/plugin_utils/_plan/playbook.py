@@ -51,6 +51,7 @@ class Change(t.NamedTuple):
     started: t.Sequence[str] = ()  # These must serve at the end.
     updated: t.Sequence[str] = ()  # These must serve at the end if they did before.
     warning: str = ""  # Work that the run has left to the operator. The report shows it after the changes.
+    next_steps: t.Sequence[str] = ()  # The commands that do such work. The report shows them below `next:`.
 
 
 class Stage(enum.Enum):

@@ -93,6 +93,11 @@ def is_current(path: str, text: str) -> bool:
     return FALLBACK_HOME.sub("", stored) == FALLBACK_HOME.sub("", text)
 
 
+def sets_token(path: str) -> bool:
+    """Return whether the file reads a token."""
+    return "if _holdfast_token=" in text_of(path)
+
+
 def addresses(path: str) -> list[str]:
     """Return the API addresses that the file sets, or none if there is no such file."""
     try:

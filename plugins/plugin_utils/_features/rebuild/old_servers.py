@@ -28,7 +28,7 @@ def check_former_addresses(inputs: RunInputs, run_module: RunModule, snapshot_pa
     """Raise RaftError if an address that the cluster has had has a server, unless that is known to be of another one.
 
     A sealed server does not tell its cluster's ID. Return a line about the addresses whose state is unknown. Lost hosts
-    look the same, so only the operator's confirmation covers these.
+    look the same, so only the operator's confirmation covers these. A wiped server needs none.
     """
     record = _read_record(inputs)
     sources = _sources_by_url(inputs, record)
@@ -47,6 +47,8 @@ def check_former_addresses(inputs: RunInputs, run_module: RunModule, snapshot_pa
     places = dict.fromkeys(source for node in suspects for source in sources.get(node["url"], ()))
     _check_gone(suspects, f". If another cluster has that address now, remove it from {' and '.join(places)}")
     unknown = [node["url"] for node in nodes if node.get("error") and not is_port_closed(node["error"])]
+    if record and record.wiped:
+        unknown = [url for url in unknown if url not in record.wiped]
     if not unknown:
         return []
     return [f"no status from {', '.join(unknown)}: only holdfast_confirm says that the old servers there are gone"]

@@ -121,7 +121,11 @@ def of_firewalls(inputs: RunInputs, plan: NetworkPlan) -> t.Iterator[Change]:
 
 
 def of_restarts(inputs: RunInputs, plan: BuildPlan) -> t.Iterator[Change]:
-    if restarted := in_run(plan, plan.get("restarting", ())):
+    planned = in_run(plan, plan.get("restarting", ()))
+    # A user's task may end a host's turn, or the play. A copy of an earlier playbook records no restart at all.
+    outcomes = {host: inputs.hostvars[host].get("_hf_was_restarted") for host in planned}
+    is_recorded = any(outcome is not None for outcome in outcomes.values())
+    if restarted := [host for host in planned if outcomes[host] or not is_recorded]:
         reboots = "holdfast_reboot" in inputs.playbook.variables and inputs.reboots
         yield Change(f"{'rebooted' if reboots else 'restarted'} {', '.join(restarted)}", started=restarted)
 
@@ -145,3 +149,4 @@ def of_shrink(inputs: RunInputs, plan: ShrinkPlan) -> t.Iterator[Change]:
     has_closed_ports = changed_hosts(inputs, plan["wiped"], "_hf_closed")
     if has_closed_ports or changed_hosts(inputs, plan["pruning"], "_hf_pruned"):
         yield Change("changed firewall rules")
+    yield Change("", warning=plan.get("still_listed", ""), next_steps=plan.get("removal_steps", ()))

@@ -98,6 +98,18 @@ def of_second_restarts(inputs: RunInputs, plan: BuildPlan) -> t.Iterator[Change]
         yield Change(f"restarted {', '.join(restarted)} once more, to load the current data key", started=restarted)
     for warning in describe_left_out(left_out, lambda words: command_line.for_this_inventory(words, inputs.variables)):
         yield Change("", warning=warning)
+    if left_out:
+        yield Change("", next_steps=[restart_step(inputs, left_out, "once it is unsealed and has caught up")])
+
+
+def restart_step(inputs: RunInputs, hosts: t.Iterable[str], condition: str) -> str:
+    """Return the line below `next:` that restarts these hosts' servers."""
+    return f"{command_line.for_this_inventory(restart_arguments(hosts), inputs.variables)}   # {condition}"
+
+
+def restart_arguments(hosts: t.Iterable[str]) -> str:
+    """Return the playbook and the options that restart these hosts' servers."""
+    return f"rolling_restart --limit {shlex.quote(','.join(hosts))}"
 
 
 def describe_left_out(states: t.Mapping[str, KeyState], command: t.Callable[[str], str]) -> list[str]:
@@ -105,7 +117,7 @@ def describe_left_out(states: t.Mapping[str, KeyState], command: t.Callable[[str
     warnings = []
     hosts_by_state = grouped((host, _describe_state(state)) for host, state in states.items())
     for description, hosts in hosts_by_state.items():
-        restart = command(f"rolling_restart --limit {shlex.quote(','.join(hosts))}")
+        restart = command(restart_arguments(hosts))
         warnings.append(
             f"{', '.join(hosts)}: {description} Once it is unsealed and has caught up, restart it: {restart}"
         )

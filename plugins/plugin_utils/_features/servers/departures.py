@@ -102,17 +102,34 @@ def plan_report(inputs: RunInputs, run_module: RunModule, plan: ShrinkPlan) -> M
     errors = []
     warnings = []
     sealed = []
+    wiped_urls = []
+    next_steps = []
     for server in departures["servers"]:
         outcome = outcomes.get(server["url"], Outcome(UNKNOWN, "it has no API address of its own"))
         if outcome.changed:
             sealed.append(server["name"])
-        for note in _judge(inputs, plan, server, outcome):
+        notes = list(_judge(inputs, plan, server, outcome))
+        if server["url"] and not notes and _was_wiped(inputs, plan, server["name"]):
+            wiped_urls.append(server["url"])
+        for note in notes:
             if note.is_error:
                 errors.append(note.text)
             else:
                 warnings.append(f"WARNING: {note.text}")
-    entries: ShrinkPlan = {"sealed_leavers": sealed, "removal_warnings": warnings, "removal_error": "\n".join(errors)}
+        # The server is stopped first, because its host may be out of reach for longer.
+        next_steps += [note.command for note in reversed(notes) if note.command]
+    entries: ShrinkPlan = {
+        "sealed_leavers": sealed,
+        "wiped_urls": wiped_urls,
+        "removal_warnings": warnings,
+        "removal_error": "\n".join(errors),
+        "removal_steps": list(dict.fromkeys([*next_steps, *plan.get("removal_steps", ())])),
+    }
     return {**kept(plan), **entries, "changed": bool(sealed)}
+
+
+def _was_wiped(inputs: RunInputs, plan: ShrinkPlan, host: str) -> bool:
+    return host in plan["wiped"] and not inputs.service and bool(inputs.registered(host).inspection.get("storage"))
 
 
 def _seal(inputs: RunInputs, run_module: RunModule, plan: ShrinkPlan) -> dict[str, Outcome]:
@@ -135,6 +152,7 @@ def _seal(inputs: RunInputs, run_module: RunModule, plan: ShrinkPlan) -> dict[st
 class _Note(t.NamedTuple):
     text: str
     is_error: bool = False
+    command: str = ""  # the line below `next:` that removes the cause
 
 
 def _judge(inputs: RunInputs, plan: ShrinkPlan, server: Departure, outcome: Outcome) -> t.Iterator[_Note]:
@@ -146,7 +164,9 @@ def _judge(inputs: RunInputs, plan: ShrinkPlan, server: Departure, outcome: Outc
         yield host_note
     is_stopped = should_stop and not host_note
     product = KINDS[plan["departures"]["product"]]
-    advice = _stop_advice(inputs, name, product.word)
+    stop = _stop_command(inputs, name, product.word)
+    advice = f"Stop it on its host: {stop}" if stop else f"Stop its process, or {wipe_advice(inputs)}"
+    command = f"{stop}   # on {name}" if stop else ""
     subject = f"{name} has left the cluster, but its server at {server['url']}"
     if inputs.check_mode:
         if outcome.state in (READING, UNSEALED) and not is_stopped and not product.leaves_sealed:
@@ -154,28 +174,31 @@ def _judge(inputs: RunInputs, plan: ShrinkPlan, server: Departure, outcome: Outc
             yield _Note(f"{name} would keep running. A real run tries to seal it if it answers reads{failure}")
     elif outcome.state == READING:
         text = f"{subject} still answers from its old data, and was not sealed, because {outcome.reason}. {advice}"
-        yield _Note(text, is_error=should_stop)
+        yield _Note(text, should_stop, command)
     elif outcome.state == UNSEALED:
-        yield _Note(f"{subject} is still unsealed, and may forward requests. {advice}", is_error=should_stop)
+        yield _Note(f"{subject} is still unsealed, and may forward requests. {advice}", should_stop, command)
     elif outcome.changed:
-        yield _Note(f"{name} was sealed, and would serve its old data again if it were unsealed. {advice}")
+        text = f"{name} was sealed, and would serve its old data again if it were unsealed. {advice}"
+        yield _Note(text, command=command)
     elif outcome.state == UNKNOWN and server["is_alive"] and not is_stopped:
-        yield _Note(f"{name} ran before its removal, and may still serve: {outcome.reason}. {advice}")
+        yield _Note(f"{name} ran before its removal, and may still serve: {outcome.reason}. {advice}", command=command)
 
 
 def _judge_host(inputs: RunInputs, plan: ShrinkPlan, server: Departure, outcome: Outcome) -> _Note | None:
     """Return the reason why a host was not wiped, or its unmanaged service not stopped. Return None if it was."""
     host = server["name"]
     registered = inputs.registered(host)
-    again = command_line.for_this_inventory(playbook_arguments("shrink", remove=host), inputs.variables)
+    again = finish_command(inputs, host)
     if not registered.login:
-        return _Note(f"--limit leaves out {host}, so its server and its data stay. To finish: {again}")
+        text = f"--limit leaves out {host}, so its server and its data stay. To finish: {again}"
+        return _Note(text, command=finish_step(inputs, host))
     result = registered.result("_hf_disabled" if inputs.service else "_holdfast_node_seen")
     if registered.login.get("unreachable") or result.get("unreachable"):
-        return _Note(plan["left_behind"][host])
+        return _Note(plan["left_behind"][host], command=finish_step(inputs, host, "once the login works"))
     if registered.wipe_failure:
         error = str(registered.wipe_failure["msg"]).rstrip(".")
-        return _Note(f"This run has failed on {host}: {error}{_variables_hint(inputs, host)}. To finish: {again}", True)
+        text = f"This run has failed on {host}: {error}{_variables_hint(inputs, host)}. To finish: {again}"
+        return _Note(text, is_error=True, command=finish_step(inputs, host, "once its error is corrected"))
     if inputs.service:
         return None
     if result.get("kept"):  # A retired host may belong to another cluster.
@@ -184,7 +207,20 @@ def _judge_host(inputs: RunInputs, plan: ShrinkPlan, server: Departure, outcome:
     if was_found or not (server["is_member"] or outcome.state in (SEALED, UNSEALED, READING)):
         return None
     cause = f"{host} was not wiped, because no server was found where its variables say{_variables_hint(inputs, host)}"
-    return _Note(f"{cause}. With the right variables, finish with: {again}", is_error=server["is_alive"])
+    command = finish_step(inputs, host, "once it has the right variables")
+    return _Note(f"{cause}. With the right variables, finish with: {again}", server["is_alive"], command)
+
+
+def finish_command(inputs: RunInputs, host: str) -> str:
+    """Return the command that stops and wipes a removed host."""
+    variables = {} if inputs.variables.flag("holdfast_wipe", True) else {"wipe": "true"}
+    return command_line.for_this_inventory(playbook_arguments("shrink", remove=host, **variables), inputs.variables)
+
+
+def finish_step(inputs: RunInputs, host: str, condition: str = "") -> str:
+    """Return that command as a line below `next:`, with what it does and any condition."""
+    purpose = f"{'stops' if inputs.service else 'wipes'} {host}"
+    return f"{finish_command(inputs, host)}   # {', '.join(filter(None, [purpose, condition]))}"
 
 
 def _variables_hint(inputs: RunInputs, host: str) -> str:
@@ -202,10 +238,10 @@ def wipe_advice(inputs: RunInputs) -> str:
     return f"list its host in the group {inputs.group}, and run shrink with that host in holdfast_remove"
 
 
-def _stop_advice(inputs: RunInputs, name: str, default_unit: str) -> str:
-    """Return a sentence with the command that stops a server for good. The cluster's variables fill in for its own."""
+def _stop_command(inputs: RunInputs, name: str, default_unit: str) -> str:
+    """Return the command that stops a server for good, or "". The cluster's variables fill in for its own."""
     if not inputs.has_systemd and not inputs.service:
-        return f"Stop its process, or {wipe_advice(inputs)}"
+        return ""
     own_values = inputs.hostvars[name] if name in inputs.leavers else {}
 
     def text(variable: str) -> str:
@@ -214,4 +250,4 @@ def _stop_advice(inputs: RunInputs, name: str, default_unit: str) -> str:
     if text("holdfast_node_instance") not in ("", "default"):
         default_unit += f"-{text('holdfast_node_instance')}"
     unit = text("holdfast_service") or text("holdfast_node_unit") or default_unit
-    return f"Stop it on its host: systemctl disable --now {shlex.quote(unit)}"
+    return f"systemctl disable --now {shlex.quote(unit)}"

@@ -134,6 +134,7 @@ class ShrinkPlan(NetworkPlan, total=False):
     wiped: list[str]
     left_behind: dict[str, str]  # the warning for each host, in case it is unreachable
     removal_warnings: list[str]
+    removal_steps: list[str]  # the commands that stop and wipe what the run has left
     departures: Departures
     sealed_leavers: list[str]
     still_listed: str  # the warning about removed hosts that are still in the group

@@ -60,7 +60,7 @@ def shrink(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> ShrinkPlan:
         )
     wipes = inputs.variables.flag("holdfast_wipe", True)
     wiped = list(leavers) if wipes else []
-    warnings = _not_wiped(inputs, info, removals, wiped)
+    steps_by_warning = _not_wiped(inputs, info, removals, wiped)
     staying = [member["node_id"] for member in info["members"] if member["node_id"] not in removals.leave]
     # A wanted server may be in the middle of its join.
     staying += [member.node_id for member in inputs.members.values()]
@@ -76,7 +76,8 @@ def shrink(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> ShrinkPlan:
         "wiped": wiped,
         "departures": departures.find(inputs, run_module, info, removals),
         "left_behind": {host: left_behind(host, inputs) for host in leavers},
-        "removal_warnings": [f"WARNING: {warning}" for warning in warnings],
+        "removal_warnings": [f"WARNING: {warning}" for warning in steps_by_warning],
+        "removal_steps": list(steps_by_warning.values()),
         "still_listed": _still_listed(inputs),
     }
 
@@ -94,28 +95,31 @@ def _still_listed(inputs: RunInputs) -> str:
     return f"{hosts}: still in the inventory group {inputs.group}. Take it out of the group, or {otherwise}."
 
 
-def _not_wiped(inputs: RunInputs, info: ClusterInfo, removals: removal.RemovalPlan, wiped: list[str]) -> list[str]:
-    """Return a warning for each removed member whose server this run does not stop or wipe."""
+def _not_wiped(inputs: RunInputs, info: ClusterInfo, removals: removal.RemovalPlan, wiped: list[str]) -> dict[str, str]:
+    """Map a warning for each removed member that this run does not stop or wipe to the command that does."""
     hosts = {node_id: host for host, node_id in removals.called.items()}
     addresses = {member["node_id"]: member["address"] for member in info["members"]}
     if inputs.service:
         consequence = "its service was not stopped"
     else:
         consequence = "it was not stopped or wiped, and still has its data and any seal key"
-    warnings = []
+    steps = {}
     for node_id in removals.leave:
         if node_id not in hosts:
             place = f"in the group {inputs.group}" if node_id in inputs.groups["all"] else "in the inventory"
-            warnings.append(
+            warning = (
                 f"{node_id} ({addresses[node_id]}) leaves the cluster but is not {place}, so {consequence}. "
                 f"To finish, {departures.wipe_advice(inputs)}"
             )
+            condition = f"once its host is in the group {inputs.group} under that name"
+            steps[warning] = departures.finish_step(inputs, node_id, condition)
         elif hosts[node_id] not in wiped:
-            warnings.append(
+            warning = (
                 f"{hosts[node_id]} leaves the cluster, but holdfast_wipe is false, so {consequence}. To finish, run "
                 f"this playbook again with holdfast_remove={hosts[node_id]} and without holdfast_wipe"
             )
-    return warnings
+            steps[warning] = departures.finish_step(inputs, hosts[node_id])
+    return steps
 
 
 def leaving(info: ClusterInfo, wanted: Members, going: Members, only: bool = False) -> removal.RemovalPlan:

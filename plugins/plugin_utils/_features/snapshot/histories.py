@@ -253,7 +253,8 @@ def _remember(inputs: RunInputs, memory: members.Members) -> None:
     """Write cluster.json, if the cluster has a lasting directory on this controller. Raises OSError."""
     has_home = os.path.isdir(inputs.paths.home) and not ephemeral.loss_error(inputs.paths.home)
     if has_home and memory.cluster_id and not inputs.check_mode:
-        members.write(inputs.paths.mark, memory)
+        earlier = members.read_if_intact(inputs.paths.mark)
+        members.write(inputs.paths.mark, memory._replace(wiped=memory.after(earlier).wiped))
 
 
 def record_ancestors(inputs: RunInputs, cluster_id: str, lineage: Lineage, with_servers: bool = False) -> None:

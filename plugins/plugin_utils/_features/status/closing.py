@@ -18,7 +18,7 @@ from ....module_utils._features.status.availability import outage
 from ....module_utils._features.status.evidence import Evidence
 from ....module_utils._features.status.rules import diagnose
 from ..._plan import restore_record
-from ..._plan.changes import describe, of_run, summary_of, timeout_error
+from ..._plan.changes import describe, left_to_do, of_run, summary_of, timeout_error
 from ..._plan.modules import ANONYMOUS, RunModule, raft_info
 from ..._plan.plan import ModuleResult, Options, Plan
 from ..._plan.playbook import Change, Repair
@@ -26,6 +26,7 @@ from ..._plan.run_inputs import RunInputs, old_inputs
 from . import verdict
 from .evidence import gather
 from .show import POLL_INTERVAL_S, STATUS_TIMEOUT_S, as_message, read_cluster, refreshed
+from .summary import new_steps
 
 # The rules of the diagnosis that find an unsealed server which does not get the leader's log.
 CUT_OFF = ("other_cluster", "removed", "not_joined", "old_address", "no_log")
@@ -88,9 +89,10 @@ def check_result(
     if plan.get("sealing_namespaces") and not summary and not inputs.check_mode:
         lines.append(f"WARNING: the change of leader has sealed {namespaces.describe(plan['sealing_namespaces'])}")
     lines += [*notes, *state_lines]
-    if next_steps and "next:" not in lines:
+    steps = [*new_steps(left_to_do(inputs, changes), lines), *next_steps]
+    if steps and "next:" not in lines:
         lines.append("next:")
-    lines += next_steps
+    lines += steps
     return {"summary": as_message(lines), "fingerprints": fingerprints}
 
 

@@ -48,7 +48,8 @@ def show_and_record(inputs: RunInputs, run_module: RunModule, plan: StatusPlan) 
     """Return the result of `show`, and record the servers in the cluster's home unless that has wrong keys."""
     result = show(inputs, run_module, plan)
     if not result["key_fault"]:
-        jobs.record_members(inputs, run_module, is_new=not plan.get("initialized", True))
+        is_new = not plan.get("initialized", True)
+        jobs.record_members(inputs, run_module, is_new, wiped=plan.get("wiped_urls", ()))
     return result
 
 
@@ -75,7 +76,7 @@ def show(inputs: RunInputs, run_module: RunModule, plan: StatusPlan) -> ModuleRe
     keys, key_error = report_keys(inputs, run_module, info)
     due = reminders.Reminders([], []) if inputs.playbook.diagnoses else due_reminders(inputs, info)
     keys += due.lines
-    run = run_facts(inputs, plan, bool(shell) or has_shell)
+    run = run_facts(inputs, plan, wrote_shell=bool(shell or inputs.result.get("wrote_shell")))
     checks_successors = _checks_successors(inputs, plan, evidence)
     unchecked = []
     if checks_successors:
@@ -89,9 +90,15 @@ def show(inputs: RunInputs, run_module: RunModule, plan: StatusPlan) -> ModuleRe
             *uninspected(inputs, evidence),
             *leader_needs.unread_devices(evidence),
         ]
-        keys, run = [], dataclasses.replace(run, environment="")  # It asks for nothing but the remedies of faults.
+        keys = []  # It asks for nothing but the remedies of faults.
+    run_changes = changes.of_run(inputs, plan)
     run = dataclasses.replace(
-        run, keys=keys, not_checked=unchecked, client=_client(inputs, product), program=product.program
+        run,
+        keys=keys,
+        not_checked=unchecked,
+        left_to_do=changes.left_to_do(inputs, run_changes),
+        client=_client(inputs, product),
+        program=product.program,
     )
     findings = diagnose(evidence) if summary.is_built(info, run) else []
     if inputs.check_mode:
@@ -105,7 +112,7 @@ def show(inputs: RunInputs, run_module: RunModule, plan: StatusPlan) -> ModuleRe
         lines += ["next:", *next_steps]
     fails = bool(key_error or plan.get("lost_token") or plan.get("removal_error") or plan.get("standby_error"))
     if fails:
-        lines = [*changes.describe(inputs, changes.of_run(inputs, plan)), *lines]
+        lines = [*changes.describe(inputs, run_changes), *lines]
     if inputs.variables.flag("_hf_shown"):
         lines = [*summary.not_checked_lines(unchecked), *_new_findings(inputs, findings, commands)]
     result: ModuleResult = {
@@ -148,7 +155,11 @@ def refreshed(inputs: RunInputs, run_module: RunModule, plan: Plan, shown: Varia
     except RaftError:  # The run has succeeded, and must print its report.
         return shown
     current_plan = t.cast(StatusPlan, {**plan, "info": info, "settled": True})
-    reports = {"has_logs": shown["has_logs"], "tried_hosts": shown.get("tried_hosts", [])}
+    reports = {
+        "has_logs": shown["has_logs"],
+        "tried_hosts": shown.get("tried_hosts", []),
+        "wrote_shell": bool(shown["shell"]),
+    }
     current = show(dataclasses.replace(inputs, result=reports), run_module, current_plan)
     if current["key_fault"]:
         raise RaftError(current["key_fault"])
@@ -318,10 +329,10 @@ def read_cluster(inputs: RunInputs, run_module: RunModule, **options: t.Any) -> 
     return raft_info(run_module, **{**options, **ANONYMOUS})
 
 
-def run_facts(inputs: RunInputs, plan: Plan, has_shell: bool) -> summary.Run:
+def run_facts(inputs: RunInputs, plan: Plan, wrote_shell: bool = False) -> summary.Run:
     """Collect the facts about this run for its summary.
 
-    `has_shell` is true if the shell file exists or will be written.
+    `wrote_shell` is true if the run writes or changes the shell file.
     """
     api = plan["api"]
     outdated = [*plan.get("waiting", ()), *plan.get("restarting", ())]
@@ -339,7 +350,7 @@ def run_facts(inputs: RunInputs, plan: Plan, has_shell: bool) -> summary.Run:
         # With holdfast_restart=false, these wait for the rolling_restart playbook.
         waiting=[host for host in outdated if inputs.registered(host).inspection.get("restart")],
         service=inputs.service,
-        environment=inputs.paths.environment if has_shell and not command_line.is_awx_job(inputs.variables) else "",
+        environment=inputs.paths.environment if wrote_shell and not command_line.is_awx_job(inputs.variables) else "",
         before=plan.get("versions", ()),
         # OpenBao and Vault cannot roll back once the new version has been leader.
         finished=finishes_upgrade or bool(inputs.release or inputs.service),
@@ -383,7 +394,8 @@ def _shell(inputs: RunInputs, plan: Plan, product: Product) -> str:
     render = functools.partial(shell_file.render, inputs.paths.home, program=_program(inputs, product))
     texts = [render(api)]
     if not api["token_file"] and not api["token_command"]:  # This run has its own token, maybe from that very file.
-        texts.append(render({**api, "token_file": api["shares_file"], "token_command": api["shares_command"]}))
+        with_root_token = render({**api, "token_file": api["shares_file"], "token_command": api["shares_command"]})
+        texts.insert(0 if shell_file.sets_token(inputs.paths.environment) else 1, with_root_token)
     if any(shell_file.is_current(inputs.paths.environment, text) for text in texts):
         return ""
     return texts[0]

@@ -11,6 +11,7 @@ import os
 
 from ....module_utils._base.errors import KeyStoreError
 from ....module_utils._base.results import ClusterInfo
+from ....module_utils._cluster import client_variables
 from ....module_utils._cluster.seal import pgp
 from ....module_utils._cluster.seal.key_sources import from_file
 from ....module_utils._features.status import audit
@@ -32,7 +33,7 @@ def status(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> StatusPlan:
 
     A host that has not responded is left out, because it would only cause another wait.
     """
-    has_own_timeout = any(inputs.environment.get(f"{prefix}_CLIENT_TIMEOUT") for prefix in ("BAO", "VAULT"))
+    has_own_timeout = client_variables.value(inputs.environment, "CLIENT_TIMEOUT")
     stored = _keys_without_prompt(inputs)
     keys = {"shares_file": stored.shares or None, **seal_key_options(stored)}
     info = read_cluster(
@@ -58,7 +59,7 @@ def status(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> StatusPlan:
     entries["unproven_keys"] = unproven
     plan: StatusPlan = {**inputs.described(), **entries}
     evidence = gather(inputs, info, plan)
-    exists = summary.is_built(info, run_facts(inputs, inputs.described(), has_shell=False))
+    exists = summary.is_built(info, run_facts(inputs, inputs.described()))
     urls = [url for url in map(cluster_url, evidence.servers) if url]
     entries["cluster_urls"] = urls if len(urls) > 1 else []
     entries["audit_devices"] = dict(audit.devices_to_try(evidence))

@@ -44,8 +44,9 @@ class Run:
     - `service`: the systemd unit of unmanaged servers.
     - `not_checked`: the checks that were left out, each with the reason.
     - `keys`: the summary lines about keys.
-    - `environment`: the file of shell variables for clients. `client`: a client program on this machine. `program`: the
-      servers' own.
+    - `left_to_do`: the commands for the work that the run has left to the operator.
+    - `environment`: the file of shell variables for clients, if this run writes it.
+    - `client`: a client program on this machine. `program`: the servers' own.
     - `ui`: the inventory turns the web UI on.
     - `before`: the servers' versions before the run. `finished`: this run made a rollback impossible.
     """
@@ -63,6 +64,7 @@ class Run:
     not_checked: t.Sequence[str] = ()
     service: str = ""
     keys: t.Sequence[str] = ()
+    left_to_do: t.Sequence[str] = ()
     environment: str = ""
     client: str = ""
     program: str = "holdfast"
@@ -173,15 +175,16 @@ def _merged(subjects: t.Sequence[str]) -> str:
 
 
 def next_steps(info: ClusterInfo, run: Run, findings: t.Sequence[Finding], shell: Shell) -> list[str]:
-    """Return the commands for the operator to run next. While there are problems, these are only their remedies."""
+    """Return the commands for the operator to run next. While there are problems, they include nothing optional."""
     if not is_built(info, run):
         return [shell.playbook("build")]
     if problems(findings):
         remedies = _remedies(run, problems(findings), shell)
         if not remedies and not run.diagnoses:
-            return [shell.playbook("status")]
-        return remedies
+            remedies = [shell.playbook("status")]
+        return [*remedies, *new_steps(run.left_to_do, remedies)]
     steps = _remedies(run, findings, shell)
+    steps += new_steps(run.left_to_do, steps)
     if run.waiting:
         steps.append(shell.playbook("rolling_restart"))
     if upgraded(info, run) and not run.finished:
@@ -191,6 +194,16 @@ def next_steps(info: ClusterInfo, run: Run, findings: t.Sequence[Finding], shell
     if run.environment:
         steps.append(_client_command(run))
     return steps
+
+
+def new_steps(steps: t.Iterable[str], lines: t.Iterable[str]) -> list[str]:
+    """Return the steps whose command is not in the lines yet. Only a command for a host may differ in its comment."""
+
+    def command_of(line: str) -> str:
+        return line if "   # on " in line else line.partition("   # ")[0]
+
+    shown = set(map(command_of, lines))
+    return [step for step in steps if command_of(step) not in shown]
 
 
 def _remedies(run: Run, findings: t.Sequence[Finding], shell: Shell) -> list[str]:

@@ -198,6 +198,18 @@ def test_the_plan_names_an_old_server_of_unknown_state(rebuild, error, is_named)
     assert ("no status from https://retired:8200" in summary[-1]) == is_named
 
 
+@pytest.mark.parametrize("has_returned", [False, True])
+def test_a_wiped_server_needs_no_confirmation(rebuild, tmp_path, has_returned):
+    url = "https://retired:8200"
+    jobs.record_members(run_inputs("shrink", holdfast_home=str(tmp_path)), running(), wiped=[url])
+    hosts = {"n1": {}, "retired": {}} if has_returned else {"n1": {}}
+    jobs.record_members(run_inputs("build", hosts=hosts, holdfast_home=str(tmp_path)), running())
+    node = {"url": url, "initialized": False, "error": "timed out"}
+    servers = Servers(raft_snapshot=SNAPSHOT, statuses={"nodes": [node]})
+    summary = step("rebuild", "plan_phases")(rebuild(), servers, {"restored_file": "a.snap"})["summary"]
+    assert (f"no status from {url}" in summary[-1]) == has_returned
+
+
 def test_an_unreadable_shell_file_is_not_taken_for_a_missing_one(rebuild, tmp_path):
     (tmp_path / "env").symlink_to("env")
     with expecting("env cannot be read"):

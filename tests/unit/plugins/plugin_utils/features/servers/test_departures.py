@@ -60,8 +60,8 @@ class Shrink:
 
     def finish(self):
         """Return the error and the warnings."""
-        report = step("shrink", "plan_report")(self.run, self.module, self.planned)
-        return report["removal_error"], "\n".join(report["removal_warnings"])
+        self.report = step("shrink", "plan_report")(self.run, self.module, self.planned)
+        return self.report["removal_error"], "\n".join(self.report["removal_warnings"])
 
 
 def sealed(lab):
@@ -78,8 +78,13 @@ KEEPS_RUNNING = [
 
 @pytest.mark.parametrize(("retired", "variables"), KEEPS_RUNNING)
 def test_a_server_that_keeps_running_is_sealed(lab, cluster, retired, variables):
-    error, warnings = Shrink(lab, cluster, retired, **variables).finish()
+    shrink = Shrink(lab, cluster, retired, **variables)
+    error, warnings = shrink.finish()
     assert (sealed(lab), error, STOP in warnings) == (["n3"], "", True)
+    stop, wipe = shrink.report["removal_steps"]
+    assert stop == f"{STOP}   # on n3"
+    assert ("holdfast_remove=n3" in wipe, "holdfast_wipe=true" in wipe) == (True, bool(variables))
+    assert shrink.report["wiped_urls"] == []
 
 
 @pytest.mark.parametrize(("retired", "variables"), KEEPS_RUNNING)
@@ -132,6 +137,7 @@ def test_a_wiped_host_needs_no_word_then_or_later(lab, cluster):
     shrink = Shrink(lab, cluster, WIPED)
     lab.nodes["n3"].stop()
     assert shrink.finish() == ("", "")
+    assert (shrink.report["removal_steps"], shrink.report["wiped_urls"]) == ([], [lab.nodes["n3"].url])
     assert Shrink(lab, cluster, NOT_FOUND).finish() == ("", "")
 
 

@@ -503,3 +503,27 @@ def test_build_counts_the_first_server_among_the_unsealed(registered, check_mode
     work = {"unsettled": NAMES, "first": URL["n1"]}
     run, planned = begin("build", ALL_SEALED, work, {"_hf_bootstrap": CHANGED, **registered}, check_mode=check_mode)
     assert run_step(run, "check_result", planned, Servers(raft_info=HEALTHY))["summary"][0] == line
+
+
+@pytest.mark.parametrize(
+    ("outcomes", "line"),
+    [
+        ({"n1": True, "n2": False, "n3": True}, "restarted n1, n3"),  # meta: end_host
+        ({"n1": True, "n2": False}, "restarted n1"),  # meta: end_play
+        ({"n1": False}, "nothing changed"),
+        ({}, "restarted n1, n2, n3"),  # a copy of an earlier playbook
+    ],
+)
+def test_only_the_servers_that_were_restarted_are_listed(outcomes, line):
+    run, planned = begin("rolling_restart", HEALTHY, **RESTARTS)
+    for host, was_restarted in outcomes.items():
+        run.hostvars[host]["_hf_was_restarted"] = was_restarted
+    assert run_step(run, "check_result", planned, Servers(raft_info=HEALTHY))["summary"][0] == line
+
+
+@pytest.mark.parametrize("shown", [[], ["next:", "wipe n4"]])
+def test_the_report_ends_with_each_command_that_is_left_to_do(shown):
+    registered = {"_hf_summary": {**SUMMARY, "said": ["cluster prod is healthy", *shown]}}
+    run, planned = begin("shrink", HEALTHY, {"removal_steps": ["wipe n4   # soon", "wipe n5"]}, registered)
+    lines = run_step(run, "check_result", planned, Servers(raft_info=HEALTHY))["summary"]
+    assert [line.partition("   #")[0] for line in lines[2:]] == ["next:", "wipe n4", "wipe n5"]

@@ -151,3 +151,18 @@ def test_files_that_a_server_has_verified_count_as_checked():
     )
     checks = evidence.uninspected(run_inputs("status"), facts)
     assert [check.partition(":")[0] for check in checks] == ["the data files of n2", "the data files of n3"]
+
+
+def test_only_a_run_that_writes_the_shell_file_names_it(lab, cluster, tmp_path):
+    first = shown(lab, tmp_path, "build")
+    assert first["said"][-1].startswith(f". {tmp_path}/env")
+    (tmp_path / "env").write_text(first["shell"])
+    for playbook in ("build", "shrink", "rolling_restart", "restore"):
+        assert "next:" not in shown(lab, tmp_path, playbook)["said"]
+
+
+def test_a_changed_shell_file_keeps_the_token_that_the_run_has_from_it(lab, cluster, tmp_path, monkeypatch):
+    text = shown(lab, tmp_path, "build")["shell"]
+    (tmp_path / "env").write_text(text.replace(lab.nodes["n1"].url, "https://removed:8200"))
+    monkeypatch.setenv("BAO_TOKEN", cluster.token)
+    assert shown(lab, tmp_path, "shrink", env={"BAO_TOKEN": cluster.token})["shell"] == text
