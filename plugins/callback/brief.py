@@ -16,7 +16,9 @@ author:
 description:
   - Shows one line for each play, the output of M(ansible.builtin.debug) tasks, warnings and failures. The text of an
     error is shown once, even if several hosts or tasks report it.
-  - Names a task that has been running for a while. A play whose tasks are all skipped is not shown.
+  - Names a task that has been running for a while, and the hosts that have started it but not finished. A delegated
+    task is shown as C(HOST -> DELEGATE).
+  - A play whose tasks are all skipped is not shown.
   - With C(--check), it names the tasks that would change something. With C(--diff), it shows the differences.
   - The C(make) targets in a checkout use this callback unless C(VERBOSE=1) is set.
 requirements:
@@ -35,16 +37,21 @@ options:
         key: progress_seconds
 """
 
+import re
 import sys
 import threading
 import time
 import typing as t
 
+from ansible.errors import AnsibleError
 from ansible.plugins.callback import CallbackBase
+from ansible.template import Templar
 
 POLL_INTERVAL_S = 0.2
 SKIPPING_S = 2.0  # A task that takes longer is not being skipped.
 PROBLEM = "problem: "  # begins a line of the summary, whose text the final error of `status` repeats
+VARIABLE = re.compile(r"\{\{\s*[\w.\[\]'\"]+\s*\}\}")
+UNKNOWN_DELEGATE = "another host"
 
 
 class Result(t.NamedTuple):
@@ -62,6 +69,20 @@ class Result(t.NamedTuple):
         return cls(result._host.get_name(), result._task, result._result)
 
 
+class RunningTask(t.NamedTuple):
+    """A task's name, and the time when its first host started it."""
+
+    name: str
+    started_at: float
+
+
+class Wait(t.NamedTuple):
+    """A result that has not arrived. `label` names the host, and its delegate if it has one."""
+
+    task: RunningTask
+    label: str
+
+
 class CallbackModule(CallbackBase):
     """A callback that writes brief output to the terminal in Ansible's colours."""
 
@@ -74,7 +95,8 @@ class CallbackModule(CallbackBase):
         self._play: t.Any = None  # until its first task starts
         self._heading = ""  # of a play that has not done anything yet
         self._output = threading.RLock()
-        self._running: tuple[str, float] | None = None  # the task's name and start time
+        self._waits: dict[str, Wait] = {}  # by host, which runs one task at a time
+        self._latest_task: RunningTask | None = None
         self._last_output = time.monotonic()
         self._errors: set[str] = set()
         self._failed_items: dict[str, list[t.Mapping[str, t.Any]]] = {}  # of each host's current task
@@ -98,7 +120,8 @@ class CallbackModule(CallbackBase):
 
         Its name is printed once a task does some work, so that a play with nothing to do prints nothing.
         """
-        self._running = None  # First, so that the progress thread stops naming the previous play's task.
+        self._waits = {}  # First, so that the progress thread stops naming the previous play's task.
+        self._latest_task = None
         self._play = play
         self._heading = ""
 
@@ -111,14 +134,15 @@ class CallbackModule(CallbackBase):
             self._play = None
             self._heading = heading
         self._failed_items.pop(host.get_name(), None)
-        name = _name(task)
-        if _is_action(task, "pause"):  # It may be waiting at a prompt.
-            self._running = None
-        elif not self._running or self._running[0] != name:
-            self._running = (name, time.monotonic())
+        self._latest_task = self._running_task(_name(task))
+        if not _is_action(task, "pause"):  # It may be waiting at a prompt.
+            self._waits[host.get_name()] = Wait(self._latest_task, _label(host, task))
+
+    def v2_runner_on_skipped(self, result: t.Any) -> None:
+        self._finish(result)
 
     def v2_runner_on_ok(self, result: t.Any) -> None:
-        result = Result.of(result)
+        result = self._finish(result)
         if not _is_closing_check(result.task):  # The summary stays at the end of a successful run.
             self._announce()
         self._handle_warnings(result.values)
@@ -141,15 +165,30 @@ class CallbackModule(CallbackBase):
         self._failed_items.setdefault(result.host, []).append(result.values)
 
     def v2_runner_on_failed(self, result: t.Any, ignore_errors: bool = False) -> None:
-        result = Result.of(result)
+        result = self._finish(result)
         self._handle_warnings(result.values)
         if not ignore_errors:
             self._print_failure("failed", result)
 
     def v2_runner_on_unreachable(self, result: t.Any) -> None:
-        result = Result.of(result)
+        result = self._finish(result)
         if not result.task.ignore_unreachable:
             self._print_failure("cannot be reached", result)
+
+    def _running_task(self, name: str) -> RunningTask:
+        """Return the task with this name that other hosts have started, or else one that starts now."""
+        if self._latest_task and self._latest_task.name == name:
+            return self._latest_task
+        for wait in self._waits.values():  # With the strategy free, hosts run different tasks.
+            if wait.task.name == name:
+                return wait.task
+        return RunningTask(name, time.monotonic())
+
+    def _finish(self, final_result: t.Any) -> Result:
+        """Stop waiting for the host of a task's final result, and read that result."""
+        result = Result.of(final_result)
+        self._waits.pop(result.host, None)
+        return result
 
     def _print_message(self, item: t.Mapping[str, t.Any], variable: t.Any) -> None:
         """Print the message or the variable of a debug task."""
@@ -180,21 +219,25 @@ class CallbackModule(CallbackBase):
             self._print("\n".join([heading, *errors]), "red")
 
     def _report_progress(self, seconds: float, ended: threading.Event) -> None:
-        """Name a task whenever it has run for `seconds` without output, until `ended` is set."""
+        """Name the running tasks whenever one has run for `seconds` without output, until `ended` is set."""
         reported = None
         while not ended.wait(POLL_INTERVAL_S):
-            running = self._running
-            if not running:
+            labels: dict[RunningTask, list[str]] = {}
+            for wait in self._waits.copy().values():  # Ansible's thread changes the original.
+                labels.setdefault(wait.task, []).append(wait.label)
+            if not labels:
                 continue
-            name, started_at = running
+            oldest = min(labels, key=lambda task: task.started_at)
             now = time.monotonic()
-            if now - started_at >= SKIPPING_S:
+            if now - oldest.started_at >= SKIPPING_S:
                 self._announce()
-            silence = now - max(self._last_output, started_at)
-            allowed_silence = 2 * seconds if running == reported else seconds
+            silence = now - max(self._last_output, oldest.started_at)
+            allowed_silence = 2 * seconds if oldest == reported else seconds
             if seconds > 0 and silence >= allowed_silence:
-                reported = running
-                self._print(f"  running: {name} ({now - started_at:.0f} s)")
+                reported = oldest
+                for task, hosts in labels.items():
+                    duration = now - task.started_at
+                    self._print(f"  running: {task.name} ({duration:.0f} s), waiting for {', '.join(hosts)}")
 
     def _print(self, text: str, color: str | None = None) -> None:
         with self._output:
@@ -215,6 +258,29 @@ class CallbackModule(CallbackBase):
 def _name(task: t.Any) -> str:
     """Return a task's name without the name of its role."""
     return str(task.name or task.action).strip()
+
+
+def _label(host: t.Any, task: t.Any) -> str:
+    """Return the name of a host, followed by that of the host to which it delegates the task."""
+    name = str(host.get_name())
+    delegate = _delegate(host, task) if task.delegate_to else name
+    return name if delegate == name else f"{name} -> {delegate}"
+
+
+def _delegate(host: t.Any, task: t.Any) -> str:
+    """Return the host to which a task is delegated. Ansible reports it only with the result.
+
+    Only a plain variable is evaluated, because an expression may have side effects, or another value each time.
+    """
+    if "{" not in task.delegate_to:
+        return str(task.delegate_to)
+    if not VARIABLE.fullmatch(task.delegate_to):
+        return UNKNOWN_DELEGATE
+    try:
+        variables = task.get_variable_manager().get_vars(play=task.get_play(), host=host, task=task)
+        return str(Templar(loader=task.get_loader(), variables=variables).template(task.delegate_to))
+    except AnsibleError:  # For example, it depends on a loop's item.
+        return UNKNOWN_DELEGATE
 
 
 def _is_action(task: t.Any, name: str) -> bool:

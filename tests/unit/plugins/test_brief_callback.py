@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests of the callback `brief`, with one real run of ansible-playbook."""
+"""Tests of the callback `brief`, with real runs of ansible-playbook."""
 
 from __future__ import annotations
 
 import os
 import pathlib
+import re
 import subprocess
 import sys
 import types
@@ -52,6 +53,50 @@ PLAYBOOK = """
         - {name: Repeat, fail: {msg: the disk is full}, when: inventory_hostname == 'a'}
         - {name: Explain, fail: {msg: the disk is full. The log says why}}
 """
+# A host that waits does so until the output has the expected line, so no result depends on the machine's speed.
+WAITING_PLAYBOOK = """
+- hosts: all
+  gather_facts: false
+  vars:
+    other: d
+  module_defaults:
+    wait_for: {path: "{{ playbook_dir }}/output", timeout: 60}
+  tasks:
+    - name: Mixed
+      wait_for:
+        search_regex: "{{ 'Mixed .* for d, e$' if inventory_hostname in 'de' else '' }}"
+        timeout: "{{ 'invalid' if inventory_hostname == 'b' else 60 }}"
+      vars:
+        ansible_connection: "{{ 'ssh' if inventory_hostname == 'f' else 'local' }}"
+        ansible_ssh_common_args: -F /dev/null -o ProxyCommand=false
+      when: inventory_hostname != 'c'
+      ignore_errors: true
+    - name: Loop
+      wait_for: {search_regex: "{{ item }}"}
+      loop: ["", "Loop .* for b$"]
+      when: inventory_hostname == 'b'
+    - name: Retry
+      wait_for: {search_regex: "{{ 'Retry .* for c$' if attempt is defined else '' }}"}
+      register: attempt
+      until: attempt.attempts | default(0) > 1
+      delay: 0
+      when: inventory_hostname == 'c'
+    - name: Throttle
+      wait_for: {search_regex: "{{ 'Throttle .* for e$' if inventory_hostname == 'e' else '' }}"}
+      throttle: 1
+    - {name: Once, wait_for: {search_regex: Once .* for}, run_once: true}
+    - {name: Controller, wait_for: {search_regex: Controller .* for}, run_once: true, delegate_to: localhost}
+    - {name: Variable, wait_for: {search_regex: Variable .* for}, run_once: true, delegate_to: "{{ other }}"}
+    - {name: Item, wait_for: {search_regex: Item .* for}, run_once: true, delegate_to: "{{ item }}", loop: [d]}
+- hosts: a,b,c
+  gather_facts: false
+  strategy: free
+  module_defaults:
+    wait_for: {path: "{{ playbook_dir }}/output", search_regex: "Behind .* for a\\n.*Ahead .* for b$", timeout: 60}
+  tasks:
+    - {name: Behind, wait_for: {}, when: inventory_hostname == 'a'}
+    - {name: Ahead, wait_for: {}, when: inventory_hostname == 'b'}
+"""
 WARNER = """from ansible.module_utils.basic import AnsibleModule
 module = AnsibleModule({})
 module.warn("the module has a doubt")
@@ -59,10 +104,8 @@ module.exit_json()
 """
 
 
-@pytest.fixture(scope="module")
-def output(tmp_path_factory: pytest.TempPathFactory) -> str:
-    place = tmp_path_factory.mktemp("brief")
-    (place / "play.yml").write_text(PLAYBOOK)
+def run(place: pathlib.Path, playbook: str, hosts: str, progress_seconds: float) -> str:
+    (place / "play.yml").write_text(playbook)
     (place / "library").mkdir()
     (place / "library" / "warner.py").write_text(WARNER)
     environment = {
@@ -72,13 +115,13 @@ def output(tmp_path_factory: pytest.TempPathFactory) -> str:
         "ANSIBLE_NOCOLOR": "1",
         "ANSIBLE_PYTHON_INTERPRETER": sys.executable,
         "ANSIBLE_STDOUT_CALLBACK": "holdfast.raft.brief",
-        "HOLDFAST_PROGRESS_SECONDS": "2",  # The callback allows this long for skipping a task.
+        "HOLDFAST_PROGRESS_SECONDS": str(progress_seconds),
         "PYTHONUNBUFFERED": "",
     }
     command = [
         pathlib.Path(sys.executable).parent / "ansible-playbook",
         "-i",
-        "a,b,c,d",
+        hosts,
         "-c",
         "local",
         "--diff",
@@ -89,6 +132,37 @@ def output(tmp_path_factory: pytest.TempPathFactory) -> str:
             command, cwd=place, env=environment, stdin=subprocess.DEVNULL, stdout=stream, stderr=stream, check=False
         )
     return (place / "output").read_text()
+
+
+@pytest.fixture(scope="module")
+def output(tmp_path_factory: pytest.TempPathFactory) -> str:
+    # The callback allows two seconds for skipping a task.
+    return run(tmp_path_factory.mktemp("brief"), PLAYBOOK, "a,b,c,d", progress_seconds=2)
+
+
+@pytest.fixture(scope="module")
+def waiting_output(tmp_path_factory: pytest.TempPathFactory) -> str:
+    return run(tmp_path_factory.mktemp("waiting"), WAITING_PLAYBOOK, "a,b,c,d,e,f", progress_seconds=0.2)
+
+
+@pytest.mark.parametrize(
+    ("task", "hosts"),
+    [
+        ("Mixed", "d, e"),
+        ("Loop", "b"),
+        ("Retry", "c"),
+        ("Throttle", "e"),
+        ("Once", "a"),
+        ("Controller", "a -> localhost"),
+        ("Variable", "a -> d"),
+        ("Item", "a -> another host"),
+        ("Behind", "a"),
+        ("Ahead", "b"),
+    ],
+)
+def test_progress_names_the_hosts_without_a_result(waiting_output: str, task: str, hosts: str) -> None:
+    assert hosts in re.findall(rf"  running: {task} \(\d+ s\), waiting for (.*)", waiting_output), waiting_output
+    assert f"{task}: failed" not in waiting_output
 
 
 @pytest.mark.parametrize(
