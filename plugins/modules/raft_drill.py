@@ -212,7 +212,7 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ..module_utils._base.errors import RaftError, describe_os_error
+from ..module_utils._base.errors import RaftError, explain_host_error
 from ..module_utils._base.products import HOLDFAST
 from ..module_utils._host import location
 from ..module_utils._host.installation.install_holdfast import Python
@@ -281,7 +281,7 @@ def main() -> None:
     except RaftError as exc:
         module.fail_json(msg=str(exc))
     except OSError as exc:
-        module.fail_json(msg=f"{describe_os_error(exc)}; this task needs root")
+        module.fail_json(msg=explain_host_error(exc))
 
 
 if __name__ == "__main__":

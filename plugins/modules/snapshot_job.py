@@ -141,7 +141,7 @@ import typing as t
 from ansible.module_utils.basic import AnsibleModule
 
 from ..module_utils._base import progress
-from ..module_utils._base.errors import RaftError, Sealed, Unreachable, describe_os_error
+from ..module_utils._base.errors import RaftError, Sealed, Unreachable, explain_host_error
 from ..module_utils._cluster.backup.schedule import Schedule
 from ..module_utils._features.snapshot import job, timer
 
@@ -243,11 +243,7 @@ def main() -> None:
     except RaftError as exc:
         module.fail_json(**progress.failure(str(exc), changed=bool(installation.changes.done)))
     except OSError as exc:
-        module.fail_json(
-            **progress.failure(
-                f"{describe_os_error(exc)}; this task needs root", changed=bool(installation.changes.done)
-            )
-        )
+        module.fail_json(**progress.failure(explain_host_error(exc), changed=bool(installation.changes.done)))
     changes = installation.changes
     module.exit_json(changed=bool(changes.done), done=changes.done, diff=changes.diff, unit=installation.unit, **result)
 

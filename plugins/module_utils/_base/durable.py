@@ -57,14 +57,14 @@ def copy(source: str, path: str, mode: int = 0o600) -> None:
 @contextlib.contextmanager
 def _replacing(path: str) -> t.Iterator[t.IO[bytes]]:
     """Yield a new, open file that replaces `path` afterwards."""
-    with _naming(path), temporary_file_for(path) as stream:
+    with naming(path), temporary_file_for(path) as stream:
         yield stream
         stream.flush()
         publish(stream.name, path)
 
 
 @contextlib.contextmanager
-def _naming(path: str) -> t.Iterator[None]:
+def naming(path: str) -> t.Iterator[None]:
     """Put `path` into an OSError that names a temporary file, or none, as that of a descriptor does."""
     try:
         yield
@@ -195,7 +195,7 @@ def sync(path: str) -> None:
     """Sync a file or a directory to disk. Raises OSError."""
     descriptor = os.open(path, os.O_RDONLY)
     try:
-        with _naming(path):
+        with naming(path):
             sync_descriptor(descriptor)
     finally:
         os.close(descriptor)

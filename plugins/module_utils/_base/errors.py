@@ -11,6 +11,8 @@ converts these exceptions to `fail_json`.
 from __future__ import annotations
 
 import contextlib
+import errno
+import os
 import typing as t
 
 TOKEN_USED = "the request used the token"  # begins the note that names the source of a denied token
@@ -121,6 +123,17 @@ def os_error_as(error_class: t.Callable[[str], Exception], failure: str) -> t.It
 def describe_os_error(error: OSError, subject: str = "a file") -> str:
     """Return the path and the reason of an error. `subject` stands in if the error has no path."""
     return f"{error.filename or subject} cannot be used: {error.strerror or error}"
+
+
+def explain_host_error(error: OSError) -> str:
+    """Return the path, the reason and the next step for an error in a task that needs root on a host."""
+    if error.errno in (errno.ENOSPC, errno.EDQUOT):
+        remedy = "Free some space on that file system, and run again"
+    elif error.errno in (errno.EACCES, errno.EPERM) and os.geteuid() != 0:
+        remedy = "This task needs root"
+    else:
+        remedy = "Remove the cause, and run again"
+    return f"{describe_os_error(error)}. {remedy}"
 
 
 def api_error(url: str, status: int, messages: t.Iterable[object], fallback: str = "no reason given") -> ApiError:

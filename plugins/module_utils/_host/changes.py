@@ -103,7 +103,7 @@ class Changes:
             self.do(f"no {path}", lambda: _unlink(path))
 
     def _write(self, path: str, content: str, owner: Owner) -> None:
-        with durable.temporary_file_for(path) as stream:
+        with durable.naming(path), durable.temporary_file_for(path) as stream:
             stream.write(content.encode())
             stream.flush()
             _own(stream.name, owner)
