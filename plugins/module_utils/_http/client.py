@@ -551,6 +551,8 @@ def _reason(exc: BaseException) -> str:
     verify = getattr(innermost, "verify_message", "")
     message = innermost.args[-1] if innermost.args else innermost
     text = getattr(innermost, "strerror", None) or str(message)
+    # "...: Failed to resolve 'name' ([Errno -2] ...)"
+    text = re.sub(r"^.* \(\[Errno -?\d+\] (.*)\)$", r"\1", text)
     # "HTTPSConnection(host='...'): Failed to establish ...: [Errno 111] ..."
     text = re.sub(r"^.*\[Errno -?\d+\] ", "", text)
     return f"{text} ({verify})" if verify and verify not in text else text

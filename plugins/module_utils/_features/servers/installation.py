@@ -109,7 +109,10 @@ def check_reachable(
             if advice and host.host in advice:
                 commands += f"\n{advice[host.host]}"
     if failures:
-        remedy = "The playbooks call each server's API from the controller: check its address, and open its port"
+        remedy = (
+            "The playbooks call each server's API from the controller: check its address, and open its port. The "
+            "address is holdfast_node_api_addr, or else ansible_host (not ansible_ssh_host), or else the host's name"
+        )
         if not connect.has_routes():
             remedy += f". {connect.ADVICE}"
         raise Refused(f"this controller cannot reach {', '.join(failures)}; {outcome}. {remedy}{commands}")

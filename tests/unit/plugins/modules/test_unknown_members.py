@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import socket
 import typing as t
 
 import pytest
@@ -67,6 +68,23 @@ def test_a_server_reachable_only_through_a_jump_host_is_refused(
         assert build.run()["unsealing"] == ["n3"]
     else:
         assert f"cannot reach {url} of n3 ({reason})" in build.refused()
+
+
+def test_an_unknown_name_is_refused_with_the_variables_for_the_address(
+    build: Build, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    resolve = socket.getaddrinfo
+
+    def resolve_known(host: str, *arguments: t.Any, **options: t.Any) -> t.Any:
+        if host == "n3":
+            raise socket.gaierror(socket.EAI_NONAME, "Name or service not known")
+        return resolve(host, *arguments, **options)
+
+    monkeypatch.setattr(socket, "getaddrinfo", resolve_known)
+    build.hosts["n3"].update(url="https://n3:8200", running=False)
+    text = build.refused()
+    assert "cannot reach https://n3:8200 of n3 (Name or service not known); " in text
+    assert "holdfast_node_api_addr, or else ansible_host (not ansible_ssh_host)" in text
 
 
 def test_servers_of_the_product_being_installed_are_accepted(build: Build) -> None:
