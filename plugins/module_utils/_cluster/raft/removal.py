@@ -32,7 +32,7 @@ class RemovalPlan:
     - `leave`, `stay`: the members to remove and to keep.
     - `unnamed`: the members that match no host.
     - `called`: the node ID of each matched host.
-    - `problem`: the reason why no member may be removed, if any.
+    - `problem`, `remedy`: the reason why no member may be removed, if any, and the next step.
     """
 
     leave: tuple[str, ...]
@@ -40,6 +40,7 @@ class RemovalPlan:
     unnamed: tuple[str, ...]
     called: dict[str, str]
     problem: str = ""
+    remedy: str = ""
 
 
 def leaving(
@@ -61,7 +62,7 @@ def leaving(
     leave = tuple(node_id for node_id in all_ids if node_id in leaving_ids)
     stay = tuple(node_id for node_id in all_ids if node_id not in leaving_ids)
 
-    problem = _same_member_problem(wanted, going, member_ids)
+    problem, remedy = _same_member_problem(wanted, going, member_ids)
     if not problem and unnamed:
         alive = all(server.healthy for server in view.servers if server.node_id in unnamed)
         member_urls = [host.url for host in hosts if host.host in member_ids]
@@ -75,18 +76,27 @@ def leaving(
                 f"it is not known whether {', '.join(doubtful)} of the inventory is one of the members "
                 f"{', '.join(unnamed)}"
             )
+            remedy = "Set holdfast_node_id to the name that the server has in the cluster"
 
-    return RemovalPlan(leave, stay, unnamed, member_ids, problem)
+    return RemovalPlan(leave, stay, unnamed, member_ids, problem, remedy)
 
 
-def _same_member_problem(wanted: t.Sequence[Host], going: t.Sequence[Host], member_ids: t.Mapping[str, str]) -> str:
-    """Return a message if a host that leaves and a host that stays are the same member, or else ""."""
+def _same_member_problem(
+    wanted: t.Sequence[Host], going: t.Sequence[Host], member_ids: t.Mapping[str, str]
+) -> tuple[str, str]:
+    """Return a message and its remedy if a host that leaves and one that stays are the same member, or else two ""."""
     staying_hosts = {member_ids[host.host]: host.host for host in wanted if host.host in member_ids}
     for host in going:
         member_id = member_ids.get(host.host)
         if member_id in staying_hosts:
-            return f"{host.host} and {staying_hosts[member_id]} of the inventory are the same member"
-    return ""
+            successor = staying_hosts[member_id]
+            problem = f"{host.host} and {successor} of the inventory are the same member"
+            remedy = (
+                f"If {successor} now has the address or the node ID of {host.host}, delete the old entry {host.host} "
+                "from the inventory"
+            )
+            return problem, remedy
+    return "", ""
 
 
 def _outside(node: Node | None, clusters: t.Collection[str], alive: bool) -> bool:
