@@ -46,10 +46,7 @@ def shrink(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> ShrinkPlan:
     if rivals and removals.leave:  # The old side still lists the recovered servers, but not the other way round.
         raise leaders.two_leaders_error(rivals)
     if removals.problem:
-        raise RaftError(
-            f"{removals.problem}. Nothing was removed. Set holdfast_node_id to the name that the server has in the "
-            "cluster"
-        )
+        raise RaftError(f"{removals.problem}. Nothing was removed. {removals.remedy}")
     if not removals.stay:
         raise replacement.error(inputs, removals.leave)
     if len(removals.stay) < 2 and len(info["members"]) > 2 and inputs.variables.text("holdfast_confirm") != inputs.name:

@@ -418,6 +418,14 @@ def test_shrink_removes_nothing_if_two_hosts_are_the_same_member() -> None:
         shrink.shrink(run, Servers(raft_info=members(*HOSTS)), {})
 
 
+def test_shrink_says_to_delete_a_retired_host_whose_address_a_member_has() -> None:
+    info = members(*HOSTS)
+    old = {"holdfast_node_cluster_addr": info["members"][2]["address"]}
+    run = run_inputs("shrink", hosts={**HOSTS, "old": old}, groups={"holdfast_retired": ["old"]})
+    with pytest.raises(RaftError, match=r"If n3 now has the address .* delete the old entry old from the inventory$"):
+        shrink.shrink(run, Servers(raft_info=info), {})
+
+
 @pytest.mark.parametrize(
     ("there", "given", "warnings"),
     [
