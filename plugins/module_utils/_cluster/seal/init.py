@@ -18,7 +18,7 @@ from ..models import Node
 from ..session import RAFT, check_not_removed, read_node, read_nodes, try_node
 from ..workers import within
 from .key_parser import shares_in, token_in
-from .key_store import KeyStore
+from .key_store import CHECK_MOUNTS, KeyStore
 from .unseal import unseal
 
 SHAMIR = ("secret_shares", "secret_threshold", "pgp_keys")
@@ -255,8 +255,8 @@ class Bootstrap:
         if shares_in(self.kept):
             raise Refused(
                 "no server is initialised, but the key store (shares_file or shares_command) holds unseal keys "
-                "already, which are never overwritten; move them away if their cluster is gone, or start its servers "
-                "on their old data"
+                f"already, which are never overwritten. {CHECK_MOUNTS}, and start them on their old data. Move the "
+                "keys away only if their cluster is gone"
             )
         unreachable = [peer for peer in self.nodes if not peer.reachable]
         if unreachable:

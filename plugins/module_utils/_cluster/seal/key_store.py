@@ -31,6 +31,7 @@ RESERVED_BYTES = 1 << 16  # bytes to reserve, far more than any response needs; 
 STORE_PAUSES = (1, 2, 4, 8)  # seconds between attempts to store a response that has no other copy yet
 COMMAND_LOCK_TIMEOUT_S = 60.0
 BUSY = "another run is initialising this cluster"
+CHECK_MOUNTS = "If these servers had data, first check that their data volumes are mounted"
 RUN_ONCE = "If a play of your own runs this task for several hosts, set run_once on it"
 
 
@@ -213,10 +214,10 @@ class FileKeyStore:
             else:
                 owners = "maybe those of another cluster"
             return (
-                f"{self.path} holds unseal keys already ({owners}), which are never overwritten. Give this cluster a "
-                "place of its own, with holdfast_home or another holdfast_cluster_name; move the file away only if the "
-                "cluster that it belongs to is gone. To bring that cluster back from a snapshot, keep the file, and "
-                "see Rebuild a lost cluster in docs/operate/rebuild.md"
+                f"{self.path} holds unseal keys already ({owners}), which are never overwritten. {CHECK_MOUNTS}. Give "
+                "a new cluster a place of its own, with holdfast_home or another holdfast_cluster_name; move the file "
+                "away only if the cluster that it belongs to is gone. To bring that cluster back from a snapshot, keep "
+                "the file, and see Rebuild a lost cluster in docs/operate/rebuild.md"
             )
         if os.path.lexists(self.path):
             return self._no_keys_message()

@@ -16,7 +16,7 @@ from ..._cluster import module_base
 from ..._cluster.seal import init as seal_init
 from ..._cluster.seal import pgp
 from ..._cluster.seal.key_parser import share_bytes, shares_in, token_in
-from ..._cluster.seal.key_store import CommandKeyStore, FileKeyStore
+from ..._cluster.seal.key_store import CHECK_MOUNTS, CommandKeyStore, FileKeyStore
 from ..._http.client import Settings
 from .work import UNCHANGED, Host, Work
 
@@ -98,7 +98,7 @@ def check_init(params: dict[str, t.Any], hosts: list[Host]) -> None:
     if stored_shares and not params["ha_storage"]:
         raise Refused(
             f"no server is initialised, and {params['shares_command'][0]} holds unseal keys already, which are never "
-            f"overwritten. They may be another cluster's; {UNCHANGED}"
+            f"overwritten. {CHECK_MOUNTS}. Otherwise the keys may be another cluster's; {UNCHANGED}"
         )
     if params["shares_file"] and all(host.present for host in hosts):
         key_store = FileKeyStore(params["shares_file"], params["allow_ephemeral"])

@@ -41,7 +41,8 @@ def not_initialized(evidence: Evidence) -> t.Iterator[Diagnosis]:
             yield Diagnosis(
                 "",
                 cause,
-                f"Bring their data directories back. Recover from a snapshot only if they are lost: {REBUILD}",
+                "Check that their data volumes are mounted. Bring their data directories back. Recover from a snapshot "
+                f"only if they are lost: {REBUILD}",
             )
         elif evidence.managed:
             yield Diagnosis("", "no server is initialised", "Build the cluster", [playbook("build")])

@@ -157,7 +157,7 @@ def test_shares_of_another_cluster_are_never_overwritten(node: FakeNode, params:
     path = pathlib.Path(params["shares_file"])
     path.parent.mkdir()
     path.write_text('{"keys": ["aa"]}')
-    with pytest.raises(ModuleFailed, match="never overwritten"):
+    with pytest.raises(ModuleFailed, match=r"never overwritten.*data volumes are mounted"):
         run(params)
     assert not node.initialized
     assert path.read_text() == '{"keys": ["aa"]}'

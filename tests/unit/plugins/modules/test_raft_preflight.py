@@ -416,7 +416,11 @@ def test_a_new_cluster_is_refused_if_its_keys_cannot_be_stored(
     for node_id in IDS:
         lab.node(node_id)
     build = Build(lab, FakeCluster(5, 3), tmp_path)
-    assert "holds unseal keys already" in build.refused()
+    text = build.refused()
+    assert "holds unseal keys already" in text
+    assert text.index("data volumes are mounted") < text.index("holdfast_cluster_name") < text.index("Rebuild")
+    build.options = {"shares_file": None, "shares_command": ["sh", "-c", f"cat {build.keys}"]}
+    assert "data volumes are mounted" in build.refused()
     build.keys.unlink()
     build.options = {"secret_threshold": 6}
     with pytest.raises(ModuleFailed, match="secret_threshold 6 of secret_shares 5 is not possible"):

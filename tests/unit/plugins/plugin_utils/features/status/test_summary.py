@@ -55,7 +55,7 @@ ROWS: dict[str, tuple[dict[str, t.Any], dict[str, t.Any], list[str], list[str]]]
     "all data is lost": (
         {**everywhere(EMPTY), "controller": {"has_keys": True}},
         {"has_keys": True},
-        ["problem: no server is initialised, although", "Recover from a snapshot"],
+        ["problem: no server is initialised, although", "volumes are mounted", "Recover from a snapshot"],
         ["play status"],
     ),
     "all processes ended": (
