@@ -40,7 +40,7 @@ openbao:
     # The proxy for the servers' own requests, such as to an OIDC provider. They reach each other directly.
     holdfast_environment:
       HTTPS_PROXY: http://proxy.example.com:3128
-      NO_PROXY: 192.0.2.0/24
+      NO_PROXY: 192.0.2.0/24,.example.com  # their network, and their domain if they use DNS names
 
 holdfast_retired:
   children:

@@ -313,7 +313,11 @@ class Join:
         remedy = "check leader_api_addr, leader_ca_cert_file and leader_tls_servername"
         if "leader_ca_cert" not in self.request:
             remedy = "give the CA of that certificate with leader_ca_cert_file, and check leader_api_addr"
-        return f"the joining server cannot reach the leader, or does not trust the leader's certificate: {remedy}"
+        return (
+            "the joining server cannot reach the leader, or does not trust the leader's certificate. If it has a proxy "
+            "(HTTPS_PROXY, as in holdfast_environment), add the leader's name or domain to NO_PROXY, where a network "
+            f"matches only IP addresses. Otherwise {remedy}"
+        )
 
     def _log_advice(self) -> str:
         command_hint = f", shown on its host by: {self.log_command}" if self.log_command else ""

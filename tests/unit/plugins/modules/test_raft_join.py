@@ -265,9 +265,8 @@ def test_a_failed_challenge_suggests_the_missing_tls_option(
     """OpenBao and Vault write the reason only to their logs."""
     joiner.join = lambda _body: (500, ["failed to join raft cluster: failed to get raft challenge"])  # type: ignore[method-assign]
     wish = {**params, "leader_ca_cert_file": str(lab.tls / trusted) if trusted else None}
-    with pytest.raises(
-        ModuleFailed, match=f"failed to get raft challenge; the joining server cannot reach the leader, or .*{cure}"
-    ):
+    advice = f"the joining server cannot reach the leader, or .*HTTPS_PROXY.*name or domain to NO_PROXY.*{cure}"
+    with pytest.raises(ModuleFailed, match=f"failed to get raft challenge; {advice}"):
         run(wish)
 
 
