@@ -19,6 +19,7 @@ import pytest
 import requests
 import yaml
 from framework import ROOT
+from framework.intermediates import Issued
 
 from ansible_collections.holdfast.raft.plugins.modules import holdfast_pki
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import run_module
@@ -121,6 +122,27 @@ def test_the_example_inventory_works(local: LocalCluster) -> None:
     assert "invalid duration" in said
     assert SECRET not in said
     assert [local.pid(host) for host in HOSTS] == pids
+
+
+def test_a_cluster_changes_from_an_intermediate_ca_to_its_root(local: LocalCluster) -> None:
+    root = Issued("root")
+    old_ca = Issued("old", root)
+    new_ca = Issued("new", root)
+    files = {name: local.state / name for name in ("holdfast_ca_cert", "holdfast_tls_cert", "holdfast_tls_key")}
+    local.variables = {"holdfast_pki": False, **{name: str(path) for name, path in files.items()}}
+
+    def build(server: Issued, chain: str, trusted: str, fails: bool = False) -> str:
+        files["holdfast_tls_cert"].write_text(server.pem + chain)
+        files["holdfast_tls_key"].write_text(server.key_pem)
+        files["holdfast_ca_cert"].write_text(trusted)
+        return " ".join(local.play("build", fails=fails).output.split())
+
+    build(Issued("server", old_ca, is_ca=False), chain="", trusted=old_ca.pem)
+    renewed = Issued("server", new_ca, is_ca=False)
+    assert "name the root" in build(renewed, chain=new_ca.pem, trusted=new_ca.pem, fails=True)
+    build(renewed, chain=new_ca.pem, trusted=root.pem + old_ca.pem)
+    files["holdfast_ca_cert"].write_text(root.pem)
+    assert "is healthy" in local.play("status").output
 
 
 @pytest.mark.parametrize("product", ["holdfast", pytest.param("release", marks=pytest.mark.live)])

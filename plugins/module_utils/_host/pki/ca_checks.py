@@ -5,7 +5,7 @@
 """Checks that the controller has the cluster's existing CA and its newest certificates.
 
 A CA is identified by its key, so a CA that was renewed with the same key is the same CA. Two bundles match if they
-share a CA.
+share a CA. The root above a host's intermediate CA matches too, if the host's chain leads to it.
 """
 
 from __future__ import annotations
@@ -46,6 +46,12 @@ ADVICE = (
     "nothing was changed. Ask the administrator who built the cluster for its PKI directory, and copy it to this "
     "controller (or set its location with holdfast_pki_dir, holdfast_ca_cert). Only if the CA is lost, build with "
     "holdfast_pki_new_ca=true: all clients then need the new CA"
+)
+ROOT_ADVICE = (
+    "nothing was changed. A renewal may come from another intermediate CA, so name the root: put the root's "
+    "certificate into the file holdfast_ca_cert, followed by the intermediate that has issued the servers' current "
+    "certificates. Append its own intermediate to each new certificate, give the root to all clients, and run build. "
+    "If the CAs have different roots, check that these files are meant for this cluster"
 )
 
 
@@ -102,8 +108,11 @@ def check(ca: ControllerCa, hosts: t.Sequence[HostCertificates], proxy: Proxy | 
         if not reason and served.get(evidence.url) == FOREIGN:
             reason = f"shows a certificate that the CA in {ca.cert} has not issued"
         if reason:
+            ca_files = (evidence.ca, text_of(ca.cert, newline=None))
+            lacks_root = any(pki_x509.lacks_root(_readable_certificates(pem)) for pem in ca_files)
+            advice = ROOT_ADVICE if lacks_root and not ca.key else ADVICE
             raise Refused(
-                f"{evidence.host} {reason}; it would get a certificate that its clients do not trust; {ADVICE}"
+                f"{evidence.host} {reason}; it would get a certificate that its clients do not trust; {advice}"
             )
 
 
@@ -228,6 +237,9 @@ def _difference(ca: ControllerCa, evidence: HostCertificates) -> str:
         if not trusted:
             return f"has a certificate already, and {ca.key} is not the key of {ca.cert}"
     host_cas = _readable_certificates(evidence.ca)
+    chain = _readable_certificates(evidence.certificate)
+    if not ca.key and pki_x509.lacks_root(host_cas) and _any_issued_by(chain, trusted.values()):
+        return ""
     if host_cas:
         if not any(_fingerprint(authority) in trusted for authority in host_cas):
             return f"has the CA {_described(host_cas[0])}, this controller {_described(authorities[0])} ({ca.cert})"
@@ -235,7 +247,6 @@ def _difference(ca: ControllerCa, evidence: HostCertificates) -> str:
         if ca.key and ca.common_name not in names:
             return f"has the CA {_described(host_cas[0])}, and holdfast_pki_ca_common_name is now {ca.common_name!r}"
         return ""
-    chain = _readable_certificates(evidence.certificate)
     if chain and not _any_issued_by(chain, trusted.values()):
         return f"has a certificate of {chain[0].issuer.rfc4514_string()} that the CA in {ca.cert} has not issued"
     return ""

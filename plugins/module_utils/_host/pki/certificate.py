@@ -276,6 +276,12 @@ def _untrusted(chain: list[x509.Certificate], anchors: list[x509.Certificate], n
         current = intermediate
     if current.issuer in [ca.subject for ca in anchors]:
         return ["the certificate was signed by another CA of the same name"]
+    if pki_x509.lacks_root(anchors):
+        return [
+            f"the certificate was not signed by the CA, but by {_quoted_name(chain[0].issuer)}. The CA file has only "
+            "an intermediate CA, so name the root: add the root's certificate to that file (holdfast_ca_cert), append "
+            "the new intermediate to the server's certificate, and give the root to all clients"
+        ]
     return [
         f"the certificate was not signed by the CA, but by {_quoted_name(current.issuer)}: if that is an intermediate "
         "CA, its certificate must follow the server's own in the same file"

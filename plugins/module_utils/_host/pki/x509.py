@@ -88,6 +88,11 @@ def _moment(certificate: x509.Certificate | x509.CertificateRevocationList, name
     return t.cast(datetime.datetime, moment)
 
 
+def lacks_root(authorities: t.Collection[x509.Certificate]) -> bool:
+    """Return whether a CA file has certificates, but only intermediate ones."""
+    return bool(authorities) and all(authority.subject != authority.issuer for authority in authorities)
+
+
 def issued_by(certificate: x509.Certificate, issuer: x509.Certificate) -> bool:
     """Return whether `issuer` signed `certificate`, checking both the name and the signature."""
     try:

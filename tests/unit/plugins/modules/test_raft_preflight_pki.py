@@ -3,14 +3,17 @@
 
 from __future__ import annotations
 
+import contextlib
 import datetime
 import pathlib
 import shutil
 import typing as t
 
 import pytest
+from framework.intermediates import Issued
 
-from ansible_collections.holdfast.raft.plugins.module_utils._host.pki import certificate
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import Refused
+from ansible_collections.holdfast.raft.plugins.module_utils._host.pki import ca_checks, certificate
 from ansible_collections.holdfast.raft.tests.unit.plugins.building import IDS, LEADER_LAST, Build
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import FakeCluster, Lab
 
@@ -65,6 +68,40 @@ def test_a_bundle_with_the_old_ca_is_accepted(pki: Build, tmp_path: pathlib.Path
     assert pki.run()["initialized"]
     pathlib.Path(pki.options["ca_cert"]).write_text(other)
     assert "n1 has the CA" in pki.refused()
+
+
+@pytest.mark.parametrize(
+    ("on_host", "sends_intermediate", "on_controller", "advice"),
+    [
+        ("old", True, "sibling", "name the root"),
+        ("old", True, "root", ""),
+        ("old", False, "root", "name the root"),  # The root alone cannot verify the running servers.
+        ("old", False, "root old", ""),
+        ("old", True, "foreign", "different roots"),
+        ("root", True, "sibling", "name the root"),
+        ("root", True, "foreign", "Only if the CA is lost"),
+    ],
+)
+def test_an_intermediate_ca_gives_way_to_its_root(
+    tmp_path: pathlib.Path, on_host: str, sends_intermediate: bool, on_controller: str, advice: str
+) -> None:
+    root = Issued("root")
+    cas = {"root": root, "old": Issued("old", root), "sibling": Issued("sibling", root), "foreign": Issued("root")}
+    chain = Issued("n1", cas["old"], is_ca=False).pem + (cas["old"].pem if sends_intermediate else "")
+    (tmp_path / "ca.pem").write_text("".join(cas[name].pem for name in on_controller.split()))
+    host = ca_checks.HostCertificates("n1", "", cas[on_host].pem, chain)
+    with pytest.raises(Refused, match=advice) if advice else contextlib.nullcontext():
+        ca_checks.check(ca_checks.ControllerCa(str(tmp_path / "ca.pem")), [host])
+
+
+def test_a_certificate_from_a_sibling_of_the_ca_asks_for_the_root() -> None:
+    root = Issued("root")
+    sibling = Issued("sibling", root)
+    server = Issued("n1", sibling, is_ca=False)
+    files = (server.pem + sibling.pem, server.key_pem, Issued("old", root).pem)
+    now = datetime.datetime.now(datetime.timezone.utc)
+    (error,) = certificate.validation_errors(*(text.encode() for text in files), now)
+    assert 'by "CN=sibling". The CA file has only an intermediate CA, so name the root' in error
 
 
 @pytest.mark.parametrize("missing", [("ca.pem", "ca.key"), ("ca.key",), ("ca.pem",)])
