@@ -10,6 +10,8 @@ all:
         holdfast_home: /var/lib/holdfast-controller/production
         holdfast_node_api_addr: "https://{{ ansible_host }}:8200"
         ansible_become: true
+        # End a task whose host has been silent for 20 seconds. If you have ssh_extra_args elsewhere, move this there.
+        ansible_ssh_extra_args: -o ServerAliveInterval=5
       hosts:
         vault1: {ansible_host: 192.0.2.11}
         vault2: {ansible_host: 192.0.2.12}

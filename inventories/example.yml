@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 # Real hosts: the group holdfast is the wanted membership. Copy this and change names and addresses.
+# SSH's keepalive belongs in ansible.cfg: see "A host that cannot be reached" in docs/operate/playbooks.md.
 ---
 all:
   children:
