@@ -371,9 +371,14 @@ def all_values(items: t.Iterable[Item], *names: str) -> list[str]:
 def redact(message: str, text: str | None) -> str:
     """Return `message` without the values that `text` assigns. A server quotes a value that it rejects."""
     try:
-        lines = "\n".join(all_values(read(text or ""))).splitlines()
+        return redact_values(message, all_values(read(text or "")))
     except RaftError:  # No server was given this text.
         return message
+
+
+def redact_values(message: str, secrets: t.Iterable[str]) -> str:
+    """Return a server's `message` without the lines of `secrets`, except for booleans and very short ones."""
+    lines = "\n".join(secrets).splitlines()
     values = {value for value in map(str.strip, lines) if len(value) >= MIN_SECRET_LENGTH} - {"true", "false"}
     quoted = {json.dumps(value, ensure_ascii=False)[1:-1] for value in values}
     for value in sorted(values | quoted, key=len, reverse=True):
