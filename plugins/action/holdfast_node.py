@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import copy
 
+from ..module_utils._base import masking
 from ..module_utils._base.errors import RaftError
 from ..modules.holdfast_node import SPEC
 from ..plugin_utils._actions.controller import Action, Values, is_controller, run_module, use_controller
@@ -30,7 +31,7 @@ class ActionModule(Action):
     def _run(self, task_vars: Values) -> Values:
         if is_controller(self, task_vars):
             fork_modules(self)
-        _result, options = self.validate_argument_spec(argument_spec=SPEC)
+        _result, options = self.validate_argument_spec(argument_spec=masking.for_validation(SPEC))
         self._task_vars = task_vars
         task = NodeTask(
             self, task_vars, bool(self._task.check_mode), self._templar, self._loader, self._display.warning

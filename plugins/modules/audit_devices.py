@@ -39,8 +39,7 @@ options:
         description: A description of the device.
         type: str
       options:
-        description: The device's options, such as C(file_path). Their values are never shown, because they may be
-          secrets.
+        description: The device's options, such as C(file_path). Values that may be secrets are never shown.
         type: dict
       declare:
         description: Has no effect here. It is accepted so that C(holdfast_audit) can be passed as it is.
@@ -84,9 +83,32 @@ from urllib.parse import quote
 from ansible.module_utils.basic import AnsibleModule
 
 from ..module_utils._base import progress
-from ..module_utils._base.errors import RaftError
+from ..module_utils._base.errors import ApiError, RaftError
+from ..module_utils._base.hcl import redact_values
+from ..module_utils._base.quiet_module import QuietModule
 from ..module_utils._cluster import capabilities, module_base
-from ..module_utils._cluster.audit import SPEC, check_unchanged, devices_in, masked
+from ..module_utils._cluster.audit import SPEC, Device, check_unchanged, devices_in, masked
+from ..module_utils._http.client import Client
+
+
+class DevicesModule(QuietModule):
+    """A module whose validation quotes no device."""
+
+    def _load_params(self) -> None:
+        super()._load_params()
+        devices = self.params.get("devices")
+        if isinstance(devices, list):  # Ansible refuses a nested list, and quotes it.
+            self.params["devices"] = [[] if isinstance(device, list) else device for device in devices]
+
+
+def enable(leader: Client, device: Device) -> None:
+    """Enable a device. Raise RaftError, without the secrets that the server may quote."""
+    try:
+        leader.put(f"sys/audit/{quote(device.path)}", device.request())
+    except ApiError as exc:
+        message = redact_values(str(exc), device.private_values)
+        errors = [redact_values(error, device.private_values) for error in exc.errors]
+        raise type(exc)(message, exc.status, exc.url, errors) from None
 
 
 def run(module: AnsibleModule) -> dict[str, object]:
@@ -101,7 +123,7 @@ def run(module: AnsibleModule) -> dict[str, object]:
     for device in todo:
         if not module.check_mode:
             try:
-                leader.put(f"sys/audit/{quote(device.path)}", device.request())
+                enable(leader, device)
                 progress.record(f"enabled {device.path}/")
             except RaftError as exc:
                 exc.details.update(enabled=enabled)
@@ -114,7 +136,7 @@ def main() -> None:
     options: module_base.Spec = {
         "devices": {"type": "list", "elements": "dict", "required": True, "options": SPEC},
     }
-    module = module_base.api_module(options)
+    module = module_base.api_module(options, DevicesModule)
     module_base.run(module, run, assumed={"enabled": []})
 
 

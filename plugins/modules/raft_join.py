@@ -251,6 +251,7 @@ join_status:
 from ansible.module_utils.basic import AnsibleModule
 
 from ..module_utils._base.errors import KeyStoreError, RaftError, TimedOut
+from ..module_utils._base.masking import MaskingModule
 from ..module_utils._cluster import forecasting, module_base
 from ..module_utils._cluster.raft import join
 from ..module_utils._cluster.raft.auto_join import secrets_in
@@ -258,8 +259,8 @@ from ..module_utils._cluster.session import Cluster, read_nodes
 from ..module_utils._http.client import Client, Settings
 
 
-class JoinModule(AnsibleModule):  # type: ignore[misc]  # ansible-core has no types
-    """An AnsibleModule that masks the secrets in `auto_join`.
+class JoinModule(MaskingModule):
+    """A module that also masks the secrets in `auto_join`.
 
     It does so before validation errors, the invocation or the log can reveal them.
     """

@@ -21,7 +21,7 @@ SPEC = {
     "type": {"type": "str", "required": True},
     "path": {"type": "str"},
     "description": {"type": "str"},
-    "options": {"type": "dict", "no_log": True},
+    "options": {"type": "dict", "no_log": False},  # Ansible would mask each value. Use it with a QuietModule.
     "declare": {"type": "bool", "default": True},
 }
 Table = t.Mapping[str, t.Mapping[str, t.Any]]  # The response of sys/audit. Its paths end with a slash.
@@ -98,6 +98,16 @@ class Device:
         if not self.file.startswith("/") or self.file.startswith("/dev/"):
             return ""
         return os.path.dirname(self.file)
+
+    @property
+    def private_values(self) -> list[str]:
+        """Return the options' values that may be secrets, and the parts of them that a server may quote alone."""
+        values = [value for name, value in self.options.items() if name not in PUBLIC]
+        headers = self.options.get("headers", "")
+        if _are_headers(headers):
+            values += [value for header in json.loads(headers).values() for value in header]
+        # A server's error has the URI without its password.
+        return [*values, self.options.get("uri", "").rpartition("@")[2]]
 
     def request(self) -> dict[str, t.Any]:
         """Return the body of the request that enables the device."""

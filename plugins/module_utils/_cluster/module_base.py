@@ -28,6 +28,7 @@ from .._base.errors import (
     Untrusted,
 )
 from .._base.lists import UNKNOWN_HOME, tidy
+from .._base.masking import MaskingModule
 from .._base.secret_files import DECRYPTED
 from .._base.waiter import Waiter
 from .._http.client import RATE_LIMIT_TIMEOUT_S, Settings, describe_origins
@@ -117,7 +118,7 @@ def shares() -> Spec:
     }
 
 
-def api_module(options: Spec, module_class: type[AnsibleModule] = AnsibleModule, **rules: t.Any) -> AnsibleModule:
+def api_module(options: Spec, module_class: type[AnsibleModule] = MaskingModule, **rules: t.Any) -> AnsibleModule:
     """Return a module with check mode, and with the connection and token options unless `options` replaces them.
 
     `rules` are further arguments of AnsibleModule, such as `required_if`.

@@ -68,7 +68,7 @@ SPEC = {
     "ha_storage_settings": TABLE,
     "listener_settings": TABLE,
     "retry_join": {"type": "list", "elements": "dict", "default": [], "options": JOIN},
-    # These are JSON strings because Ansible would mask each value of a dictionary separately, even in unrelated output.
+    # These are JSON strings, so that they are masked as a whole; see _base/masking.py.
     "service_environment": {"type": "json", "default": "{}", "no_log": True},
     "seal": {"type": "json", "default": "{}", "no_log": True},
     **{name: {"type": "path", "no_log": False} for name in ("seal_key_src", "previous_seal_key_src")},

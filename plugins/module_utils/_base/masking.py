@@ -1,0 +1,53 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""The masking of options that mix secrets with ordinary values, such as a seal.
+
+Ansible masks each value in a `no_log` option wherever it occurs, even `file` or `2`. Since ansible-core 2.22, it does
+so for the rest of the run. These options therefore have the type `json`, and are masked as one string.
+"""
+
+from __future__ import annotations
+
+import typing as t
+
+from ansible.module_utils.basic import AnsibleModule
+from ansible.module_utils.common.validation import check_type_jsonarg
+
+Spec = t.Mapping[str, t.Mapping[str, t.Any]]
+EMPTY = ("{}", "[]")
+
+
+def for_validation(spec: Spec) -> dict[str, t.Any]:
+    """Return a spec that masks no JSON option, for a validation that neither logs nor returns its arguments."""
+    return _unmasked(spec, _json_secrets(spec))
+
+
+def _json_secrets(spec: Spec) -> list[str]:
+    return [name for name, option in spec.items() if option.get("no_log") and option.get("type") == "json"]
+
+
+def _unmasked(spec: Spec, names: t.Iterable[str]) -> dict[str, t.Any]:
+    return {**spec, **{name: {**spec[name], "no_log": False} for name in names}}
+
+
+class MaskingModule(AnsibleModule):  # type: ignore[misc]  # ansible-core has no types
+    """A module that masks a secret JSON option as a whole, unless it is empty. It never shows an unknown option."""
+
+    argument_spec: Spec
+
+    def _load_params(self) -> None:
+        """Prepare the arguments for Ansible's validation, which decides what is masked."""
+        super()._load_params()
+        spec = self.argument_spec
+        for name in _json_secrets(spec):
+            if isinstance(self.params.get(name), (str, list, dict)):
+                self.params[name] = check_type_jsonarg(self.params[name])
+        empty_names = [name for name, option in spec.items() if self.params.get(name, option.get("default")) in EMPTY]
+        self.argument_spec = _unmasked(spec, empty_names)
+
+        aliases = {alias for option in spec.values() for alias in option.get("aliases", ())}
+        for name in self.params:
+            if name not in spec and name not in aliases and not name.startswith("_ansible_"):
+                self.params[name] = None  # It may be a misspelt secret option. The validation refuses its name.
