@@ -9,10 +9,10 @@ from __future__ import annotations
 
 import typing as t
 
-from ansible.module_utils.basic import AnsibleModule
+from .masking import MaskingModule
 
 
-class QuietModule(AnsibleModule):  # type: ignore[misc]
+class QuietModule(MaskingModule):
     """A module that keeps its arguments, which hold secrets, out of the system log and of verbose output."""
 
     def log(self, msg: str, log_args: t.Any = None) -> None:

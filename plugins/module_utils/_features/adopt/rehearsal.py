@@ -12,6 +12,7 @@ import platform
 from ansible.module_utils.basic import AnsibleModule
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
 
+from ..._base import masking
 from ..._base.errors import RaftError
 from ..._base.hcl import redact
 from ..._base.products import Product
@@ -40,7 +41,7 @@ def options_of(variables: Data) -> Data:
             f"holdfast_retry_join has no key {', '.join(sorted(unknown))}. Take that stanza out of the inventory, and "
             "name storage.raft.retry_join in holdfast_accept_differences"
         )
-    result = ArgumentSpecValidator(SPEC).validate(options)
+    result = ArgumentSpecValidator(masking.for_validation(SPEC)).validate(options)
     if result.error_messages:
         raise RaftError(f"its settings cannot be used: {'; '.join(result.error_messages)}. Correct the inventory")
     return dict(result.validated_parameters)
