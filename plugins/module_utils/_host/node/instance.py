@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import functools
 import grp
 import os
 import pwd
@@ -19,7 +20,7 @@ from .. import facts
 from ..changes import Changes, Owner
 from ..checks.access import Account, access_error
 from ..checks.startup import with_provided_certificate
-from ..configuration import config, unit_file
+from ..configuration import config, private_values, unit_file
 from ..configuration.config_file import ConfigFile
 from ..service import replaced_unit
 from ..service.managers import Process, Service, Systemd, uses_systemd
@@ -45,9 +46,10 @@ class Instance:
         self.prefix = self.options["prefix"].rstrip("/")
         self.module = module
         self.backup_id: str = module.params.get("backup_id") or ""
-        self.process = Process(module, self.paths, self.prefix)
+        redact = functools.partial(private_values.redact, self.options)
+        self.process = Process(module, self.paths, self.prefix, redact)
         self.systemd = uses_systemd(self.options["service_manager"])
-        self.service: Service = Systemd(module, self.paths) if self.systemd else self.process
+        self.service: Service = Systemd(module, self.paths, redact=redact) if self.systemd else self.process
         self.account = Account.of(self.options).name
 
     def installed_configuration(self) -> ConfigFile:

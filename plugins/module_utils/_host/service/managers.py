@@ -28,6 +28,7 @@ RECENT_LINES = 1000
 RECENT_BYTES = 1 << 19
 # log lines that cannot explain a failure
 QUIET = tuple(f'{{"@level":"{level}"' for level in ("trace", "debug", "info"))
+Redact = t.Callable[[str], str]  # It hides the secrets that a failing server quotes.
 
 
 def failure_lines(log: str) -> str:
@@ -115,7 +116,8 @@ class Service(t.Protocol):
 class Systemd:
     """A service that runs as a systemd unit."""
 
-    def __init__(self, module: AnsibleModule, paths: InstancePaths, properties: str = "") -> None:
+    def __init__(self, module: AnsibleModule, paths: InstancePaths, properties: str = "", redact: Redact = str) -> None:
+        self._redact = redact
         self._module = module
         self._paths = paths
         self._state = parse_properties(properties)
@@ -128,7 +130,7 @@ class Systemd:
             reason = " ".join((error or output).split())
             lines = failure_lines(self.recent_log()) if arguments[0] in ("restart", "start") else ""
             if lines:
-                reason += f". The last lines of its log: {lines}"
+                reason += f". The last lines of its log: {self._redact(lines)}"
             raise RaftError(f"systemctl {' '.join(arguments)} failed: {reason}")
         return str(output)
 
@@ -247,7 +249,8 @@ class Systemd:
 class Process:
     """A service that runs under supervise.py, which is part of every installation."""
 
-    def __init__(self, module: AnsibleModule, paths: InstancePaths, prefix: str) -> None:
+    def __init__(self, module: AnsibleModule, paths: InstancePaths, prefix: str, redact: Redact = str) -> None:
+        self._redact = redact
         self._module = module
         self._paths = paths
         self._current = os.path.join(prefix, "current")
@@ -263,7 +266,7 @@ class Process:
             python = sys.executable
         status, output, error = self._module.run_command([python, "-I", f"{home}/libexec/supervise.py", *arguments])
         if status:
-            raise RaftError(" ".join((error or output).split()))
+            raise RaftError(self._redact(" ".join((error or output).split())))
         return t.cast("dict[str, t.Any]", json.loads(output))
 
     def _common_arguments(self, start: Start) -> list[str]:

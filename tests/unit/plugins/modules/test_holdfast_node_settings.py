@@ -149,3 +149,23 @@ def test_only_running_units_of_this_collection_are_reloaded(
         subprocess.run(["sh", "-c", fake + script], capture_output=True, text=True, check=True).stdout
         == "holdfast.service\n"
     )
+
+
+@pytest.mark.parametrize(
+    ("option", "value"),
+    [
+        ("seal", {"transit": {"address": "https://127.0.0.1:1", "key_name": "k", "token": "it is broken"}}),
+        ("service_environment", {"ANY_NAME": "it is broken"}),
+        ("audit", [{"type": "http", "options": {"headers": '{"X-Key": ["it is broken"]}'}}]),
+    ],
+)
+@pytest.mark.parametrize("verb", ["check", "start"])
+def test_a_secret_that_a_failing_server_quotes_is_hidden(host: Host, verb: str, option: str, value: t.Any) -> None:
+    host.run()
+    with pytest.raises(ModuleFailed, match=f"The reason: {verb} failed: …"):
+        host.run("restarted", cluster_name=f"broken at {verb}", **{option: json.dumps(value)})
+
+
+def test_the_values_of_a_dictionary_are_not_masked_in_the_result(host: Host) -> None:
+    result = host.run(service_environment={"GOMAXPROCS": 1, "MODE": "config"}, audit=audit("stdout"))
+    assert result["configuration"] == str(host.root / "config" / "a" / "holdfast.hcl")
