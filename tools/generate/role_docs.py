@@ -152,6 +152,32 @@ MORE = {
         "subject_alt_names": ("list", "Further names of a host, as C(DNS:host) and C(IP:address)."),
     },
 }
+# The variables without the role's prefix that it reads. Ansible refuses a role parameter that is not specified.
+# A default is `raw`, because it may be empty in any form. The variable that takes it is validated.
+SHARED = {
+    "holdfast_node": {
+        "holdfast_release": (
+            "str",
+            "The release of OpenBao or Vault to install, if C(holdfast_node_archive) is V(auto).",
+        ),
+        "holdfast_release_mirror": ("str", "The URL above the directories of the versions, for a download."),
+        "holdfast_release_key": ("str", "A file with the PGP key that signs the releases, or its URL."),
+        "holdfast_release_checksum": ("str", "The checksum that the release file must have, as C(sha256:CHECKSUM)."),
+        "holdfast_home": ("str", "In an AWX job, the directory on the controller that has the cache of releases."),
+        "holdfast_extras": ("raw", "The default of C(holdfast_node_extras)."),
+        "holdfast_storage": ("raw", "The default of C(holdfast_node_storage)."),
+        "holdfast_postgresql_url": ("raw", "The default of C(holdfast_node_postgresql_url)."),
+        "holdfast_postgresql_table": ("raw", "The default of C(holdfast_node_postgresql_table)."),
+        "holdfast_retry_join": ("raw", "The default of C(holdfast_node_retry_join)."),
+        "holdfast_environment": ("raw", "The default of C(holdfast_node_service_environment)."),
+        "holdfast_seal": ("raw", "The default of C(holdfast_node_seal)."),
+        "holdfast_audit": ("raw", "The default of C(holdfast_node_audit)."),
+    },
+    "holdfast_pki": {},
+}
+# The options with `no_log`. A dictionary must not have it, because ansible-core 2.22 would mask each of its values in
+# all later output. The validation of a role's arguments quotes no dictionary.
+SECRET_TEXTS = ("postgresql_url", "hcl")
 # Both roles' descriptions end with this.
 TLS_WIRING = (
     "The role C(holdfast_node) does not find the certificates of the role C(holdfast_pki) by itself. Set "
@@ -228,7 +254,7 @@ def options(role: str) -> dict[str, dict[str, t.Any]]:
         if kind == "list" and "elements" not in about:
             entry["elements"] = "dict"
         entry.update({key: about[key] for key in ("elements", "choices") if key in about})
-        if name in ("postgresql_url", "service_environment", "seal", "audit", "hcl"):
+        if name in SECRET_TEXTS:
             entry["no_log"] = True
         if defaults.get(own) not in ("", None):
             entry["default"] = defaults[own]
@@ -238,6 +264,10 @@ def options(role: str) -> dict[str, dict[str, t.Any]]:
         result[own] = {"type": kind, "description": text, **({"elements": "str"} if kind == "list" else {})}
         if own in defaults:
             result[own]["default"] = defaults[own]
+    for name, (kind, text) in SHARED[role].items():
+        result[name] = {"type": kind, "description": text}
+        if name.removeprefix("holdfast_") in SECRET_TEXTS:
+            result[name]["no_log"] = True
     return result
 
 

@@ -280,14 +280,12 @@ argument_specs:
           secrets that must not be in the configuration, such as V(AWS_SECRET_ACCESS_KEY). The
           values are never shown, and are stored in a file that only root can read (or only
           the task's user, without O(holdfast_node_create_user)). A change needs a restart.
-        no_log: true
       holdfast_node_seal:
         type: dict
         description: The auto-unseal configuration. It maps a seal type, such as V(transit)
           or V(awskms), to the keys of the server's C(seal) block. Only the server can read
           the resulting configuration, and no value is ever shown. Without this option, the
           servers need unseal keys.
-        no_log: true
       holdfast_node_seal_key_src:
         type: path
         description: A file on the controller with the key for the V(static) seal, in hex or
@@ -303,7 +301,6 @@ argument_specs:
           and C(options), as in the API. The directory of a log file is created. On Vault, also
           enable the devices with M(holdfast.raft.audit_devices).
         elements: dict
-        no_log: true
       holdfast_node_audit_log_days:
         type: int
         description: The number of daily audit logs that logrotate keeps. V(-1) keeps all, and
@@ -326,3 +323,44 @@ argument_specs:
         type: bool
         description: Whether the task on the host needs to become another user.
         default: true
+      holdfast_release:
+        type: str
+        description: The release of OpenBao or Vault to install, if C(holdfast_node_archive)
+          is V(auto).
+      holdfast_release_mirror:
+        type: str
+        description: The URL above the directories of the versions, for a download.
+      holdfast_release_key:
+        type: str
+        description: A file with the PGP key that signs the releases, or its URL.
+      holdfast_release_checksum:
+        type: str
+        description: The checksum that the release file must have, as C(sha256:CHECKSUM).
+      holdfast_home:
+        type: str
+        description: In an AWX job, the directory on the controller that has the cache of releases.
+      holdfast_extras:
+        type: raw
+        description: The default of C(holdfast_node_extras).
+      holdfast_storage:
+        type: raw
+        description: The default of C(holdfast_node_storage).
+      holdfast_postgresql_url:
+        type: raw
+        description: The default of C(holdfast_node_postgresql_url).
+        no_log: true
+      holdfast_postgresql_table:
+        type: raw
+        description: The default of C(holdfast_node_postgresql_table).
+      holdfast_retry_join:
+        type: raw
+        description: The default of C(holdfast_node_retry_join).
+      holdfast_environment:
+        type: raw
+        description: The default of C(holdfast_node_service_environment).
+      holdfast_seal:
+        type: raw
+        description: The default of C(holdfast_node_seal).
+      holdfast_audit:
+        type: raw
+        description: The default of C(holdfast_node_audit).

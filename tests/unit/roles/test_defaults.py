@@ -74,3 +74,16 @@ def test_a_new_option_gets_a_default_and_an_argument(monkeypatch, option, defaul
     (task,) = yaml.safe_load(role_docs.task_file("holdfast_node"))
     assert "holdfast_node_new" in task["holdfast.raft.holdfast_node"]["new"]
     assert task["register"] == "_holdfast_node_seen"
+
+
+@pytest.mark.parametrize("role", role_docs.TASK_FILES)
+def test_each_variable_in_the_readme_is_accepted_as_a_role_parameter(role: str) -> None:
+    """Ansible refuses a parameter that the argument specification lacks."""
+    place = ROOT / "roles" / role
+    options = yaml.safe_load((place / "meta" / "argument_specs.yml").read_text())["argument_specs"]["main"]["options"]
+    named = set(re.findall(r"\bholdfast_\w*[a-z]\b", (place / "README.md").read_text()))
+    others = {
+        "holdfast_node": {"holdfast_pki_dir", "holdfast_node_restart_pending", "holdfast_service"},
+        "holdfast_pki": {"holdfast_node_api_addr"},  # It is read from each host's inventory.
+    }
+    assert named - set(options) - set(role_docs.TASK_FILES) - others[role] == set()
