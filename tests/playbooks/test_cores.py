@@ -11,12 +11,23 @@ import sys
 
 import pytest
 
-from tools.local_cluster import LocalCluster
+from tools.local_cluster import LocalCluster, Recap
 from tools.release import checks
 
 pytestmark = pytest.mark.gate
 
 NEEDS = ("requests", "cryptography")
+SECRET = "planted-access-key"
+MASKS = ("$REDACTED$", "********")
+
+
+def play(cluster: LocalCluster, playbook: str, *arguments: str) -> Recap:
+    """Run a playbook, and check that its output has no secret and no masked word."""
+    # The archive was built for this interpreter.
+    recap = cluster.play(playbook, "-e", f"holdfast_node_python='{sys.executable}'", "--diff", *arguments)
+    assert SECRET not in recap.output
+    assert [line for line in recap.output.splitlines() if any(mask in line for mask in MASKS)] == []
+    return recap
 
 
 @pytest.mark.parametrize("version", [min(checks.CORES, key=checks.number), max(checks.CORES, key=checks.number)])
@@ -25,25 +36,32 @@ def test_the_cluster_lifecycle_works(version: str, tmp_path: pathlib.Path, archi
     if not python:
         pytest.skip(f"ansible-core {version} needs Python {checks.CORES[version][0]}, which is not on this machine")
     cluster = LocalCluster(tmp_path, archive)
-    hosts = ("-e", f"holdfast_node_python='{sys.executable}'")  # The archive was built for this interpreter.
+    cluster.variables = {
+        "holdfast_seal": {"static": {"current_key_id": "local"}},  # That is also the cluster's name.
+        "holdfast_audit": [
+            {"type": "file", "options": {"file_path": f"{tmp_path}/audit/{{{{ inventory_hostname }}}}.log"}}
+        ],
+        "holdfast_environment": {"GOMAXPROCS": 2, "AWS_SECRET_ACCESS_KEY": SECRET},
+    }
     cluster.programs = checks.venv(f"play-{version}", f"ansible-core=={version}.*", *NEEDS, python=python)
     snapshots = tmp_path / "cluster-snapshots"
     try:
-        assert cluster.play("build", *hosts).changed > 0
+        assert play(cluster, "build").changed > 0
         assert cluster.members() == {"n1": True, "n2": True, "n3": True}
-        assert cluster.play("upgrade", *hosts).changed == 2  # a snapshot, and its directory
-        cluster.play("snapshot", *hosts, "-e", "holdfast_snapshot_keep=1")
-        assert len(list(snapshots.iterdir())) == 1
+        assert play(cluster, "upgrade").changed == 2  # a snapshot, and its directory
+        play(cluster, "snapshot", "-e", "holdfast_snapshot_keep=1")
+        (snapshot,) = snapshots.iterdir()
         old_pid = cluster.pid("n1")
-        assert "restart lock on the host" not in cluster.play("rolling_restart", *hosts).output
+        assert "restart lock on the host" not in play(cluster, "rolling_restart").output
         assert cluster.pid("n1") != old_pid
         assert list(tmp_path.glob("cluster/etc/*/turn"))
-        cluster.play("status", *hosts)
-        cluster.play("decommission", *hosts, "-e", "holdfast_confirm=local")
-        assert len(list(snapshots.glob("*.snap"))) == 2
+        play(cluster, "status")
+        play(cluster, "restore", "-e", f"holdfast_snapshot_file={snapshot}", "-e", "holdfast_confirm=local")
+        play(cluster, "decommission", "-e", "holdfast_confirm=local")
+        assert len(list(snapshots.glob("*.snap"))) == 3
     finally:
         if (tmp_path / "cluster").exists():
-            cluster.play("clean", *hosts)
+            play(cluster, "clean")
 
 
 def test_an_unsupported_ansible_core_is_refused(tmp_path: pathlib.Path) -> None:
