@@ -52,6 +52,21 @@ SKIPPING_S = 2.0  # A task that takes longer is not being skipped.
 PROBLEM = "problem: "  # begins a line of the summary, whose text the final error of `status` repeats
 VARIABLE = re.compile(r"\{\{\s*[\w.\[\]'\"]+\s*\}\}")
 UNKNOWN_DELEGATE = "another host"
+# The collection's other modules call the API, or work on the controller.
+HOST_MODULES = (
+    "adoption_info",
+    "firewall_rules",
+    "holdfast_node",
+    "holdfast_pki",
+    "port_check",
+    "program_check",
+    "raft_data",
+    "raft_drill",
+    "raft_host_info",
+    "secret_recovery",
+    "snapshot_fetch",
+    "snapshot_job",
+)
 
 
 class Result(t.NamedTuple):
@@ -261,7 +276,13 @@ def _name(task: t.Any) -> str:
 
 
 def _label(host: t.Any, task: t.Any) -> str:
-    """Return the name of a host, followed by that of the host to which it delegates the task."""
+    """Return the name of a host, followed by that of the host to which it delegates the task.
+
+    A task that calls the API once for all hosts does not wait for the one that Ansible has chosen.
+    """
+    collection, _dot, module = str(task.action).rpartition(".")
+    if task.run_once is True and not task.delegate_to and collection == "holdfast.raft" and module not in HOST_MODULES:
+        return "the cluster"
     name = str(host.get_name())
     delegate = _delegate(host, task) if task.delegate_to else name
     return name if delegate == name else f"{name} -> {delegate}"

@@ -14,7 +14,7 @@ from unittest import mock
 import pytest
 from framework import COLLECTIONS
 
-from ansible_collections.holdfast.raft.plugins.callback.brief import CallbackModule
+from ansible_collections.holdfast.raft.plugins.callback.brief import CallbackModule, _label
 
 pytestmark = pytest.mark.slow
 
@@ -223,3 +223,12 @@ def test_the_closing_check_is_silent_unless_it_fails_and_then_lists_the_changes(
     display.display.assert_not_called()
     callback.v2_runner_on_failed(result({"msg": "no leader. This run removed n3"}))
     assert "This run removed n3" in display.display.call_args.args[0]
+
+
+@pytest.mark.parametrize(
+    ("module", "run_once", "label"),
+    [("raft_peer", True, "the cluster"), ("raft_join", False, "a"), ("snapshot_fetch", True, "a")],
+)
+def test_a_task_for_the_whole_cluster_blames_no_host(module: str, run_once: bool, label: str) -> None:
+    task = types.SimpleNamespace(action=f"holdfast.raft.{module}", run_once=run_once, delegate_to=None)
+    assert _label(types.SimpleNamespace(get_name=lambda: "a"), task) == label
