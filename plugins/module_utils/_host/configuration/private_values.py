@@ -23,6 +23,8 @@ SHOWN = ("cluster_name", "node_id", "instance", "api_addr", "prefix", "config_di
 def redact(options: Options, message: str) -> str:
     """Return a server's `message` without the values of the seal, the audit devices and the environment."""
     shown = [str(options[name] or "") for name in SHOWN]
+    with contextlib.suppress(ValueError, TypeError):
+        shown += map(str, json.loads(options["seal"] or "{}"))  # A diff shows the types of the seals.
     secrets = [value for value in _values(options) if not any(value in text for text in shown)]
     return redact_values(message, [value for value in secrets if not _is_local_path(value)])
 

@@ -24,6 +24,7 @@ HTTP_DEVICE = {"type": "http", "options": {"uri": "https://ada:word@logs.test/?k
         ("seal", {"transit": {"any": "s.abcdef"}}, 'transit: bad token "s.abcdef"', "s.abcdef"),
         ("seal", {"pkcs11": {"pin": 1234}}, "1234 is wrong", "1234"),
         ("seal", {"transit": {"key_name": "production"}}, "open /srv/production/data", ""),
+        ("seal", {"transit": {"mount_path": "transit"}}, 'Error configuring seal "transit"', ""),
         ("seal", {"transit": {"disable_renewal": "false"}}, "sealed: false", ""),
         ("seal", {"transit": {"tls_ca_cert": "/etc/missing.pem"}}, "open /etc/missing.pem", ""),
         ("service_environment", {"KEY": "/wJalrXUt"}, "bad key /wJalrXUt", "/wJalrXUt"),
