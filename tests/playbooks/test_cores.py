@@ -7,6 +7,7 @@ The gate `core` covers the versions in between.
 from __future__ import annotations
 
 import pathlib
+import re
 import sys
 
 import pytest
@@ -18,7 +19,8 @@ pytestmark = pytest.mark.gate
 
 NEEDS = ("requests", "cryptography")
 SECRET = "planted-access-key"
-MASKS = ("$REDACTED$", "********")
+MASK = re.compile(r"\$REDACTED\$|\*{8}")
+HEADING = re.compile(r"(PLAY|TASK|RUNNING HANDLER) .* \*+")
 
 
 def play(cluster: LocalCluster, playbook: str, *arguments: str) -> Recap:
@@ -26,7 +28,8 @@ def play(cluster: LocalCluster, playbook: str, *arguments: str) -> Recap:
     # The archive was built for this interpreter.
     recap = cluster.play(playbook, "-e", f"holdfast_node_python='{sys.executable}'", "--diff", *arguments)
     assert SECRET not in recap.output
-    assert [line for line in recap.output.splitlines() if any(mask in line for mask in MASKS)] == []
+    lines = [line.rstrip("*") if HEADING.fullmatch(line) else line for line in recap.output.splitlines()]
+    assert [line for line in lines if MASK.search(line)] == []
     return recap
 
 
