@@ -97,6 +97,7 @@ def test_only_servers_removed_from_this_cluster_are_wiped(both: TwoClusters) -> 
 
 def test_clean_keeps_the_keys_of_another_cluster(both: TwoClusters) -> None:
     """Building gamma is refused because its key file is in use, so an operator may try to clean it next."""
+    both.retired.clear()  # A retired host without a cluster name would count as gamma's.
     home = both.state / "cluster" / "alpha"
     before = sorted(home.rglob("*"))
     assert "holds unseal keys already (those of https://" in " ".join(
