@@ -13,8 +13,9 @@ from ansible.module_utils.parsing.convert_bool import boolean
 
 from ..._base import overrides
 from ..._base.errors import MissingLibrary, RaftError, Refused
+from ..._cluster.models import Node
 from ..._host.pki import ca_checks, store
-from ..._http.client import Settings
+from ..._http.client import TLS_OPTIONS, Settings, describe_origins
 from .work import UNCHANGED
 
 
@@ -36,6 +37,13 @@ def check_ca(params: dict[str, t.Any], settings: Settings) -> None:
 def _ca_origin(settings: Settings) -> str:
     origin = settings.origins.get("ca_cert")
     return f", because no host gets the CA from {origin}" if origin else ""
+
+
+def check_variables(nodes: t.Iterable[Node], settings: Settings) -> None:
+    """Raise Refused if a server is rejected with TLS options that come from the environment."""
+    errors = [node.error for node in nodes if node.untrusted]
+    if errors and describe_origins(settings.origins, *TLS_OPTIONS):
+        raise Refused(f"{errors[0]}; {UNCHANGED}. If that value is for another cluster, unset it. Otherwise correct it")
 
 
 def check_certificates(params: dict[str, t.Any]) -> bool:

@@ -231,8 +231,12 @@ class PlannedRun:
             members.check_identities(self.hosts, self.nodes, self.observed)
         else:
             self.hosts, self.work = members.with_member_ids(self.hosts, self.work, self.observed)
-        members.check_joins(self.work, self.observed, self.leave_sealed)
-        members.check_restarts(self.work, self.hosts, self.observed, self.leave_sealed)
+        try:
+            members.check_joins(self.work, self.observed, self.leave_sealed)
+            members.check_restarts(self.work, self.hosts, self.observed, self.leave_sealed)
+        except Refused:
+            certificates.check_variables(self.nodes.values(), self.settings)  # That would be the real cause.
+            raise
 
     def result(self) -> Preflight:
         work = self.work

@@ -153,6 +153,8 @@ def plan_phases(inputs: RunInputs, run_module: RunModule, plan: RebuildPlan) -> 
         summary = "an earlier run has restored the snapshot"
     # That run may have ended before it had restarted all servers.
     reloads = phases == ["finish"] and keeps_cluster_keys(leaders.statuses(run_module, inputs.api()["url"]))
+    ca_notes = _ca_notes(inputs)
+    closing_warnings = [*alternatives.describe(inputs, passed_over, "restore"), *ca_notes]
     return {
         **kept(plan),
         "restarts_all": reloads,
@@ -163,10 +165,10 @@ def plan_phases(inputs: RunInputs, run_module: RunModule, plan: RebuildPlan) -> 
             "directory": files.directory,
             "saved_keys": files.saved_keys,
             "history": history.new_id(time.time()),
-            "choice_warnings": [] if inputs.check_mode else alternatives.describe(inputs, passed_over, "restore"),
+            "choice_warnings": [] if inputs.check_mode else closing_warnings,
             "variables": _variables_by_phase(files, path, snapshot),
         },
-        "summary": [summary, *_ca_notes(inputs), *notes],
+        "summary": [summary, *(f"note: {note}" for note in ca_notes), *notes],
         "warnings": warnings,
     }
 
@@ -176,7 +178,7 @@ def _ca_notes(inputs: RunInputs) -> list[str]:
     certificates = inputs.paths.certificates
     if not certificates.own_ca or os.path.isfile(certificates.ca):
         return []
-    return [f"note: the old CA is not here, so the rebuild creates a new one. Give {certificates.ca} to the clients"]
+    return [f"the old CA is not here, so the rebuild creates a new one. Give {certificates.ca} to the clients"]
 
 
 def _confirmations(inputs: RunInputs) -> dict[str, str]:

@@ -113,7 +113,7 @@ def _not_wiped(inputs: RunInputs, info: ClusterInfo, removals: removal.RemovalPl
         elif hosts[node_id] not in wiped:
             warning = (
                 f"{hosts[node_id]} leaves the cluster, but holdfast_wipe is false, so {consequence}. To finish, run "
-                f"this playbook again with holdfast_remove={hosts[node_id]} and without holdfast_wipe"
+                f"this playbook again with holdfast_remove={hosts[node_id]} and holdfast_wipe=true"
             )
             steps[warning] = departures.finish_step(inputs, hosts[node_id])
     return steps

@@ -300,3 +300,11 @@ def test_a_ca_that_only_verifies_the_servers_does_not_replace_that_of_the_hosts(
     for entry in pki.hosts.values():
         entry.update(ca="")
     assert pki.run()["initialized"]
+
+
+def test_a_foreign_ca_in_the_environment_is_not_taken_for_an_outage(build: Build, tmp_path, monkeypatch) -> None:
+    other = str(make_ca(tmp_path / "other"))
+    monkeypatch.setenv("VAULT_CACERT", other)
+    build.options = {"ca_cert": other, "installs_ca": False}
+    build.hosts["n1"].update(restart=True)
+    assert "variable VAULT_CACERT; nothing was changed. If that value is for another cluster" in build.refused()
