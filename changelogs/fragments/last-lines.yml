@@ -11,7 +11,6 @@ minor_changes:
   - >-
     modules - an error names the ``BAO_*`` or ``VAULT_*`` environment variables that have supplied a failing CA, client
     certificate, server name, timeout or token.
-  - raft_preflight - the new option ``installs_ca`` says whether the hosts get the CA that verifies the servers.
 bugfixes:
   - >-
     build, rebuild - a run trusts the CA that it has just created, whatever ``VAULT_CACERT`` or ``BAO_CACERT`` says.

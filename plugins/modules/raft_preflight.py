@@ -156,7 +156,7 @@ options:
     type: str
     default: holdfast API CA
   installs_ca:
-    description: Whether the hosts get the CA in O(ca_cert). With V(false), it only verifies the servers.
+    description: Private. Whether the hosts get the CA in O(ca_cert). With V(false), it only verifies the servers.
     type: bool
     default: true
     version_added: 0.8.0

@@ -9,6 +9,7 @@ from __future__ import annotations
 import pathlib
 import re
 import sys
+import typing as t
 
 import pytest
 
@@ -23,14 +24,15 @@ MASK = re.compile(r"\$REDACTED\$|\*{8}")
 HEADING = re.compile(r"(PLAY|TASK|RUNNING HANDLER) .* \*+")
 
 
-def play(cluster: LocalCluster, playbook: str, *arguments: str) -> Recap:
-    """Run a playbook, and check that its output has no secret and no masked word."""
-    # The archive was built for this interpreter.
-    recap = cluster.play(playbook, "-e", f"holdfast_node_python='{sys.executable}'", "--diff", *arguments)
-    assert SECRET not in recap.output
-    lines = [line.rstrip("*") if HEADING.fullmatch(line) else line for line in recap.output.splitlines()]
-    assert [line for line in lines if MASK.search(line)] == []
-    return recap
+class CheckedCluster(LocalCluster):
+    def play(self, playbook: str, *arguments: str, **options: t.Any) -> Recap:
+        """Run a playbook, and check that its output has no secret and no masked word."""
+        python = f"holdfast_node_python='{sys.executable}'"  # The archive was built for this interpreter.
+        recap = super().play(playbook, "-e", python, "--diff", *arguments, **options)
+        assert SECRET not in recap.output
+        lines = [line.rstrip("*") if HEADING.fullmatch(line) else line for line in recap.output.splitlines()]
+        assert [line for line in lines if MASK.search(line)] == []
+        return recap
 
 
 @pytest.mark.parametrize("version", [min(checks.CORES, key=checks.number), max(checks.CORES, key=checks.number)])
@@ -38,7 +40,7 @@ def test_the_cluster_lifecycle_works(version: str, tmp_path: pathlib.Path, archi
     python = checks.python_for(version)
     if not python:
         pytest.skip(f"ansible-core {version} needs Python {checks.CORES[version][0]}, which is not on this machine")
-    cluster = LocalCluster(tmp_path, archive)
+    cluster = CheckedCluster(tmp_path, archive)
     cluster.variables = {
         "holdfast_seal": {"static": {"current_key_id": "local"}},  # That is also the cluster's name.
         "holdfast_audit": [
@@ -49,22 +51,22 @@ def test_the_cluster_lifecycle_works(version: str, tmp_path: pathlib.Path, archi
     cluster.programs = checks.venv(f"play-{version}", f"ansible-core=={version}.*", *NEEDS, python=python)
     snapshots = tmp_path / "cluster-snapshots"
     try:
-        assert play(cluster, "build").changed > 0
+        assert cluster.play("build").changed > 0
         assert cluster.members() == {"n1": True, "n2": True, "n3": True}
-        assert play(cluster, "upgrade").changed == 2  # a snapshot, and its directory
-        play(cluster, "snapshot", "-e", "holdfast_snapshot_keep=1")
+        assert cluster.play("upgrade").changed == 2  # a snapshot, and its directory
+        cluster.play("snapshot", "-e", "holdfast_snapshot_keep=1")
         (snapshot,) = snapshots.iterdir()
         old_pid = cluster.pid("n1")
-        assert "restart lock on the host" not in play(cluster, "rolling_restart").output
+        assert "restart lock on the host" not in cluster.play("rolling_restart").output
         assert cluster.pid("n1") != old_pid
         assert list(tmp_path.glob("cluster/etc/*/turn"))
-        play(cluster, "status")
-        play(cluster, "restore", "-e", f"holdfast_snapshot_file={snapshot}", "-e", "holdfast_confirm=local")
-        play(cluster, "decommission", "-e", "holdfast_confirm=local")
+        cluster.play("status")
+        cluster.play("restore", "-e", f"holdfast_snapshot_file={snapshot}", "-e", "holdfast_confirm=local")
+        cluster.play("decommission", "-e", "holdfast_confirm=local")
         assert len(list(snapshots.glob("*.snap"))) == 3
     finally:
         if (tmp_path / "cluster").exists():
-            play(cluster, "clean")
+            cluster.play("clean")
 
 
 def test_an_unsupported_ansible_core_is_refused(tmp_path: pathlib.Path) -> None:
