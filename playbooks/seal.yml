@@ -6,6 +6,8 @@
 #
 # Vault can seal only its leader, so its servers are sealed one after another. A warning names the servers that are left
 # without a leader. Restart those to remove the keys from their memory.
+#
+# Without --limit, the run fails unless the cluster cannot serve. A server that does not respond counts as unsealed.
 - name: Seal the servers
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true)) }}"
   strategy: linear
@@ -23,13 +25,13 @@
       holdfast.raft.raft_seal:
         url: "{{ holdfast_plan.play_urls }}"
       register: _hf_sealed
+      failed_when: false  # The report comes first.
       run_once: true
 
     - name: Read the outcome
       holdfast.raft.cluster_plan:
         step: report_seal
-        result:
-          sealed: "{{ _hf_sealed.sealed }}"
+        result: "{{ _hf_sealed | combine({'check_follows': true}) }}"
       register: _hf_report
       run_once: true
 
@@ -37,3 +39,9 @@
       ansible.builtin.debug:
         msg: "{{ _hf_report.summary }}"
       run_once: true
+
+    - name: Fail if secrets may still be read
+      ansible.builtin.fail:
+        msg: "{{ _hf_report.fault }}"
+      run_once: true
+      when: _hf_report.fault | length > 0

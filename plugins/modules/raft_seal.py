@@ -17,6 +17,8 @@ description:
   - On Vault, and on OpenBao without standby reads, the API can seal only the leader. The module therefore seals each
     server when it becomes the leader. The last servers may be too few to elect one. They serve no requests, but keep
     their keys in memory until you restart them or, with auto-unseal, stop them. A warning lists these servers.
+  - If O(url) has all members and the token may read the membership, the task fails unless the cluster cannot serve. A
+    server that does not respond counts as unsealed. The task first seals the servers that it can.
   - A sealed server with auto-unseal unseals itself only when it is restarted. A warning lists these servers too.
 author:
   - The holdfast developers (@holdfast)
@@ -49,9 +51,31 @@ sealed:
   type: list
   elements: str
   sample: [https://10.0.0.1:8200]
+forwarding:
+  description: The standbys that can be sealed only as the leader. They answer no reads themselves.
+  returned: success, and failure after a server has responded
+  type: list
+  elements: str
+  sample: [https://10.0.0.2:8200]
+  version_added: 0.8.0
+members:
+  description: Private. The members before the sealing. Empty if there was no leader, or the token may not read them.
+  returned: success, and failure after a server has responded
+  type: list
+  elements: dict
+  sample: [{node_id: n1, address: "10.0.0.1:8201", api_address: "", voter: true}]
+  version_added: 0.8.0
+may_serve:
+  description: The servers to stop, because secrets may still be read through them.
+  returned: if the task fails for that reason
+  type: list
+  elements: str
+  sample: [https://10.0.0.3:8200]
+  version_added: 0.8.0
 """
 
 import contextlib
+import dataclasses
 import time
 import typing as t
 
@@ -62,20 +86,23 @@ from ..module_utils._base.errors import ApiError, Forbidden, OutcomeUnknown, Raf
 from ..module_utils._base.products import KINDS, OPENBAO
 from ..module_utils._base.waiter import Waiter
 from ..module_utils._cluster import capabilities, module_base
-from ..module_utils._cluster.models import Node
+from ..module_utils._cluster.models import Node, parse_view
+from ..module_utils._cluster.seal import exposure
 from ..module_utils._cluster.seal.unseal import OPENS_BY_RESTART, opens_by_restart
-from ..module_utils._cluster.session import NO_ACTIVE, POLL_INTERVAL_S, Cluster, read_nodes
+from ..module_utils._cluster.session import NO_ACTIVE, POLL_INTERVAL_S, RAFT, Cluster, read_nodes
 from ..module_utils._cluster.workers import for_each
 from ..module_utils._http.client import Client, Settings
 
 NEXT_LEADER_TIMEOUT_S = 20.0  # seconds to wait for the remaining servers to elect a leader
+MEMBERSHIP_TIMEOUT_S = 1.0  # The leader is sealed only after this read.
 
 
 class Attempt(t.NamedTuple):
-    """A server's status before the request to seal it, and the error if that request failed."""
+    """A server's status before the request to seal it, the error if that request failed, and a leader's members."""
 
     node: Node
     error: RaftError | None
+    members: t.Sequence[exposure.Member] = ()
 
 
 def seal(module: AnsibleModule) -> dict[str, object]:
@@ -85,7 +112,7 @@ def seal(module: AnsibleModule) -> dict[str, object]:
     attempts = for_each(urls, lambda url: _attempt(url, settings, module.check_mode))
     nodes = [attempt.node for attempt in attempts]
     serving = [node for node in nodes if _serves(node)]
-    errors = {node.url: error for node, error in attempts if error}
+    errors = {attempt.node.url: attempt.error for attempt in attempts if attempt.error}
     _check_reached(module, nodes)
     _check_permitted(list(errors.values()), len(serving))
 
@@ -93,15 +120,18 @@ def seal(module: AnsibleModule) -> dict[str, object]:
     failed_urls = [url for url in errors if url not in standby_urls]
     failures = [errors[url] for url in failed_urls]
     if module.check_mode:
-        remaining_urls, standby_error = _predict_unsealable(nodes, settings)
+        standbys = [node for node in serving if not node.is_leader]
+        standby_urls = [node.url for node in standbys if _seals_only_as_leader(node, settings)]
+        remaining_urls, standby_error = _predict_unsealable(nodes, standby_urls, settings)
     else:
-        remaining_urls, standby_error = _seal_each_leader(standby_urls, settings)
+        remaining_urls, standby_error = _seal_each_leader(list(standby_urls), settings)
     if standby_error and not _is_standby(standby_error):
         failures.append(standby_error)
 
     still_unsealed = [node for node in serving if node.url in remaining_urls or node.url in failed_urls]
     sealed_urls = [node.url for node in serving if node not in still_unsealed]
-    partial_result = {}
+    members = next((list(attempt.members) for attempt in attempts if attempt.members), [])
+    partial_result: dict[str, object] = {"forwarding": standby_urls, "members": members}
     if sealed_urls and not module.check_mode:
         partial_result["sealed"] = sealed_urls
     advice = _manual_seal_advice(still_unsealed)
@@ -111,15 +141,18 @@ def seal(module: AnsibleModule) -> dict[str, object]:
             advice = f"A standby that lags behind may not have received a new token yet. {advice}"
         raise RaftError(f"not every server could be sealed: {reasons}. {advice}", **partial_result)
     _check_trusted(nodes, partial_result)
+    result = {**partial_result, "sealed": sealed_urls}
+    after = [exposure.as_sealed(node) if node.url in sealed_urls else node for node in nodes]
+    _check_out_of_service(after, members, standby_urls, module.check_mode, result)
     if remaining_urls:
         if module.check_mode and sealed_urls:
             advice += ". The elections decide which servers remain in a real run, if any"
         module_base.warn(
             module,
             f"{', '.join(remaining_urls)}: cannot be sealed over the API, since no server leads after the others were "
-            f"sealed. They serve no requests, but keep their keys in memory. {advice}",
+            f"sealed. They keep their keys in memory, and serve again once they can elect a leader. {advice}",
         )
-    return _report(module, nodes, sealed_urls)
+    return {**_report(module, nodes, sealed_urls), **result}
 
 
 def _attempt(url: str, settings: Settings, check_mode: bool) -> Attempt:
@@ -128,8 +161,50 @@ def _attempt(url: str, settings: Settings, check_mode: bool) -> Attempt:
     if not _serves(node):
         return Attempt(node, None)
     client = Client(url, settings)
+    members = _read_members(client) if node.is_leader else []
     error = _may_seal(client) if check_mode else _seal(client)
-    return Attempt(node, error)
+    return Attempt(node, error, members)
+
+
+def _read_members(leader: Client) -> list[exposure.Member]:
+    """Return the members, or none if they cannot be read at once. Their addresses are needed only to tell the roles."""
+    timeout = min(leader.settings.timeout, MEMBERSHIP_TIMEOUT_S)
+    client = Client(leader.url, dataclasses.replace(leader.settings, timeout=timeout, deadline=0))
+    try:
+        configuration = client.get(f"{RAFT}/configuration").data
+    except RaftError:
+        return []
+    view = parse_view(configuration, None, None)
+    if len(view.voters) < len(view.servers):
+        with contextlib.suppress(RaftError):
+            view = parse_view(configuration, None, client.get("sys/ha-status").data)
+    return [
+        exposure.Member(
+            node_id=server.node_id, address=server.address, api_address=server.api_address, voter=server.voter
+        )
+        for server in view.servers
+    ]
+
+
+def _check_out_of_service(
+    nodes: list[Node],
+    members: list[exposure.Member],
+    forwarding_urls: list[str],
+    check_mode: bool,
+    result: t.Mapping[str, object],
+) -> None:
+    """Raise RaftError if `nodes`, the statuses after the sealing, are of a whole cluster that may still serve."""
+    servers = exposure.with_roles([exposure.Server(node.url, node) for node in nodes], members)
+    if len(servers) > len(nodes) or any(server.is_voter is None for server in servers):
+        return
+    found = exposure.assess(servers, members, forwarding_urls, is_forecast=check_mode)
+    if found.servers:
+        raise RaftError(
+            f"not every server could be sealed, so {found.describe()}. Stop {', '.join(found.servers)}, and keep them "
+            "from starting: on each host, run systemctl disable --now with the server's unit",
+            may_serve=found.servers,
+            **result,
+        )
 
 
 def _check_reached(module: AnsibleModule, nodes: list[Node]) -> None:
@@ -167,13 +242,13 @@ def _check_trusted(nodes: list[Node], partial_result: t.Mapping[str, object]) ->
 
 
 def _report(module: AnsibleModule, nodes: list[Node], sealed_urls: list[str]) -> dict[str, object]:
-    """Return the module's result, and warn of sealed servers that a restart would unseal."""
+    """Return the changes for the module's result, and warn of sealed servers that a restart would unseal."""
     before = {node.url: node.sealed for node in nodes if node.reachable}
     after = {**before, **dict.fromkeys(sealed_urls, True)}
     auto_unseal_urls = [node.url for node in nodes if after.get(node.url) and opens_by_restart(node)]
     if auto_unseal_urls:
         module_base.warn(module, f"{', '.join(auto_unseal_urls)}: {OPENS_BY_RESTART}")
-    return {**module_base.changes({"sealed": before}, {"sealed": after}), "sealed": sealed_urls}
+    return module_base.changes({"sealed": before}, {"sealed": after})
 
 
 def _manual_seal_advice(nodes: list[Node]) -> str:
@@ -183,14 +258,14 @@ def _manual_seal_advice(nodes: list[Node]) -> str:
     return "Restart those servers: they come up sealed"
 
 
-def _predict_unsealable(nodes: list[Node], settings: Settings) -> tuple[list[str], RaftError | None]:
+def _predict_unsealable(
+    nodes: list[Node], forwarding_urls: list[str], settings: Settings
+) -> tuple[list[str], RaftError | None]:
     """Predict, for check mode, which servers may stay unsealed, and return them with the error, if any.
 
     A standby that forwards its requests is sealed once it leads, so those that remain after quorum loss cannot be
     sealed. Which ones remain depends on the elections.
     """
-    standbys = [node for node in nodes if _serves(node) and not node.is_leader]
-    forwarding_urls = [node.url for node in standbys if _seals_only_as_leader(node, settings)]
     if not any(node.is_leader for node in nodes):
         return forwarding_urls, _still_led(forwarding_urls, settings)
     elected_count = max(0, len(forwarding_urls) - len(nodes) // 2)
@@ -280,7 +355,7 @@ def _seal(client: Client) -> RaftError | None:
 
 def main() -> None:
     module = module_base.api_module(options={})
-    module_base.run(module, seal, assumed={"sealed": []})
+    module_base.run(module, seal, assumed={"sealed": [], "forwarding": [], "members": []})
 
 
 if __name__ == "__main__":

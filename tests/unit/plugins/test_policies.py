@@ -143,6 +143,8 @@ def test_each_policy_is_sufficient_and_minimal(lab: Lab, tmp_path: pathlib.Path,
     needless = NEEDLESS if job in ("status", "upgrade") else NEEDLESS | MOUNTS
     if job != "members":
         needless = needless | AUDIT
+    if job == "seal":  # Without the membership, the playbook counts the inventory's voters.
+        needless = needless | {("sys/storage/raft/configuration", "read")}
     assert (asked(work.cluster) - needless) | (OF_THE_JOB if job == "snapshot" else set()) == rights(job) - optional
 
 

@@ -377,12 +377,15 @@ def sealed(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
         return Diagnosis(server.name, f"{server.label} is sealed", "Unseal it", remedies.unseal(evidence))
     reason = server.report.seal_error or node.seal_warning
     reason = reason or server.report.logged("failed to unseal", "seal does not work")[:MAX_QUOTE]
-    cause = f"{server.label} is sealed, and its seal {node.seal_type} has not unsealed it"
+    failure = f"its seal {node.seal_type} has not unsealed it"
+    remedy = "the seal's key and credentials work, and restart the server. Restart only one server at a time"
+    restart = remedies.restart(evidence, server)
     if reason:
-        cause += f" ({reason})"
+        cause = f"{server.label} is sealed, and {failure} ({reason})"
+        return Diagnosis(server.name, cause, f"Make sure that {remedy}", restart)
     return Diagnosis(
         server.name,
-        cause,
-        "Make sure that the seal's key and credentials work, and restart the server. Restart only one server at a time",
-        remedies.restart(evidence, server),
+        f"{server.label} is sealed: someone has sealed it, as the playbook seal does, or {failure}",
+        f"If it was sealed on purpose, restart it once it may serve again. Otherwise make sure that {remedy}",
+        only_if("it may serve again", restart),
     )

@@ -10,14 +10,14 @@ from ..._plan import validation
 from ..._plan.playbook import Home, Lock, Playbook, Repair, Stage, Step
 from ..._plan.run_inputs import RunInputs
 from ..status import closing
-from . import changes, steps
+from . import changes, report, steps
 
 SEAL = Playbook[RunInputs](
     "seal",
     lock=Lock.NEVER,
     home=Home.ANY,
     policies=("seal",),
-    steps={"read": Step(steps.warn_of_new_leader, Stage.READ), "report_seal": Step(steps.report_seal)},
+    steps={"read": Step(steps.warn_of_new_leader, Stage.READ), "report_seal": Step(report.report_seal)},
     sends_secrets=False,
     needs_one_leader=False,
 )

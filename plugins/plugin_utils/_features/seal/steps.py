@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The steps of the playbooks seal and unseal."""
+"""The steps of the playbooks seal and unseal, except for the report of seal."""
 
 from __future__ import annotations
 
@@ -16,10 +16,9 @@ from ....module_utils._features.servers.data_key import KeyState, can_miss_key
 from ..._plan import changes, command_line
 from ..._plan.modules import NO_TOKEN, RunModule
 from ..._plan.plan import ModuleResult, Plan
-from ..._plan.playbook import Change
 from ..._plan.run_inputs import RunInputs
 from ..servers import data_key
-from ..status import closing, leaders, show, successors
+from ..status import closing, leaders, successors
 
 CATCH_UP_TIMEOUT_S = 15
 NO_RESTARTS = "unseal uses only the API"
@@ -85,22 +84,3 @@ def _command(inputs: RunInputs, words: str) -> str:
     if has_old_keys or inputs.variables.flag("holdfast_partial"):
         return f"{PLAYBOOK_COMMAND}{words}"
     return command_line.for_this_inventory(words, inputs.variables)
-
-
-def report_seal(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> ModuleResult:
-    """Return which servers raft_seal has sealed according to `result`, and the state of all the others."""
-    sealed = []
-    hosts_by_state: dict[str, list[str]] = {"already sealed": [], "still unsealed": [], "no response": []}
-    for host, node in leaders.read_nodes(inputs, run_module, inputs.groups[inputs.group]).items():
-        if node.url in inputs.result["sealed"]:
-            sealed.append(host)
-        elif not node.reachable:
-            hosts_by_state["no response"].append(host)
-        else:
-            hosts_by_state["already sealed" if node.sealed else "still unsealed"].append(host)
-
-    lines = changes.describe(inputs, [Change(f"sealed {', '.join(sealed)}")] if sealed else [])
-    lines += [f"{state}: {', '.join(hosts)}" for state, hosts in hosts_by_state.items() if hosts]
-    if not (inputs.check_mode or hosts_by_state["still unsealed"] or hosts_by_state["no response"]):
-        lines.append(f"cluster {inputs.name} is sealed")
-    return {"summary": show.as_message(lines)}

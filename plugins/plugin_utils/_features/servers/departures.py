@@ -7,7 +7,6 @@
 from __future__ import annotations
 
 import contextlib
-import shlex
 import typing as t
 
 from ansible.errors import AnsibleError
@@ -23,6 +22,7 @@ from ..._plan.inventory.hosts import api_address
 from ..._plan.modules import RunModule, cluster_id_of
 from ..._plan.plan import ModuleResult, kept
 from ..._plan.run_inputs import RETIRED, RunInputs
+from ..._plan.stopping import stop_command
 from ..status import leaders
 from .plan import Departure, Departures, ShrinkPlan
 
@@ -164,7 +164,7 @@ def _judge(inputs: RunInputs, plan: ShrinkPlan, server: Departure, outcome: Outc
         yield host_note
     is_stopped = should_stop and not host_note
     product = KINDS[plan["departures"]["product"]]
-    stop = _stop_command(inputs, name, product.word)
+    stop = stop_command(inputs, name, product)
     advice = f"Stop it on its host: {stop}" if stop else f"Stop its process, or {wipe_advice(inputs)}"
     command = f"{stop}   # on {name}" if stop else ""
     subject = f"{name} has left the cluster, but its server at {server['url']}"
@@ -236,18 +236,3 @@ def _variables_hint(inputs: RunInputs, host: str) -> str:
 def wipe_advice(inputs: RunInputs) -> str:
     """Return the way to stop and wipe a removed server that works with every inventory."""
     return f"list its host in the group {inputs.group}, and run shrink with that host in holdfast_remove"
-
-
-def _stop_command(inputs: RunInputs, name: str, default_unit: str) -> str:
-    """Return the command that stops a server for good, or "". The cluster's variables fill in for its own."""
-    if not inputs.has_systemd and not inputs.service:
-        return ""
-    own_values = inputs.hostvars[name] if name in inputs.leavers else {}
-
-    def text(variable: str) -> str:
-        return str(own_values.get(variable) or inputs.variables.text(variable))
-
-    if text("holdfast_node_instance") not in ("", "default"):
-        default_unit += f"-{text('holdfast_node_instance')}"
-    unit = text("holdfast_service") or text("holdfast_node_unit") or default_unit
-    return f"systemctl disable --now {shlex.quote(unit)}"

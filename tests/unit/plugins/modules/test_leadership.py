@@ -197,6 +197,30 @@ def test_seal_fails_when_it_reaches_no_server(lab: Lab, cluster: FakeCluster, mo
     assert [lab.nodes[name].sealed for name in ("n1", "n2", "n3")] == [True, False, True]
 
 
+@pytest.mark.parametrize("check", [True, False])
+@pytest.mark.parametrize(("holdfast", "to_stop"), [(True, ["n3"]), (False, ["n2", "n3"])])
+def test_seal_of_a_whole_cluster_fails_if_a_silent_server_could_bring_it_back(
+    lab, cluster, monkeypatch, holdfast, to_stop, check
+):
+    monkeypatch.setattr(raft_seal, "NEXT_LEADER_TIMEOUT_S", 0.1)
+    cluster.holdfast = holdfast
+    lab.nodes["n3"].stop()
+    cluster.members["n3"].healthy = False
+    lab.nodes["n3"].sealed = True  # The fake then elects no leader with its vote.
+    with pytest.raises(ModuleFailed, match="secrets may still be read") as caught:
+        run_module(raft_seal.main, lab.params(cluster), check=check)
+    assert caught.value.result["may_serve"] == [lab.nodes[name].url for name in to_stop]
+    assert lab.nodes["n1"].sealed is not check
+
+
+def test_seal_cannot_tell_a_whole_cluster_without_the_membership(lab, cluster):
+    cluster.holdfast = True
+    cluster.denied.add("sys/storage/raft/configuration")
+    lab.nodes["n3"].stop()
+    result = run_module(raft_seal.main, lab.params(cluster))
+    assert (len(result["sealed"]), result["members"]) == (2, [])
+
+
 def test_a_hung_server_keeps_no_other_from_being_sealed(
     lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch
 ) -> None:

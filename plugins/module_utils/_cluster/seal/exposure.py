@@ -1,0 +1,153 @@
+# Copyright (c) 2026, the holdfast developers
+# Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
+# SPDX-License-Identifier: BSD-2-Clause
+
+"""The rule that decides whether secrets can still be read after servers were sealed. No I/O.
+
+A server that was not seen sealed counts as unsealed, because it may only be paused, cut off or about to start.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import typing as t
+
+from ..._base.products import HOLDFAST, OPENBAO
+from ..models import Node, hostport
+
+
+class Member(t.TypedDict):
+    """A member of the Raft cluster. Its `api_address` may be empty."""
+
+    node_id: str
+    address: str
+    api_address: str
+    voter: bool
+
+
+class Server(t.NamedTuple):
+    """A server after the sealing. `is_voter` is None if its role is unknown."""
+
+    name: str
+    node: Node
+    is_voter: bool | None = None
+    node_id: str = ""
+    cluster_addr: str = ""
+
+    @property
+    def may_be_unsealed(self) -> bool:
+        return not self.node.reachable or (self.node.initialized and not self.node.sealed)
+
+
+class Exposure(t.NamedTuple):
+    """The names of the servers through which secrets can or may still be read.
+
+    - `leading`: those that lead.
+    - `reading`: OpenBao's standbys that may answer reads, even without a leader.
+    - `electable`: the voters that may be unsealed, if one of them could be elected.
+    - `voting`: the sealed servers of holdfast, which would vote for one of those.
+    """
+
+    leading: list[str]
+    reading: list[str]
+    electable: list[str]
+    voting: list[str]
+
+    @property
+    def servers(self) -> list[str]:
+        """Return the servers to stop."""
+        return list(dict.fromkeys([*self.leading, *self.electable, *self.reading]))
+
+    def describe(self) -> str:
+        """Return a line that says whether secrets can still be read."""
+        if self.leading:
+            return f"secrets can still be read: {', '.join(self.leading)} is unsealed and leads"
+        causes = []
+        if self.electable:
+            subject = self.electable[0] if len(self.electable) == 1 else f"one of {', '.join(self.electable)}"
+            helpers = ", because sealed servers still vote" if self.voting else ""
+            causes.append(f"{subject} could be elected{helpers}")
+        if self.reading:
+            causes.append(f"{', '.join(self.reading)} may answer reads without a leader")
+        return f"secrets may still be read: {'; '.join(causes)}" if causes else "secrets cannot be read"
+
+
+def as_sealed(node: Node) -> Node:
+    """Return the status of a server that has just been sealed, or would be."""
+    return dataclasses.replace(node, error="", initialized=True, sealed=True, is_leader=False)
+
+
+def with_roles(servers: t.Sequence[Server], members: t.Sequence[Member]) -> list[Server]:
+    """Return the servers with the roles of their members, followed by the members that none of them can be.
+
+    Servers may have other names and addresses than their members. If there are enough of those, they stand for them.
+    """
+    if not members:
+        return list(servers)
+    matches = {server.name: _member_of(server, members) for server in servers}
+    other_members = [member for member in members if member not in matches.values()]
+    stand_ins = [server.name for server in servers if not matches[server.name] and _may_be_member(server.node)]
+    if len(stand_ins) < len(other_members) or not other_members:
+        stand_ins = []
+    other_roles = {member["voter"] for member in other_members}
+
+    listed = []
+    for server in servers:
+        member = matches[server.name]
+        if server.name not in stand_ins:
+            listed.append(server._replace(is_voter=member is not None and member["voter"]))
+        elif len(other_roles) == 1:
+            listed.append(server._replace(is_voter=True in other_roles))
+        else:
+            listed.append(server)
+    if not stand_ins:
+        for member in other_members:
+            node = Node(url=member["api_address"], error="it is a member that this run has not asked")
+            listed.append(Server(member["node_id"], node, member["voter"]))
+    return listed
+
+
+def _member_of(server: Server, members: t.Sequence[Member]) -> Member | None:
+    for member in members:
+        if server.node.url == member["api_address"].rstrip("/") or hostport(server.cluster_addr) == member["address"]:
+            return member
+    return next((member for member in members if member["node_id"] == server.node_id), None)
+
+
+def _may_be_member(node: Node) -> bool:
+    return not node.reachable or (node.initialized and not node.removed)
+
+
+def assess(
+    servers: t.Sequence[Server], members: t.Sequence[Member], forwarding: t.Collection[str], is_forecast: bool = False
+) -> Exposure:
+    """Return the exposure of a cluster. `servers` comes from `with_roles`, and `members` is empty if it is unknown.
+
+    `forwarding` has the addresses of the standbys that can be sealed only as the leader. Those answer no reads. A
+    forecast cannot know which of them the elections leave, only that they are fewer than a quorum.
+    """
+    product = next((server.node.product for server in servers if server.node.product), "")
+    voters = [server for server in servers if server.is_voter]
+    quorum = (sum(member["voter"] for member in members) or len(voters)) // 2 + 1
+    candidates = [server for server in voters if server.may_be_unsealed]
+    voting = []
+    if product == HOLDFAST.name:
+        voting = [server for server in voters if not server.may_be_unsealed and _may_be_member(server.node)]
+    votes = len(candidates) + len(voting)
+    if is_forecast:
+        remaining = [server for server in candidates if server.node.url in forwarding]
+        votes -= max(0, len(remaining) - (quorum - 1))
+    can_elect = bool(candidates) and votes >= quorum
+
+    reading = []
+    for server in servers:
+        # A server that does not respond is taken to have the setting of the others.
+        forwards = server.node.url in forwarding or (bool(forwarding) and not server.node.reachable)
+        if product == OPENBAO.name and server.may_be_unsealed and not forwards:
+            reading.append(server.name)
+    return Exposure(
+        leading=[server.name for server in servers if server.may_be_unsealed and server.node.is_leader],
+        reading=reading,
+        electable=[server.name for server in candidates] if can_elect else [],
+        voting=[server.name for server in voting] if can_elect else [],
+    )

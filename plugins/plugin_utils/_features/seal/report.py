@@ -1,0 +1,138 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The report of the playbook seal, which also decides its result."""
+
+from __future__ import annotations
+
+import typing as t
+
+from ....module_utils._base.errors import RaftError
+from ....module_utils._base.products import HOLDFAST, KINDS, OPENBAO, VAULT, Product
+from ....module_utils._cluster.models import is_port_closed
+from ....module_utils._cluster.seal import exposure
+from ....module_utils._cluster.seal.exposure import Exposure, Server
+from ....module_utils._cluster.seal.unseal import opens_by_restart
+from ..._plan import changes
+from ..._plan.inventory.values import flag
+from ..._plan.modules import RunModule
+from ..._plan.plan import ModuleResult, Plan
+from ..._plan.playbook import Change
+from ..._plan.run_inputs import RunInputs
+from ..._plan.stopping import stop_command
+from ..status import leaders, show
+
+
+def report_seal(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> ModuleResult:
+    """Return the report (`summary`) and any error (`fault`), from raft_seal's `result` and the state of each server.
+
+    Unless `result` has `check_follows`, raise that error: a copy of an earlier playbook has no task for it.
+    """
+    result = inputs.result
+    members = result.get("members") or []
+    servers = exposure.with_roles(_read_servers(inputs, run_module), members)
+    found = exposure.assess(
+        servers, members, result.get("forwarding") or _forwarding(inputs, servers), inputs.check_mode
+    )
+    module_error = "" if result.get("may_serve") else str(result.get("msg") or "")
+    is_whole = not inputs.left_out(inputs.groups[inputs.group])
+
+    verdict = found.describe()
+    if module_error and not found.servers:
+        verdict = "secrets may still be read: not every server could be sealed"
+    if inputs.check_mode:
+        verdict = f"after a real run, {verdict}"
+    steps = _stop_steps(inputs, servers, found) if is_whole else []
+    lines = [verdict, *_state_lines(inputs, servers)]
+    if steps and not inputs.check_mode:
+        lines += ["next:", *steps]
+
+    errors = [module_error] if module_error else []
+    if is_whole and found.servers:
+        errors.append("\n".join([f"{verdict}. Stop these servers now:", *steps]))
+    fault = "\n".join(errors)
+    if fault and not flag(result.get("check_follows"), False):
+        raise RaftError(fault)
+    return {"summary": show.as_message(lines), "fault": fault}
+
+
+def _read_servers(inputs: RunInputs, run_module: RunModule) -> list[Server]:
+    """Return the group's servers. One that the run has sealed counts as sealed, unless it now says otherwise."""
+    members = inputs.servers(inputs.groups[inputs.group])
+    servers = []
+    for host, node in leaders.read_nodes(inputs, run_module, members).items():
+        if node.url in _sealed_urls(inputs) and (inputs.check_mode or not node.reachable):
+            node = exposure.as_sealed(node)
+        member = members[host]
+        servers.append(Server(host, node, not member.non_voter, member.node_id, member.cluster_addr))
+    return servers
+
+
+def _sealed_urls(inputs: RunInputs) -> t.Sequence[str]:
+    return inputs.result.get("sealed") or ()
+
+
+def _forwarding(inputs: RunInputs, servers: t.Sequence[Server]) -> list[str]:
+    """Return the forwarding standbys for a copy of an earlier playbook, whose raft_seal has sealed all the others."""
+    if "check_follows" in inputs.result:
+        return []
+    asked = [server for server in servers if server.name in inputs.play_hosts and server.node.reachable]
+    return [server.node.url for server in asked if server.may_be_unsealed]
+
+
+def _state_lines(inputs: RunInputs, servers: t.Sequence[Server]) -> list[str]:
+    sealed = []
+    states = ("already sealed", "still unsealed", "no response", "not in the inventory")
+    hosts_by_state: dict[str, list[str]] = {state: [] for state in states}
+    for server in servers:
+        if not server.node_id:
+            hosts_by_state["not in the inventory"].append(server.name)
+        elif not server.node.reachable:
+            hosts_by_state["no response"].append(server.name)
+        elif server.may_be_unsealed:
+            hosts_by_state["still unsealed"].append(server.name)
+        elif server.node.url in _sealed_urls(inputs):
+            sealed.append(server.name)
+        else:
+            hosts_by_state["already sealed"].append(server.name)
+
+    lines = changes.describe(inputs, [Change(f"sealed {', '.join(sealed)}")] if sealed else [])
+    lines += [f"{state}: {', '.join(hosts)}" for state, hosts in hosts_by_state.items() if hosts]
+    if not inputs.check_mode and not any(server.may_be_unsealed for server in servers):
+        lines.append(f"cluster {inputs.name} is sealed")
+    return lines
+
+
+def _stop_steps(inputs: RunInputs, servers: t.Sequence[Server], found: Exposure) -> list[str]:
+    """Return the commands that stop the servers which may have keys in memory, and those that would vote for them."""
+    product = _product(inputs, servers)
+    starts_sealed = not any(opens_by_restart(server.node) for server in servers if server.node.reachable)
+    unsealed = [server for server in servers if server.may_be_unsealed]
+    notes = {}
+    for server in sorted(unsealed, key=lambda server: not server.node.reachable):
+        if starts_sealed and is_port_closed(server.node.error):
+            notes[server.name] = ", unless its server is stopped already"
+        elif not server.node.reachable:
+            notes[server.name] = ", as soon as you can log in"
+        elif server.name in found.servers:
+            notes[server.name] = ""
+        else:
+            notes[server.name] = ", to remove the keys from its memory"
+    if silent := [server.name for server in unsealed if not server.node.reachable and server.name in found.electable]:
+        notes.update(dict.fromkeys(found.voting, f", only if you cannot stop {', '.join(silent)}"))
+    return [
+        f"{stop_command(inputs, name, product) or '# Stop the server'}   # on {name}{note}"
+        for name, note in notes.items()
+    ]
+
+
+def _product(inputs: RunInputs, servers: t.Sequence[Server]) -> Product:
+    """Return the product that the servers report. If none responds, the inventory has to suffice."""
+    for server in servers:
+        if server.node.product:
+            return KINDS[server.node.product]
+    source = inputs.release.rpartition("/")[2] or inputs.group
+    if VAULT.program in source:
+        return VAULT
+    return OPENBAO if OPENBAO.program in source else HOLDFAST
