@@ -266,13 +266,21 @@
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='scheduled') }}"
   strategy: linear
   gather_facts: false
+  ignore_unreachable: true  # The report names such a host.
   vars_files: [vars/plan.yml]
   tasks:
-    - name: Run the snapshot job
-      ansible.builtin.import_tasks: tasks/schedule.yml
-      vars:
-        _hf_snapshot_now: true
-        _hf_history: "{{ _hf_kept.history }}"
+    - name: Run the snapshot job, and leave a failure to the end of the run
+      block:
+        - name: Run the snapshot job
+          ansible.builtin.import_tasks: tasks/schedule.yml
+          vars:
+            _hf_snapshot_now: true
+            _hf_history: "{{ _hf_kept.history }}"
+      rescue:
+        - name: Fail now, if the closing check belongs to another playbook
+          ansible.builtin.fail:
+            msg: "{{ ansible_failed_result.msg | default('see the error above') }}"
+          when: _hf_nested is defined
 
 - name: Check the standbys
   ansible.builtin.import_playbook: steps/check_standbys.yml

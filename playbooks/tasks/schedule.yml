@@ -28,6 +28,8 @@
     - not ansible_check_mode
     - ansible_play_hosts == ansible_play_hosts_all  # The leader may be the host that has failed.
     - _hf_jobs | length > 0
+    - _hf_jobs | select('unreachable') | list | length == 0
+    - _hf_jobs | select('failed') | list | length == 0
     - _hf_jobs | selectattr('leader', 'defined') | selectattr('leader') | list | length == 0
   vars:
     _hf_jobs: >-

@@ -97,6 +97,8 @@ class Playbook(t.Generic[InputsT]):
     # the cluster as it is, or is meant to take it out of service, has none.
     changes: t.Callable[[InputsT, FeaturePlan], t.Iterable[Change]] | None = None
     repairs: Repair = Repair.NOTHING
+    # A function that adds to the error of a step after the planning, for example what the run has achieved.
+    explain_error: t.Callable[[InputsT, FeaturePlan, str], str] | None = None
 
     closes_with_token: bool = True  # It needs a token anyway, so its closing check may use one.
     sends_secrets: bool = True  # It gives the servers values from the inventory, which a lookup may have generated.

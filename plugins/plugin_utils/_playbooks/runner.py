@@ -112,7 +112,7 @@ def run_step(
     _validate(inputs, run_module, step.stage, is_first, generated.paths())
     closing_plan = _plan_closing_check(inputs, run_module, step.stage, {} if is_first else plan)
 
-    result = dict(step.function(inputs, run_module, plan))
+    result = _call(step, inputs, run_module, plan)
     if step.stage is Stage.PLAN:
         _protect_new_keys(inputs, run_module, t.cast(Plan, result))
     if step.stage:
@@ -123,6 +123,15 @@ def run_step(
     if notices := _override_notices(inputs, is_first):
         result["warnings"] = [*result.get("warnings", ()), *notices]
     return result
+
+
+def _call(step: Step[RunInputs], inputs: RunInputs, run_module: RunModule, plan: Plan) -> ModuleResult:
+    try:
+        return dict(step.function(inputs, run_module, plan))
+    except RaftError as exc:
+        if not inputs.playbook.explain_error or step.stage in (Stage.READ, Stage.PLAN):
+            raise
+        raise RaftError(inputs.playbook.explain_error(inputs, plan, str(exc))) from None
 
 
 def _validate(

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
 about: the schedule keeps storing snapshots that a drill restores, across shrink, grow, a new CA, a rekey and a seal
-  migration
+  migration; restore and seal say whether they have worked while a host is off
 outage: .inf
 steps:
   - hosts: {vault1: bookworm, vault2: trixie, vault3: bookworm}
@@ -47,3 +47,14 @@ steps:
   - play: drill
     prints: passed
   - play: status
+
+  # One host is off.
+  - play: snapshot
+    variables: {holdfast_snapshot_file: kept.snap}
+  - lose: vault4
+  - play: restore
+    variables: {holdfast_snapshot_file: kept.snap}
+    prints: "not run on vault4.*do not restore again.*next:.*snapshot_schedule"
+  - play: seal
+    fails: "secrets may still be read.*systemctl disable --now .* on vault4"
+    unused: true

@@ -99,8 +99,9 @@ def restore_unfinished(evidence: Evidence) -> t.Iterator[Diagnosis]:
     if record := evidence.controller.unfinished_restore:
         cause = "a restore from this controller has not finished, so servers may still use the data from before it"
         remedy = (
-            "Repeat the restore, which loses all writes since. To keep the leader's data instead, run the playbook "
-            f"rolling_restart. If you have finished the restore in another way, delete {record}"
+            "If its error said that the data is restored, run the playbook rolling_restart, which keeps the leader's "
+            "data. Otherwise repeat the restore, which loses all writes since. If you have finished the restore in "
+            f"another way, delete {record}"
         )
         yield Diagnosis("", cause, remedy)
 

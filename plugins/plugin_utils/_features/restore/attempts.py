@@ -20,7 +20,7 @@ from ..._plan.restore_record import Attempt, backup_of
 from ..._plan.run_inputs import RunInputs
 from ..snapshot import histories
 from ..status import closing
-from . import alternatives
+from . import aftermath, alternatives
 from .plan import RestorePlan
 from .standbys import without_lost_servers
 
@@ -107,7 +107,9 @@ def keep_history(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> Modul
 def check_result(inputs: RunInputs, run_module: RunModule, plan: RestorePlan) -> ModuleResult:
     """Run the closing check. Once that has passed, a later restore of the same snapshot is no repetition."""
     result = closing.check_result(inputs, run_module, plan)
-    return {**result, "warnings": [*result.get("warnings", ()), *restore_record.remove(inputs)]}
+    record_warnings = restore_record.remove(inputs)
+    aftermath.check_jobs(inputs, plan)
+    return {**result, "warnings": [*result.get("warnings", ()), *record_warnings]}
 
 
 def _snapshot(plan: RestorePlan) -> str:

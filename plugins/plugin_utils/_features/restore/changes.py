@@ -12,6 +12,7 @@ import typing as t
 from ..._plan.changes import result_of
 from ..._plan.playbook import Change
 from ..._plan.run_inputs import RunInputs
+from .aftermath import of_jobs
 from .plan import RestorePlan
 
 
@@ -30,3 +31,4 @@ def of_restore(inputs: RunInputs, plan: RestorePlan) -> t.Iterator[Change]:
     lost_urls = lost_in_restore(inputs)
     updated = [host for host in inputs.wanted if inputs.members[host].url not in lost_urls]
     yield Change(f"replaced the data with that of {snapshot}", started=unsealed, updated=updated)
+    yield from of_jobs(inputs, plan)

@@ -10,7 +10,7 @@ from ....module_utils._base import overrides
 from ..._plan import validation, written_paths, zones
 from ..._plan.playbook import Playbook, Stage, Step
 from ..._plan.run_inputs import RunInputs
-from . import attempts, changes, rules, steps
+from . import aftermath, attempts, changes, rules, steps
 
 RESTORE = Playbook[RunInputs](
     "restore",
@@ -55,4 +55,5 @@ RESTORE = Playbook[RunInputs](
     written_paths=written_paths.of_restore,
     proves_keys=True,
     changes=changes.of_restore,
+    explain_error=aftermath.with_outcome,
 )

@@ -74,6 +74,8 @@ def show(inputs: RunInputs, run_module: RunModule, plan: StatusPlan) -> ModuleRe
         shell_file.link_command(inputs.paths.home, _program(inputs, product))
         shell = _shell(inputs, plan, product)
     keys, key_error = report_keys(inputs, run_module, info)
+    if key_error and inputs.playbook.explain_error:
+        key_error = inputs.playbook.explain_error(inputs, plan, key_error)
     due = reminders.Reminders([], []) if inputs.playbook.diagnoses else due_reminders(inputs, info)
     keys += due.lines
     run = run_facts(inputs, plan, wrote_shell=bool(shell or inputs.result.get("wrote_shell")))

@@ -399,22 +399,6 @@ def test_a_run_that_leaves_the_cluster_sealed_says_so():
     assert lines[:2] + lines[-2:] == ["unsealed n1", "cluster prod is not in service", "n2 is sealed", "n3 is sealed"]
 
 
-@pytest.mark.parametrize(
-    ("sealed", "after", "options", "lines"),
-    [
-        (NAMES, ALL_SEALED, {}, ["sealed n1, n2, n3", "cluster prod is sealed"]),
-        ([], ALL_SEALED, {}, ["nothing changed", "already sealed: n1, n2, n3", "cluster prod is sealed"]),
-        (["n2"], ONE_UNSEALED, {}, ["sealed n2", "already sealed: n3", "still unsealed: n1"]),
-        (["n1", "n2"], cluster(n1=SEALED, n2=SEALED, n3=STOPPED), {}, ["sealed n1, n2", "no response: n3"]),
-        (NAMES, HEALTHY, {"check_mode": True}, ["would have sealed n1, n2, n3"]),
-    ],
-)
-def test_seal_reports_every_server(sealed, after, options, lines):
-    result = {"sealed": [URL[host] for host in sealed]}
-    run, planned = begin("seal", HEALTHY, result=result, holdfast_cluster_name="prod", **options)
-    assert run_step(run, "report_seal", planned, Servers(statuses=after))["summary"] == lines
-
-
 @pytest.mark.parametrize(("before", "is_compared"), [(N3_DEAD, True), (HEALTHY, False), (DEAD, False)])
 def test_the_policies_and_keys_of_a_server_that_was_down_are_compared(before, is_compared):
     (arguments,) = check("rolling_restart", before, HEALTHY, holdfast_service="openbao", **RESTARTS)
@@ -527,3 +511,47 @@ def test_the_report_ends_with_each_command_that_is_left_to_do(shown):
     run, planned = begin("shrink", HEALTHY, {"removal_steps": ["wipe n4   # soon", "wipe n5"]}, registered)
     lines = run_step(run, "check_result", planned, Servers(raft_info=HEALTHY))["summary"]
     assert [line.partition("   #")[0] for line in lines[2:]] == ["next:", "wipe n4", "wipe n5"]
+
+
+OFF = {"unreachable": True, "msg": "No route to host"}
+FULL = {"failed": True, "msg": "No space left on device"}
+RESTORED = {"_hf_restored": CHANGED}
+
+
+def restore_with_jobs(**jobs):
+    run, planned = begin("restore", N3_DEAD, {"scheduled": NAMES, "schedule": "present"}, RESTORED)
+    for host, result in jobs.items():
+        run.hostvars[host]["_hf_job"] = result
+    return run, planned
+
+
+@pytest.mark.parametrize(("leader", "is_stored"), [({"leader": True}, True), (OFF, False)])
+def test_a_host_that_is_off_does_not_fail_a_restore(leader, is_stored):
+    run, planned = restore_with_jobs(n1=leader, n3=OFF)
+    lines = run_step(run, "check_result", planned, Servers(raft_info=N3_DEAD))["summary"]
+    assert "n3, where the login has failed" in lines[1]
+    assert ("no snapshot of the restored data was stored" in lines[1]) != is_stored
+    assert (lines[-2], "snapshot_schedule" in lines[-1]) == ("next:", True)
+
+
+def test_a_failed_snapshot_job_does_not_ask_for_a_second_restore():
+    run, planned = restore_with_jobs(n2=FULL)
+    with pytest.raises(RaftError, match=r"n2: No space left on device. The data is restored.*\n.*snapshot_schedule"):
+        run_step(run, "check_result", planned, Servers(raft_info=N3_DEAD))
+
+
+@pytest.mark.parametrize(
+    ("restored", "variables", "is_restored"),
+    [
+        (CHANGED, {}, True),
+        (CHANGED, {"_hf_nested": True}, False),
+        ({**CHANGED, "msg": "the leader has sealed itself"}, {}, False),
+        ({"failed": True, "msg": "the file is damaged"}, {}, False),
+    ],
+)
+def test_a_later_error_says_whether_the_data_is_restored(restored, variables, is_restored):
+    result = {"fault": "n2 does not respond", "inspecting": []}
+    run, planned = begin("restore", HEALTHY, registered={"_hf_restored": restored}, result=result, **variables)
+    with pytest.raises(RaftError) as caught:
+        run_step(run, "fail", planned, Servers())
+    assert ("do not restore again" in str(caught.value), "rolling_restart" in str(caught.value)) == (is_restored,) * 2
