@@ -45,6 +45,7 @@ options:
   url:
     description:
       - API addresses of all servers of the cluster. Needed with O(state=restored) only.
+      - With them, a periodic token is renewed before a dump or a backup is saved.
     required: false
   path:
     description:
@@ -161,6 +162,7 @@ unsealed:
 
 import contextlib
 import os
+import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
@@ -188,6 +190,13 @@ def existing_dump(database: Database, path: str, contents: SnapshotContents) -> 
         return None
 
 
+def renew_token(module: AnsibleModule, urls: t.Sequence[str]) -> None:
+    """Renew a periodic token before a dump, if possible. A database can be dumped while its servers are down."""
+    if urls:
+        with contextlib.suppress(RaftError):
+            api_token.renew(Cluster(urls, module_base.settings_of(module, needs_token=False)).leader())
+
+
 def saved(module: AnsibleModule, database: Database) -> dict[str, object]:
     path = module.params["path"]
     overwriting.check_target(path)
@@ -203,6 +212,7 @@ def saved(module: AnsibleModule, database: Database) -> dict[str, object]:
         if old is None and not module.params["force"]:
             overwriting.predict_move(path)
         return {"changed": True, "diff": {"before": as_dict(old), "after": {"sha256": "that of the database"}}}
+    renew_token(module, module.params["url"])
     with temporary_file_for(path) as partial:
         new = database.save(partial.name, after)
         with overwriting.locking_directory_of(path):
@@ -266,6 +276,7 @@ def restored(module: AnsibleModule, database: Database) -> dict[str, object]:
 
 def perform(module: AnsibleModule, job: Restore, dump: Dump, backup_dir: str) -> None:
     """Seal the servers, replace the tables, and bring the servers back. Any error names the backup."""
+    renew_token(module, [node.url for node in job.unsealed])
     try:
         job.seal()
         # The backup follows the sealing, so that it includes every acknowledged write.

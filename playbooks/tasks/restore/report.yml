@@ -29,8 +29,9 @@
   ansible.builtin.assert:
     that: not holdfast_plan.lost_token
     fail_msg: >-
-      The data are restored, and they know no token that is here: tokens created after the snapshot are gone. Give an
-      older token with holdfast_token_file. You also need it to roll back{{ ' (to ' ~ _hf_outcome.backup_file ~ ')'
-      if _hf_outcome.backup_file else '' }}. If you have none, see "The root token"
+      The data are restored, and they know no token that is here: tokens created after the snapshot are gone, and an
+      older one may have expired, because its later renewals are gone too. Give a token that is still valid in the
+      snapshot with holdfast_token_file. You also need it to roll back{{ ' (to ' ~ _hf_outcome.backup_file ~ ')'
+      if _hf_outcome.backup_file else '' }}. If you have none, see "If you have no token left"
       in docs/operate/tokens-and-policies.md. {{ holdfast_plan.standby_error | default('') }}
     quiet: true

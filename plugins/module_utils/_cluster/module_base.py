@@ -188,6 +188,7 @@ def settings_of(module: AnsibleModule, needs_token: bool = True, extra_urls: t.I
         user_urls=(*urls, *extra_urls),
         origins=origins,
         deadline=time.monotonic() + params.get("wait_timeout", RATE_LIMIT_TIMEOUT_S),
+        check_mode=module.check_mode,
     )
 
 

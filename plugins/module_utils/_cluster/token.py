@@ -10,21 +10,48 @@ Both need permissions from the `default` policy. They are skipped if the token l
 from __future__ import annotations
 
 import contextlib
+import dataclasses
 import time
 import typing as t
+
+from ansible.module_utils.common.warnings import warn
 
 from .._base import overrides
 from .._base.errors import ApiError, Forbidden, NotFound, Refused, Unreachable
 from .._base.products import HOLDFAST, kind_of
 from .._http.client import Client
 
+RENEWAL_PAUSE_S = 60  # A run calls many modules, and each renewal is a write.
+RENEWAL_TIMEOUT_S = 3.0  # A leader that has just lost its quorum answers no write.
+
 
 def renew(client: Client) -> None:
-    """Renew a periodic token after half of its period, so that regular use keeps it from expiring."""
+    """Renew a periodic token, so that it lasts a whole period from now, also in the next snapshot. Ignore a failure."""
     token_info = _lookup_self(client)
-    if token_info.get("renewable") and 2 * _number(token_info, "ttl") < _period(token_info):
-        with contextlib.suppress(ApiError, Unreachable):
-            client.put("auth/token/renew-self", {})
+    if not _is_renewal_due(token_info, client.settings.check_mode):
+        return
+    timeout = min(client.settings.timeout, RENEWAL_TIMEOUT_S)
+    impatient = dataclasses.replace(client.settings, timeout=timeout, deadline=0.0)
+    with contextlib.suppress(ApiError, Unreachable):
+        Client(client.url, impatient).put("auth/token/renew-self", {})
+
+
+def _is_renewal_due(token_info: t.Mapping[str, t.Any], check_mode: bool) -> bool:
+    """Return whether a token is periodic, and was not renewed a moment ago. Check mode waits for half the period."""
+    period = _period(token_info)
+    if not period or not token_info.get("renewable"):
+        return False
+    pause = period / 2 if check_mode else min(RENEWAL_PAUSE_S, period / 100)
+    since_renewal = time.time() - _number(token_info, "last_renewal_time")
+    if 0 <= since_renewal < pause:  # Near its explicit maximum TTL, a token gets less than its period.
+        return False
+    return period - _number(token_info, "ttl") > pause
+
+
+def periodic_accessor(client: Client) -> str:
+    """Return the accessor of the client's token if that is periodic, or else an empty string."""
+    token_info = _lookup_self(client)
+    return str(token_info.get("accessor", "")) if _period(token_info) else ""
 
 
 def time_left(client: Client) -> int | None:
@@ -42,24 +69,37 @@ def check_survives_restore(client: Client, path: str, made: int) -> None:
     """Raise Refused if the client's token would be invalid after restoring the snapshot `path`.
 
     `made` is the snapshot's Unix time, or 0 if unknown. The token would be invalid if it was created after the
-    snapshot, or would have expired without the renewals since then.
+    snapshot, or would have expired without the renewals since then. Warn if it depends on the last renewal before the
+    snapshot, whose time no server reports.
     """
-    token_info = _lookup_self(client) if made else {}
+    token_info = _lookup_self(client)
     if token_info.get("type") == "batch" and kind_of(client.get("sys/seal-status").body) != HOLDFAST:
         return  # Batch tokens are not stored. On holdfast, they need a record that the snapshot may lack.
     created = _number(token_info, "creation_time")
     period = _period(token_info)
-    if created > made:
+    now = time.time()
+    if made and created > made:
         reason = f"was made at {_timestamp(created)}, after this snapshot ({_timestamp(made)})"
-    elif period and made + period < time.time():
+    elif made and period and made + period < now:
         reason = f"had to be renewed since this snapshot ({_timestamp(made)})"
     else:
+        if period and created + period < now:
+            warn(_expiry_warning(path, int(now) - period))
         return
     raise Refused(
         f"the token of this run {reason}, so it would be invalid after restoring {path} and could not undo the "
         "restore. Nothing was sent. Use an older token, such as the root token (in the playbook restore: "
         "holdfast_token_file). If someone has a token that is valid in the snapshot, set allow_newer_token (with "
         f"raft_dump: force; in the playbook: {overrides.NEWER_TOKEN.setting})"
+    )
+
+
+def _expiry_warning(path: str, needed_renewal: int) -> str:
+    return (
+        f"the token of this run may have expired in {path}. It works after the restore only if it was renewed between "
+        f"{_timestamp(needed_renewal)} and that snapshot. The playbooks renew it before they save one, but the "
+        "schedule does not. Have a root token ready that the snapshot knows, or the unseal or recovery keys to "
+        'generate one: see "If you have no token left" in docs/operate/tokens-and-policies.md'
     )
 
 

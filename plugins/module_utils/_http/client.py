@@ -56,6 +56,7 @@ class Settings:
     - `user_urls`: the API addresses that the user supplied. All others were reported by servers.
     - `origins`: the environment variables from which options have their values, for error messages.
     - `deadline`: the monotonic time until which rate-limited requests are retried.
+    - `check_mode`: whether the module runs in check mode, which renews a token less often.
     - `sessions`: the open connections, which copies of these settings share. Each new one would cost two round trips.
     - `recent`: unless it is None, the responses of reads with their times. Each is used again for `RECENT_S`, or until
       a write.
@@ -77,6 +78,7 @@ class Settings:
     user_urls: tuple[str, ...] = ()
     origins: t.Mapping[str, str] = dataclasses.field(default_factory=dict, compare=False)
     deadline: float = dataclasses.field(default_factory=lambda: time.monotonic() + RATE_LIMIT_TIMEOUT_S, compare=False)
+    check_mode: bool = dataclasses.field(default=False, compare=False)
     sessions: dict[tuple[object, ...], t.Any] = dataclasses.field(default_factory=dict, compare=False, repr=False)
     recent: dict[tuple[object, ...], tuple[float, Response]] | None = dataclasses.field(
         default=None, compare=False, repr=False

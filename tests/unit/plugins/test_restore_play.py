@@ -159,6 +159,7 @@ def test_a_restore_that_leaves_no_valid_token_fails(here: Controller) -> None:
     status, text = here.play("restore", holdfast_snapshot_file=path, holdfast_token_file=str(here.home / "token"))
     assert status != 0
     assert "they know no token that is here" in text
+    assert "may have expired" in text
     assert here.backup() in text
 
 

@@ -161,3 +161,13 @@ def test_a_backup_that_ends_with_the_job_needs_allow_ephemeral(database, monkeyp
 def test_tables_are_dropped_only_with_their_unseal_keys(database, present, key_count, error):
     database.fill(**present)
     database.run("absent", error, shares=database.cluster.shares[:key_count], **OVERRIDES)
+
+
+@pytest.mark.parametrize("state", ["saved", "restored"])
+def test_a_periodic_token_is_renewed_before_a_dump(database, state):
+    database.cluster.about_token = {"renewable": True, "period": 10**10, "ttl": 100}
+    options = {"connection_url": "postgres://127.0.0.1/a", "path": str(database.dump), "state": state}
+    options = database.lab.params(database.cluster, shares=database.cluster.shares, **options)
+    for check_mode, ttl in ((True, 100), (False, 10**10)):
+        run_module(raft_dump.main, options, check_mode)
+        assert database.cluster.about_token["ttl"] == ttl
