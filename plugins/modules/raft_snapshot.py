@@ -28,8 +28,8 @@ description:
   - The current state is saved before a restore; see O(backup).
   - A restore also replaces the tokens. If this task's token would become invalid, O(allow_newer_token) is required,
     because that token could not undo the restore. After restoring another cluster's snapshot, use that cluster's token.
-  - Saving renews a periodic token once half of its period has passed, so a nightly job can use the same token
-    indefinitely.
+  - A periodic token is renewed before a snapshot or a backup is saved, so it lasts its whole period in that file. A
+    restore warns if the token may have expired in the snapshot.
   - Each product reads its own snapshots, and OpenBao also reads Vault's. Any other snapshot needs O(convert). Without
     it, the module refuses, and says what a conversion would leave behind.
   - The module rejects a snapshot with a different seal type, such as Shamir instead of a key management service, or a
@@ -422,7 +422,6 @@ from ..module_utils._base import ephemeral, overrides, progress
 from ..module_utils._base.errors import ArchiveError, Refused
 from ..module_utils._base.products import OPENBAO, Product
 from ..module_utils._cluster import audit, forecasting, module_base
-from ..module_utils._cluster import token as api_token
 from ..module_utils._cluster.raft import standbys
 from ..module_utils._cluster.seal.key_parser import share_bytes
 from ..module_utils._cluster.seal.key_sources import seal_key_from_file
@@ -467,7 +466,6 @@ def save(module: AnsibleModule, path: str) -> dict[str, object]:
     changed, archive = saving.save(cluster, path, module.params["force"])
     if changed:
         progress.record(f"saved {path}")
-    api_token.renew(cluster.leader(confirm=False))
 
     after = _describe(archive)
     return {"changed": changed, "diff": {"before": before, "after": after}, **after}

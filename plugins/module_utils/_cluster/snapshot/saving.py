@@ -13,6 +13,7 @@ import typing as t
 from ..._base import durable
 from ..._base.errors import ArchiveError, KeyStoreError, RaftError, os_error_as
 from ..._http.client import Client
+from .. import token
 from ..backup.names import BEFORE_RESTORE
 from ..seal.health import seal_errors
 from ..session import RAFT, Cluster, try_node
@@ -86,6 +87,7 @@ def _download(cluster: Cluster, path: str, partial: t.IO[bytes], contents: Snaps
     """Write the leader's snapshot to the temporary file for `path`, verify it, and return its metadata."""
     with os_error_as(ArchiveError, f"{path} could not be written"):
         leader = cluster.leader()
+        token.renew(leader)
         with _naming_a_failing_seal(leader):
             with partial:
                 leader.download(f"{RAFT}/snapshot", partial.write)

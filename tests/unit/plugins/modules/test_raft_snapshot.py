@@ -758,7 +758,7 @@ def test_an_earlier_clusters_snapshot_is_refused_for_its_keys_and_not_for_the_to
 def test_a_token_is_renewed_when_it_is_used(lab: Lab, cluster: FakeCluster, path: pathlib.Path) -> None:
     """Otherwise scheduled jobs would fail with 403 once the token's TTL has passed."""
     wish = lab.params(cluster, path=str(path))
-    for left, renewed in ((90, 0), (40, 1), (100, 1)):
+    for left, renewed in ((100, 0), (90, 1), (100, 1)):
         cluster.about_token = {"renewable": True, "period": 3600, "creation_ttl": 100, "ttl": left}
         run(wish)
         assert sum(node.requests.count(("PUT", "auth/token/renew-self")) for node in lab.nodes.values()) == renewed
