@@ -138,8 +138,8 @@
             - _hf_restored.msg is defined
             - _hf_restored.opened is undefined
 
-        - name: Restore both tables of the database
-          holdfast.raft.raft_dump:
+        - name: Warn of what the restore of the tables will undo
+          holdfast.raft.raft_dump: &restore_tables
             url: "{{ holdfast_plan.api.url }}"
             ca_cert: "{{ holdfast_plan.dump_api.ca_cert }}"
             shares_file: "{{ holdfast_plan.dump_api.shares_file }}"
@@ -153,6 +153,16 @@
             backup_name: "{{ _hf_begun.backup_name }}"
             allow_ephemeral: "{{ _hf_allow_ephemeral }}"
             wait_timeout: "{{ _hf_restore_timeout }}"
+          check_mode: true
+          diff: false
+          changed_when: false
+          failed_when: false  # The next task makes the same checks.
+          when:
+            - holdfast_plan.in_database
+            - not ansible_check_mode
+
+        - name: Restore both tables of the database
+          holdfast.raft.raft_dump: *restore_tables
           register: _hf_loaded
           when: holdfast_plan.in_database
       always:
