@@ -152,6 +152,7 @@ from ansible.module_utils.basic import AnsibleModule
 from ..module_utils._base.errors import ApiError, RaftError, Refused
 from ..module_utils._base.text import counted, shortened
 from ..module_utils._cluster import module_base
+from ..module_utils._cluster import token as api_token
 from ..module_utils._cluster.contents.reader import Reader
 from ..module_utils._features.migrate import record
 from ..module_utils._features.migrate.canaries import Canaries, derive
@@ -199,6 +200,7 @@ def recorded(module: AnsibleModule, reader: Reader, hasher: record.Hasher, expec
         settings_only=inventory.settings_only,
     )
     inventory.canaries = Canaries(reader.leader, module.params["run_id"]).exist()
+    inventory.own_token = api_token.periodic_accessor(reader.leader)
     if not module.check_mode:
         record.save(inventory, module.params["path"])
     secrets = {"count": survey.secret_count, "large": sorted(survey.large_secrets)}

@@ -111,6 +111,7 @@ class Comparison:
         self.excused: t.Counter[str] = collections.Counter()
         self.stale_tokens: list[str] = []
         self._logins = Logins(old)
+        self._own_token = old.own_token
         self._expired_children = self._logins.expired_with_parents(new, now)
         self._changed_policies: set[str] = set()
         kinds = {item.kind for inventory in (old, new) for item in inventory.items}
@@ -204,6 +205,8 @@ class Comparison:
             if same(before, after):
                 continue
             is_in_both = before and after
+            if is_in_both and field == "expire_time" and old.name == self._own_token:
+                continue
             if not is_in_both and self._has_expired(old, field):
                 continue
             if field.startswith(CAPABILITIES):

@@ -36,7 +36,7 @@ def mark(inventory: Inventory, earlier: Inventory) -> None:
         if earlier_item is None:
             if item.kind == "token" or item.from_login:
                 inventory.recent.append(item.name)
-        elif item.kind == "token" and _lasts_longer(item, earlier_item):
+        elif item.kind == "token" and item.name != inventory.own_token and _lasts_longer(item, earlier_item):
             inventory.renewed.append(item.name)
     # Groups are read after the entities, so they can have members that are newer still.
     entities = {item.name for item in (*earlier.items, *inventory.items) if item.kind == "entity"}

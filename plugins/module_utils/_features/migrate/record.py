@@ -104,6 +104,8 @@ class Inventory:
     If the cluster was in use, `busy_since` is the start of a reading before the snapshot. `recent` then names the
     tokens and the logins' entities that this reading lacked, and `renewed` the tokens that were renewed since.
     `lapsed` names the tokens whose parents may have expired since.
+
+    `own_token` is the accessor of the run's token if that is periodic. The run renews it in both clusters.
     """
 
     product: str
@@ -120,6 +122,7 @@ class Inventory:
     recent: list[str] = dataclasses.field(default_factory=list)
     renewed: list[str] = dataclasses.field(default_factory=list)
     lapsed: list[str] = dataclasses.field(default_factory=list)
+    own_token: str = ""
 
 
 class Hasher:

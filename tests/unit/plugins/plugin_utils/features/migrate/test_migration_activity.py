@@ -140,3 +140,13 @@ def test_an_expired_token_hides_no_revocation_and_no_login():
     assert "child was deleted or revoked" in refusal([token(NOW - 5), child(entity="")], [])
     assert "child was deleted or revoked" in refusal([expired, child()], [parent(3000)])
     assert "new-logins" in refusal([expired], [expired, child()])
+
+
+@pytest.mark.parametrize("own_token", ["t", "another"])
+def test_the_run_may_renew_its_own_token(own_token):
+    earlier = Inventory("vault", "", items=[token()], began=NOW - 20, own_token=own_token)
+    later = Inventory("vault", "", items=[token(3000)], ended=NOW, own_token=own_token)
+    logins.mark(later, earlier)
+    refused = activity.refusal(earlier, later, {"to": "openbao", "accepted": []}, [])
+    differences = Comparison(later, Inventory("openbao", "", items=[token(4000)]), Expected(), NOW).differences
+    assert bool(refused) == bool(differences) == (own_token != "t")
