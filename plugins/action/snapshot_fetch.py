@@ -12,11 +12,12 @@ import time
 
 from ..module_utils._cluster.backup.schedule import Schedule
 from ..modules.snapshot_fetch import SPEC
-from ..plugin_utils._actions.controller import Action, Values
+from ..plugin_utils._actions.controller import Action, Templated, Values
 from ..plugin_utils._actions.host_python import explain_old_python
 from ..plugin_utils._actions.packages import install_package
 from ..plugin_utils._ansible import internals
-from ..plugin_utils._features.restore.snapshot_fetch import fetch_snapshot
+from ..plugin_utils._features.restore.snapshot_fetch import fetch_snapshot, with_commands
+from ..plugin_utils._plan.inventory.values import RunVariables
 
 
 class ActionModule(Action):
@@ -27,9 +28,10 @@ class ActionModule(Action):
         download = functools.partial(self._download, options, task_vars)
         install = functools.partial(install_package, self, task_vars)
         try:
-            return fetch_snapshot(download, install, self._connection.fetch_file, self._task.check_mode)
+            result = fetch_snapshot(download, install, self._connection.fetch_file, self._task.check_mode)
         finally:
             internals.remove_temporary_directory(self, force=True)
+        return with_commands(result, RunVariables(Templated(task_vars, self._templar.template)))
 
     def _download(self, options: Values, task_vars: Values) -> Values:
         controller_inputs = {

@@ -85,6 +85,13 @@ path:
   returned: success
   type: str
   sample: /home/ann/.ansible/tmp/ansible-local-1/tmp2/production-1a2b3c4d-20260101T020000Z.snap
+candidates:
+  description: Private. The newest snapshot of the history in the cluster's record, and that of the controller's.
+  returned: failure, if the running cluster's history is in doubt
+  type: list
+  elements: str
+  sample: []
+  version_added: 0.8.0
 notes:
   description: Private. The remarks on other histories that need no warning.
   returned: success
@@ -115,7 +122,7 @@ import typing as t
 from ansible.module_utils.basic import AnsibleModule
 
 from ..module_utils._base.errors import RaftError, Refused
-from ..module_utils._cluster.backup import choice
+from ..module_utils._cluster.backup import choice, history
 from ..module_utils._cluster.backup.names import file_safe
 from ..module_utils._cluster.backup.schedule import Schedule
 from ..module_utils._features.snapshot import job, job_state
@@ -137,6 +144,12 @@ def download(params: t.Mapping[str, t.Any], action_data: t.Mapping[str, t.Any]) 
     files = target.files()
     running = params["cluster_id"]
     lineage = job_state.running_lineage(params["cluster_name"], running, params["lineage"])
+    possible_lineages = []
+    unconfirmed = history.unconfirmed_in(params["lineage"])
+    if unconfirmed and job_state.job_memory(params["cluster_name"], running) is None:
+        recorded = lineage or ()
+        lineage = history.resolve(recorded, unconfirmed)
+        possible_lineages = [recorded, lineage]
     try:
         now = max(action_data["now"], time.time())  # Either clock may be behind, which would hide the newest snapshots.
         name = choice.choose(
@@ -148,6 +161,8 @@ def download(params: t.Mapping[str, t.Any], action_data: t.Mapping[str, t.Any]) 
         else:
             advice = "Check `to` in the schedule, and that a directory is mounted"
         raise Refused(f"In {target.place}, {exc}. Nothing was changed. {advice}") from exc
+    if running.startswith(name.cluster_id) and not choice.names_history(params["snapshot"]):
+        _check_one_candidate(target.place, choice.newest_of_each(files, name, now, possible_lineages))
     directory = pathlib.Path(action_data["directory"])
     path = directory / f"holdfast-{file_safe(params['cluster_name'])}.fetched"
     for leftover in directory.parent.glob(f"ansible-tmp-*/{path.name}"):  # A killed run could not delete its copy.
@@ -170,6 +185,16 @@ def download(params: t.Mapping[str, t.Any], action_data: t.Mapping[str, t.Any]) 
     return {"file": name.file, "path": str(path), "sha256": sha256, "notes": notes, "passed_over": passed_over}
 
 
+def _check_one_candidate(place: str, candidates: t.Sequence[str]) -> None:
+    """Raise Refused if the cluster's record and the controller's memory lead to different snapshots."""
+    if len(candidates) > 1:
+        raise Refused(
+            f"In {place}, the newest snapshot is ambiguous, because the cluster's record lacks a later history "
+            "that the controller knows. Nothing was changed",
+            candidates=list(candidates),
+        )
+
+
 def main() -> None:
     module = AnsibleModule(argument_spec={**SPEC, "_given": {"type": "str", "no_log": True}}, supports_check_mode=True)
     if not module.params["_given"]:
@@ -179,7 +204,7 @@ def main() -> None:
     try:
         module.exit_json(changed=False, **download(module.params, json.loads(module.params["_given"])))
     except RaftError as exc:
-        module.fail_json(msg=str(exc))
+        module.fail_json(msg=str(exc), **exc.details)
     except OSError as exc:
         module.fail_json(msg=f"the snapshot cannot be downloaded on this host: {exc}")
 

@@ -57,6 +57,12 @@ lineage:
   type: list
   elements: str
   sample: [h6955b900a1f3]
+stored:
+  description: Private. The Unix time of the newest snapshot that the record knows, or 0.
+  returned: if the cluster has a record
+  type: int
+  sample: 1767232800
+  version_added: 0.8.0
 """
 
 import dataclasses
@@ -83,7 +89,7 @@ def run(module: AnsibleModule) -> dict[str, t.Any]:
     if changed and not module.check_mode:
         updated = dataclasses.replace(stored, lineage=" ".join(lineage))
         leader.put(record.PATH, dataclasses.asdict(updated))
-    return {"changed": changed, "has_record": True, "lineage": list(lineage)}
+    return {"changed": changed, "has_record": True, "lineage": list(lineage), "stored": stored.stored}
 
 
 def main() -> None:

@@ -77,29 +77,44 @@ def mark_new_home(inputs: RunInputs, run_module: RunModule, plan: Plan) -> None:
         mark_home(inputs, run_module)
 
 
-def mark_home(inputs: RunInputs, run_module: RunModule, is_new: bool = False, wiped: t.Sequence[str] = ()) -> None:
+def mark_home(
+    inputs: RunInputs,
+    run_module: RunModule,
+    is_new: bool = False,
+    wiped: t.Sequence[str] = (),
+    with_data: t.Sequence[str] = (),
+) -> None:
     """Record in a job's home that it belongs to this cluster."""
     if not _has_mounted_home(inputs) or inputs.check_mode or inputs.playbook.home is Home.ANY:
         return
-    _record_members(inputs, run_module, is_new, wiped)
+    _record_members(inputs, run_module, is_new, wiped, with_data)
 
 
-def record_members(inputs: RunInputs, run_module: RunModule, is_new: bool = False, wiped: t.Sequence[str] = ()) -> None:
+def record_members(
+    inputs: RunInputs,
+    run_module: RunModule,
+    is_new: bool = False,
+    wiped: t.Sequence[str] = (),
+    with_data: t.Sequence[str] = (),
+) -> None:
     """Record the cluster's servers at the end of a run that can change them, and in a job's home after every run.
 
-    `wiped` has the API addresses of the servers that the run has wiped.
+    `wiped` has the API addresses of the servers that the run has wiped, and `with_data` those that it has not
+    joined.
     """
     changes_members = inputs.playbook.builds or inputs.playbook.removes_servers
     is_temporary = inputs.variables.has("_hf_replaced")  # A rebuild is about to replace this cluster's data.
     if ephemeral.in_execution_environment():
-        mark_home(inputs, run_module, is_new, wiped)
+        mark_home(inputs, run_module, is_new, wiped, with_data)
     elif changes_members and not is_temporary and not inputs.check_mode:
         if inputs.playbook.builds:
             durable.make_directories(inputs.paths.home)
-        _record_members(inputs, run_module, is_new, wiped)
+        _record_members(inputs, run_module, is_new, wiped, with_data)
 
 
-def _record_members(inputs: RunInputs, run_module: RunModule, is_new: bool, wiped: t.Sequence[str]) -> None:
+def _record_members(
+    inputs: RunInputs, run_module: RunModule, is_new: bool, wiped: t.Sequence[str], with_data: t.Sequence[str]
+) -> None:
     """Write the record. A cluster that `is_new` has the original history."""
     if not os.access(inputs.paths.home, os.W_OK):
         return
@@ -108,7 +123,7 @@ def _record_members(inputs: RunInputs, run_module: RunModule, is_new: bool, wipe
     if is_new:
         record = record._replace(lineage=())
     else:
-        record = record.after(members.read_if_intact(inputs.paths.mark))
+        record = record.after(members.read_if_intact(inputs.paths.mark), with_data)
     members.write(inputs.paths.mark, record)
 
 

@@ -25,21 +25,29 @@ class Members(t.NamedTuple):
     servers: list[str]
     lineage: history.Lineage | None = None  # None means unknown, as in a record of version 0.6.0 or earlier.
     wiped: list[str] | None = None  # the former addresses whose servers the playbook shrink has wiped
+    discarded: list[str] | None = None  # the histories whose hosts the old side has taken over
 
-    def after(self, earlier: Members | None) -> Members:
+    def after(self, earlier: Members | None, with_data: t.Collection[str] = ()) -> Members:
         """Return this record with the lineage of the one that it replaces, if that is of the same cluster and side.
 
-        It always keeps the wiped addresses that are not in use again.
+        `with_data` has the servers that the run has not joined. If the earlier record has none of them, the old side
+        has taken over the hosts of a recovery, as after a failover test, and continues the history from before it.
+
+        It always keeps the wiped addresses that are not in use again, and the discarded histories.
         """
         if earlier is None:
             return self
         wiped = {*(earlier.wiped or ()), *(self.wiped or ())} - set(self.servers)
-        record = self._replace(wiped=sorted(wiped) or None)
+        record = self._replace(wiped=sorted(wiped) or None, discarded=earlier.discarded)
         if earlier.lineage is None or not set(self.servers) & set(earlier.servers):
             return record
         if self.cluster_id and earlier.cluster_id and self.cluster_id != earlier.cluster_id:
             return record
-        return record._replace(cluster_id=self.cluster_id or earlier.cluster_id, lineage=earlier.lineage)
+        record = record._replace(cluster_id=self.cluster_id or earlier.cluster_id, lineage=earlier.lineage)
+        if earlier.lineage and with_data and set(with_data).isdisjoint(earlier.servers):
+            discarded = [*(earlier.discarded or ()), history.id_of(earlier.lineage)]
+            return record._replace(lineage=earlier.lineage[:-1], discarded=discarded)
+        return record
 
 
 def read(path: str) -> Members | None:
@@ -50,6 +58,8 @@ def read(path: str) -> Members | None:
         members = Members(fields["name"], fields["cluster_id"], list(map(str, fields["servers"])))
         if "wiped" in fields:
             members = members._replace(wiped=list(map(str, fields["wiped"])))
+        if "discarded" in fields:
+            members = members._replace(discarded=list(map(str, fields["discarded"])))
         if "lineage" not in fields:
             return members
         lineage = history.parse(" ".join(fields["lineage"]))

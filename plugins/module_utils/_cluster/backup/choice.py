@@ -77,6 +77,19 @@ def choose(
         raise Refused(f"{exc}. Stored: {_listing(stored, running)}") from None
 
 
+def newest_of_each(
+    files: t.Collection[str], chosen: SnapshotName, now: float, lineages: t.Iterable[history.Lineage]
+) -> list[str]:
+    """Return the different files that are the newest for `lineages`, in the cluster of the snapshot `chosen`."""
+    stored = complete(files, chosen.cluster, now)
+    newest = {name.history: name.file for name in stored if name.cluster_id == chosen.cluster_id}
+    choices = []
+    for lineage in lineages:
+        own_files = [newest[history_id] for history_id in ("", *lineage) if history_id in newest]
+        choices += own_files[-1:]
+    return list(dict.fromkeys(choices))
+
+
 def passed_over(
     files: t.Collection[str],
     chosen: SnapshotName,

@@ -17,6 +17,7 @@ import typing as t
 from . import names
 
 Lineage = t.Tuple[str, ...]
+UNCONFIRMED = "?"
 
 
 def new_id(now: float) -> str:
@@ -38,14 +39,24 @@ def parse(text: str) -> Lineage:
     return tuple(filter(names.HISTORY.fullmatch, text.split()))
 
 
-def to_option(lineage: Lineage | None) -> str:
-    """Return a lineage as the value of a module's option, which is empty if the lineage is unknown."""
-    return "" if lineage is None else " ".join((names.ORIGINAL, *lineage))
+def to_option(lineage: Lineage | None, unconfirmed: Lineage = ()) -> str:
+    """Return a lineage as the value of a module's option, which is empty if the lineage is unknown.
+
+    `unconfirmed` is another lineage that the cluster may have instead. `parse` ignores its words.
+    """
+    if lineage is None:
+        return ""
+    return " ".join((names.ORIGINAL, *lineage, *(UNCONFIRMED + history for history in unconfirmed)))
 
 
 def from_option(text: str) -> Lineage | None:
     """Return the lineage in a result of `to_option`."""
     return parse(text) if text else None
+
+
+def unconfirmed_in(text: str) -> Lineage:
+    """Return the unconfirmed lineage in a result of `to_option`, which is empty if there is none."""
+    return tuple(word[len(UNCONFIRMED) :] for word in text.split() if word.startswith(UNCONFIRMED))
 
 
 def id_of(lineage: t.Sequence[str]) -> str:

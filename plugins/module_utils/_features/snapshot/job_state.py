@@ -43,19 +43,27 @@ def lineage_file(state: pathlib.Path, cluster_id: str) -> pathlib.Path:
 def running_lineage(cluster: str, cluster_id: str, option: str) -> history.Lineage | None:
     """Return the running cluster's lineage, from the controller's `option` and this host's job, or None."""
     lineage = history.from_option(option)
+    memory = job_memory(cluster, cluster_id)
+    if memory is None:
+        return lineage
+    return history.resolve(lineage or (), memory.lineage, memory.started)
+
+
+def job_memory(cluster: str, cluster_id: str) -> Memory | None:
+    """Return what this host's job remembers of the cluster's history, or None if there is nothing to rely on."""
     default_state = f"{STATE_ROOT}/{names.file_safe(cluster)}"
     states = glob.glob(default_state) or glob.glob(f"{default_state}.*")
     if len(states) != 1:  # Several instances on one host may belong to different sides.
-        return lineage
+        return None
     state = pathlib.Path(states[0])
     try:
         memory = Memory.read(state, cluster_id)
     except OSError:
-        return lineage
+        return None
     # The job writes its metrics only after it has read the history.
     if memory.is_damaged or not (memory.lineage or memory.started or (state / METRICS).exists()):
-        return lineage
-    return history.resolve(lineage or (), memory.lineage, memory.started)
+        return None
+    return memory
 
 
 def read_optional(path: pathlib.Path) -> str:

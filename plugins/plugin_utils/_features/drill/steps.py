@@ -83,7 +83,7 @@ def _plan_sandbox(inputs: RunInputs, run_module: RunModule, plan: DrillPlan, wor
     cluster_ids = {node["cluster_id"] for node in nodes.values() if node["cluster_id"]}
     cluster_id = cluster_ids.pop() if len(cluster_ids) == 1 else ""
     # Reading the cluster's record would need a token. The host's snapshot job remembers the same.
-    lineage = histories.find(inputs, list(nodes.values()), recorded_lineage=None).known if cluster_id else None
+    lineage = histories.find(inputs, list(nodes.values()), in_cluster=None).known if cluster_id else None
     running = {"cluster_id": cluster_id, "lineage": history.to_option(lineage)}
     return {"drilling": host, "drill": {**running, **_options(inputs, host, workflow_snapshot)}}
 

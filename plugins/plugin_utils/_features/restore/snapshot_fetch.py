@@ -16,7 +16,10 @@ from ansible.errors import AnsibleError
 from ansible.utils.hashing import secure_hash
 
 from ....module_utils._base.errors import RaftError
+from ....module_utils._base.text import playbook_arguments
 from ..._actions.controller import Values
+from ..._plan import command_line
+from ..._plan.inventory.values import RunVariables
 
 
 def fetch_snapshot(
@@ -48,3 +51,18 @@ def fetch_snapshot(
     if secure_hash(path, hashlib.sha256) != result["sha256"]:
         raise RaftError(f"{result['file']} was damaged on its way to the controller. Nothing was changed; run again")
     return {**result, "path": path}
+
+
+def with_commands(result: Values, variables: RunVariables) -> Values:
+    """Add the command for each history to a refusal that names `candidates`."""
+    if "candidates" not in result:
+        return result
+    recorded, remembered = (
+        command_line.for_this_inventory(playbook_arguments("restore", restore_from=file), variables)
+        for file in result["candidates"]
+    )
+    message = (
+        f"{result['msg']}.\nIf the last quorum recovery or rebuild was a test that you have discarded: {recorded}\n"
+        f"If clients have used the recovered cluster, and a restore has rewound its record: {remembered}"
+    )
+    return {**result, "msg": message}

@@ -14,10 +14,17 @@ from ....module_utils._base import durable, ephemeral
 from ....module_utils._base.results import NodeStatus
 from ....module_utils._cluster.backup import history, names, record
 from ....module_utils._cluster.backup.history import Lineage
-from ..._plan import members
+from ..._plan import members, restore_record
 from ..._plan.modules import RunModule, cluster_id_of, raft_info
 from ..._plan.plan import ModuleResult
 from ..._plan.run_inputs import RunInputs
+
+
+class Recorded(t.NamedTuple):
+    """The lineage in a cluster's record, and the Unix time of the newest snapshot that the record knows."""
+
+    lineage: Lineage
+    stored: int = 0
 
 
 class Current(t.NamedTuple):
@@ -26,11 +33,20 @@ class Current(t.NamedTuple):
     - `lineage`: the one under which its snapshots are saved.
     - `is_known`: that is more than a guess, so it may decide which snapshot is restored.
     - `doubt`: the reason why that history's files may be another side's, and must not be deleted.
+    - `contradiction`: the lineage in the cluster's record, if that is as likely to be right as `lineage`.
     """
 
     lineage: Lineage
     is_known: bool = False
     doubt: str = ""
+    contradiction: Lineage | None = None
+
+    @property
+    def option(self) -> str:
+        """Return the history for snapshot_fetch, which leaves a contradiction to the job on its host."""
+        if self.contradiction is None:
+            return history.to_option(self.known)
+        return history.to_option(self.contradiction, unconfirmed=self.lineage)
 
     @property
     def known(self) -> Lineage | None:
@@ -56,10 +72,10 @@ def running_cluster_id(run_module: RunModule) -> str:
     return cluster_id_of(read_nodes(run_module))
 
 
-def recorded(run_module: RunModule) -> Lineage | None:
-    """Return the lineage in the cluster's record, or None if there is none or it cannot be read."""
+def recorded(run_module: RunModule) -> Recorded | None:
+    """Return the history in the cluster's record, or None if there is none or it cannot be read."""
     result = run_module("snapshot_history", tolerate=True)
-    return tuple(result["lineage"]) if result.get("has_record") else None
+    return Recorded(tuple(result["lineage"]), result.get("stored", 0)) if result.get("has_record") else None
 
 
 def current(inputs: RunInputs, run_module: RunModule, nodes: t.Sequence[NodeStatus]) -> Current:
@@ -77,9 +93,10 @@ def current(inputs: RunInputs, run_module: RunModule, nodes: t.Sequence[NodeStat
     return result
 
 
-def find(inputs: RunInputs, nodes: t.Sequence[NodeStatus], recorded_lineage: Lineage | None) -> Current:
+def find(inputs: RunInputs, nodes: t.Sequence[NodeStatus], in_cluster: Recorded | None) -> Current:
     """Return the history that follows from the cluster's record, cluster.json and the controller's snapshots."""
     cluster_id = cluster_id_of(nodes)
+    recorded_lineage = in_cluster.lineage if in_cluster else None
     doubt = ""
     try:
         memory = members.read(inputs.paths.mark)
@@ -94,20 +111,52 @@ def find(inputs: RunInputs, nodes: t.Sequence[NodeStatus], recorded_lineage: Lin
         if stored:
             return stored._replace(doubt=doubt or stored.doubt)
     if memory and memory.lineage is not None and not is_other_side:
+        if in_cluster and memory.lineage and history.id_of(memory.lineage) not in in_cluster.lineage:
+            return _record_or_memory(inputs, nodes, in_cluster, memory.lineage)
         return Current(history.resolve(recorded_lineage or (), memory.lineage), is_known=True)
 
     directory, cluster = location(inputs)
     files = _listed(directory)
     derived = history.newest_descendant(recorded_lineage or (), history.derived_ancestors(files, cluster, cluster_id))
-    if recorded_lineage is not None:
-        lineage = recorded_lineage if is_other_side else derived
-        return Current(lineage, lineage == recorded_lineage, doubt)
+    if in_cluster:
+        if is_other_side or derived == in_cluster.lineage:
+            return Current(in_cluster.lineage, is_known=True, doubt=doubt)
+        result = _record_or_memory(inputs, nodes, in_cluster, derived)
+        is_known = result.lineage == in_cluster.lineage  # The files alone give only a guess.
+        return result._replace(is_known=is_known, doubt=doubt or result.doubt)
     if memory and is_other_side:
         other_lineage = memory.lineage or derived
         if other_lineage:
             doubt = f"the leader is none of the servers in {inputs.paths.mark}, so it may be an old side"
         return Current(other_lineage[:-1], doubt=doubt)
     return Current(derived, doubt=doubt)  # The snapshot job knows better.
+
+
+def _record_or_memory(
+    inputs: RunInputs, nodes: t.Sequence[NodeStatus], in_cluster: Recorded, remembered: Lineage
+) -> Current:
+    """Return the history of a cluster whose record lacks the one that the controller remembers.
+
+    Either a restore has rewound the record, or that history was discarded and the old side runs. The record is right
+    if there is no sign of a restore. One sign proves nothing, because the old side can show each of them.
+    """
+    cluster_id = cluster_id_of(nodes)
+    history_id = history.id_of(remembered)
+    attempt = restore_record.read(inputs)
+    servers = _active_servers(nodes) or _inventory_servers(inputs)
+
+    is_being_restored = attempt is not None and history_id in attempt.lineage
+    record_is_older = in_cluster.stored <= history.start_time(history_id)
+    has_same_servers = servers <= _servers_of(inputs, cluster_id, history_id)
+    sign_count = sum((is_being_restored, record_is_older, has_same_servers))
+    if sign_count == 0:
+        return Current(in_cluster.lineage, is_known=True)
+    lineage = history.resolve(in_cluster.lineage, remembered)
+    if sign_count > 1:
+        return Current(lineage, is_known=True)
+    doubt = f"the cluster's record lacks the history {history_id}, after either a restore or a discarded failover test"
+    # A rebuild prefers the later history, so a new snapshot in it is found in both cases.
+    return Current(lineage, doubt=doubt, contradiction=in_cluster.lineage)
 
 
 def _from_files(
@@ -243,6 +292,8 @@ def _predecessors(inputs: RunInputs, cluster_id: str, is_copy: bool) -> set[str]
         derived = history.newest_descendant((), history.derived_ancestors(_listed(directory), cluster, cluster_id))
         return {*(remembered or ()), *derived}
     possible = _possible_histories(inputs, cluster_id, _inventory_servers(inputs))
+    if memory and memory.discarded:
+        possible = {history: possible[history] for history in possible if history not in memory.discarded}
     if remembered is None:
         return set(history.newest_descendant((), possible))
     missed = {history: possible[history] for history in possible if _servers_of(inputs, cluster_id, history)}
@@ -254,7 +305,8 @@ def _remember(inputs: RunInputs, memory: members.Members) -> None:
     has_home = os.path.isdir(inputs.paths.home) and not ephemeral.loss_error(inputs.paths.home)
     if has_home and memory.cluster_id and not inputs.check_mode:
         earlier = members.read_if_intact(inputs.paths.mark)
-        members.write(inputs.paths.mark, memory._replace(wiped=memory.after(earlier).wiped))
+        merged = memory.after(earlier)
+        members.write(inputs.paths.mark, memory._replace(wiped=merged.wiped, discarded=merged.discarded))
 
 
 def record_ancestors(inputs: RunInputs, cluster_id: str, lineage: Lineage, with_servers: bool = False) -> None:
@@ -280,9 +332,9 @@ def stored_descendants(
 
     The snapshot job reports those at its target, which the controller may be unable to read.
     """
-    has_record = job_record is not None and job_record.is_ours
     job_record = job_record or record.Record()
-    running = find(inputs, nodes, history.parse(job_record.lineage) if has_record else None)
+    in_cluster = Recorded(history.parse(job_record.lineage), job_record.stored) if job_record.is_ours else None
+    running = find(inputs, nodes, in_cluster)
     places = {}
     for history_id in history.parse(job_record.descendants):
         if history_id not in (running.known or ()):
