@@ -16,7 +16,6 @@ from ....module_utils._base.errors import RaftError
 from ....module_utils._base.products import OPENBAO
 from ....module_utils._base.results import ClusterInfo
 from ....module_utils._base.secret_files import same_content
-from ....module_utils._cluster.backup import history
 from ....module_utils._cluster.backup.choice import LATEST
 from ....module_utils._cluster.backup.names import BEFORE_RESTORE, TIME_FORMAT
 from ....module_utils._cluster.models import NON_VOTER, VOTER
@@ -160,12 +159,12 @@ def _source(inputs: RunInputs, run_module: RunModule, info: ClusterInfo, token: 
     if snapshot == LATEST and snapshot_keys:
         rebuilt = _rejects_keys(inputs, run_module, snapshot_keys, token)
     leader_first = nodes[::-1]
-    lineage = None if inputs.old_group else histories.current(inputs, run_module, leader_first).known
+    lineage = "" if inputs.old_group else histories.current(inputs, run_module, leader_first).option
     return {
         "snapshot": snapshot,
         "host": [*hosts, *inputs.play_hosts][0],
         "cluster_id": cluster_id_of(leader_first),
-        "lineage": history.to_option(lineage),
+        "lineage": lineage,
         "rebuilt": rebuilt,
     }
 
