@@ -15,7 +15,9 @@ from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup impo
 from ansible_collections.holdfast.raft.plugins.module_utils._features.snapshot import job, job_state
 from ansible_collections.holdfast.raft.plugins.modules import snapshot_fetch, snapshot_history
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.drill import inputs
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.restore.snapshot_fetch import with_commands
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status import show
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.values import RunVariables
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_snapshot_site import HOUR, ID, NOW, Site
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import run_inputs, run_step, step
 
@@ -25,7 +27,7 @@ SNAPSHOT_FACTS = {"product": "holdfast", "seal_type": "shamir", "secret_shares":
 
 @dataclasses.dataclass
 class Side:
-    """A running copy of the cluster with one host, and the directories of its controller."""
+    """A running copy of the cluster with one job, and the directories of its controller."""
 
     host: str
     site: Site
@@ -33,13 +35,16 @@ class Side:
     snapshots: pathlib.Path
     newest: str = ""
     may_read_record: bool = True
+    standbys: tuple[str, ...] = ()
 
     def module(self, name, tolerate=False, **options):
         if name == "raft_snapshot":
             return SNAPSHOT_FACTS
         if name == "raft_info":
             node = {"url": f"https://{self.host}:8200", "cluster_id": ID, "reachable": True, "is_leader": True}
-            return {"nodes": [node]}
+            node["leader_address"] = node["url"]
+            standbys = [{**node, "url": f"https://{host}:8200", "is_leader": False} for host in self.standbys]
+            return {"nodes": [node, *standbys]}
         if not self.may_read_record:
             return {"failed": True, "msg": "permission denied"}
         params = {"started": "", "remembered": [], **options}
@@ -90,7 +95,7 @@ class World:
     def plan(self, side, playbook, **variables):
         return run_inputs(
             playbook,
-            hosts={side.host: {"_hf_data": {"members": [], "damage": ""}}},
+            hosts={host: {"_hf_data": {"members": [], "damage": ""}} for host in (side.host, *side.standbys)},
             holdfast_cluster_name="prod",
             holdfast_home=str(side.home),
             holdfast_snapshot_dir=str(side.snapshots),
@@ -102,7 +107,9 @@ class World:
         return step(playbook, name)(self.plan(side, playbook, **variables), side.module, earlier or {})
 
     def build(self, side, initialized=True):
-        run_step(self.plan(side, "build"), "show", {"initialized": initialized}, side.module)
+        """Run the playbook build. It joins the standbys."""
+        planned = {"initialized": initialized, "new_members": list(side.standbys)}
+        run_step(self.plan(side, "build"), "show", planned, side.module)
 
     def files(self):
         return set(self.target if self.is_scheduled else os.listdir(self.live.snapshots))
@@ -147,6 +154,37 @@ class World:
         self.snapshot()
         if self.is_scheduled:
             self.snapshot(old_side)
+
+    def discard_failover(self, joins_by_hand=False, keeps_host=True):
+        """Recover another site as a test, and empty it. The old side goes on, and takes the host if `keeps_host`."""
+        test = self.new_side(self.live.home, self.live.snapshots)
+        test.host = f"standby-of-{self.live.host}"
+        self.live.standbys = (test.host,)
+        self.build(self.live)
+        test.site.answers = dict(self.live.site.answers)
+        shutil.copytree(self.live.site.state, test.site.state, dirs_exist_ok=True)
+        history_id = history.new_id(self.now)
+        (test.site.state / job.STARTED_HISTORY).write_text(history_id)
+        self.run(test, "recover_quorum", "start_history", {"history": history_id})
+        self.snapshot(test)
+        self.live.standbys = (test.host,) if keeps_host else ()
+        if not joins_by_hand:
+            self.build(self.live)
+        return test
+
+    def try_failover(self):
+        self.discard_failover()
+        self.snapshot()
+
+    def interrupt_restore(self):
+        """Begin a restore of the first snapshot, and end the run once the cluster has its data."""
+        source = {"holdfast_snapshot_file": "first.snap"}
+        self.run(self.live, "restore", "begin_restore", self.run(self.live, "restore", "plan", **source), **source)
+        self.restore_first_snapshot()
+
+    def lose_job(self):
+        self.live.site.state = self.new_directory() / "prod"
+        self.live.site.state.mkdir()
 
     def rebuild(self):
         self.live = self._rebuilt(self.live.home, self.live.snapshots)
@@ -216,7 +254,7 @@ class World:
             _path, selection = inputs.local_snapshot({**options, "cluster_name": "prod"})
             return selection.name.file, " ".join(selection.warnings)
         except RaftError as exc:
-            return "", str(exc)
+            return "", with_commands({"msg": str(exc), **exc.details}, RunVariables({}))["msg"]
 
     def latest_for_rebuild(self):
         try:

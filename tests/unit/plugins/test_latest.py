@@ -10,6 +10,7 @@ import subprocess
 import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup import record
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup.names import SnapshotName
 from ansible_collections.holdfast.raft.plugins.module_utils._features.status import risks
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.snapshot import histories
@@ -49,6 +50,27 @@ def test_the_live_sides_newest_snapshot_is_chosen_or_named(tmp_path, monkeypatch
                 assert (file, text) == (newest, ""), events
         if is_scheduled or "lose_controller" not in events:
             assert running_choice[0] == newest, events
+
+
+@pytest.mark.parametrize("is_scheduled", [False, True])
+@pytest.mark.parametrize("seed", SEEDS)
+def test_failover_tests_and_restores_do_not_change_the_running_history(tmp_path, monkeypatch, seed, is_scheduled):
+    chance = random.Random(seed)
+    world = World(tmp_path, monkeypatch, is_scheduled, keep=chance.choice([0, 1, 3]))
+    choices = [*FORKS, "try_failover", "discard_failover", "interrupt_restore", "restore_first_snapshot", "snapshot"]
+    live_history = ""
+    events = []
+    for event in chance.choices(choices, k=10):
+        events.append(event)
+        getattr(world, event)()
+        if event in ("recover", "rebuild"):
+            live_history = history_of(world.live)
+        assert history_of(world.live) == live_history, events
+        assert world.live.newest in world.files(), events
+        assert live_history not in descendants(world), events
+        world.live.may_read_record = chance.random() < 0.5
+        assert world.latest_for_running_cluster()[0] == world.live.newest, events
+        world.live.may_read_record = True
 
 
 @pytest.mark.parametrize("seed", SEEDS)
@@ -288,3 +310,74 @@ def test_the_printed_command_removes_an_abandoned_history(manual, tmp_path):
     subprocess.run(later_history(manual).remedy.partition("its files: ")[2], shell=True, check=True)
     assert manual.files() == own_files
     assert manual.latest_for_rebuild() == (manual.live.newest, "")
+
+
+def remembered(world):
+    return json.loads((world.live.home / "cluster.json").read_text())["lineage"]
+
+
+def saved_by_controller(world):
+    """Return the history and the `keep` with which the playbook snapshot would save."""
+    planned = world.run(world.live, "snapshot", "plan", holdfast_snapshot_keep=1)
+    return SnapshotName.parse(planned["snapshot_file"].rpartition("/")[2]).history, planned["older"]["keep"]
+
+
+@pytest.mark.parametrize("has_job", [False, True])
+@pytest.mark.parametrize("end", [{}, {"joins_by_hand": True}, {"keeps_host": False}], ids=str)
+def test_a_discarded_failover_is_forgotten(scheduled, end, has_job):
+    test = scheduled.discard_failover(**end)
+    scheduled.snapshot()
+    if not has_job:
+        scheduled.lose_job()
+    assert list(descendants(scheduled)) == [history_of(test)]
+    assert scheduled.latest_for_running_cluster()[0] == scheduled.live.newest
+    assert saved_by_controller(scheduled) == ("", 1)
+    assert remembered(scheduled) == []
+
+
+def test_the_job_decides_between_the_record_and_the_controller(scheduled):
+    scheduled.discard_failover(joins_by_hand=True)
+    assert scheduled.latest_for_running_cluster()[0] == scheduled.live.newest
+
+
+def test_a_history_in_doubt_is_refused_with_both_commands(scheduled):
+    test = scheduled.discard_failover(joins_by_hand=True)
+    scheduled.lose_job()
+    file, refusal = scheduled.latest_for_running_cluster()
+    _cause, if_discarded, if_restored = refusal.splitlines()
+    assert file == ""
+    assert if_discarded.endswith(f"restore.yml -e holdfast_restore_from={scheduled.live.newest}")
+    assert if_restored.endswith(f"restore.yml -e holdfast_restore_from={test.newest}")
+    assert saved_by_controller(scheduled) == (history_of(test), 0)
+    scheduled.live.site.answers[record.PATH]["data"]["descendants"] = history_of(test)
+    assert "delete" not in later_history(scheduled).remedy
+
+    source = scheduled.run(scheduled.live, "restore", "plan", holdfast_restore_from=test.newest)["source"]
+    assert scheduled._fetch(source)["file"] == test.newest
+
+
+@pytest.mark.parametrize(
+    ("restore", "has_grown"),
+    [("restore_first_snapshot", False), ("interrupt_restore", False), ("interrupt_restore", True)],
+)
+def test_the_controller_remembers_a_history_that_a_restore_has_rewound(scheduled, restore, has_grown):
+    scheduled.recover()
+    if has_grown:
+        scheduled.live.standbys = ("new",)
+        scheduled.build(scheduled.live)
+    getattr(scheduled, restore)()
+    scheduled.lose_job()
+    assert scheduled.latest_for_running_cluster()[0] == scheduled.live.newest
+    assert saved_by_controller(scheduled) == (history_of(scheduled.live), 1)
+
+
+@pytest.mark.parametrize("has_job", [False, True])
+def test_restoring_the_old_sides_snapshot_by_hand_does_not_look_like_a_discarded_failover(scheduled, has_job):
+    scheduled.recover()
+    scheduled.live.site.answers[record.PATH] = {"data": {"every": HOUR, "stored": int(scheduled.now), "lineage": ""}}
+    if not has_job:
+        scheduled.lose_job()
+    file, text = scheduled.latest_for_running_cluster()
+    assert file == (scheduled.live.newest if has_job else "")
+    assert has_job or scheduled.live.newest in text
+    assert remembered(scheduled) == [history_of(scheduled.live)]
