@@ -49,7 +49,7 @@ def show_and_record(inputs: RunInputs, run_module: RunModule, plan: StatusPlan) 
     result = show(inputs, run_module, plan)
     if not result["key_fault"]:
         is_new = not plan.get("initialized", True)
-        joined_hosts = t.cast("list[str]", plan.get("new_members", []))  # Only the plan of a build has them.
+        joined_hosts = plan.get("new_members", ())
         with_data = [member.url for host, member in inputs.members.items() if host not in joined_hosts]
         jobs.record_members(inputs, run_module, is_new, plan.get("wiped_urls", ()), with_data)
     return result
