@@ -34,6 +34,7 @@
 
     - name: Save both tables of the database
       holdfast.raft.raft_dump:
+        url: "{{ holdfast_plan.api.url }}"  # Only to renew the token.
         connection_url: "{{ _hf_database_url }}"
         table: "{{ _hf_database_table }}"
         path: "{{ holdfast_plan.snapshot_file }}"

@@ -25,6 +25,7 @@
 
     - name: Save a dump of the old version
       holdfast.raft.raft_dump:
+        url: "{{ holdfast_plan.api.url }}"  # Only to renew the token.
         connection_url: "{{ _hf_database_url }}"
         table: "{{ _hf_database_table }}"
         path: "{{ holdfast_plan.rollback_snapshot.path }}"

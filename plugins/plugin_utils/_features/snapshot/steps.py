@@ -34,9 +34,7 @@ def snapshot(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> SnapshotP
         )
     keep = inputs.variables.number("holdfast_snapshot_keep", 0)
     directory, _cluster = histories.location(inputs)
-    # Asking also renews the token, which raft_dump cannot do without the servers' addresses.
-    asks_cluster = bool(keep) or not named_path or inputs.in_database
-    name, doubt = _new_name(inputs, run_module, asks_cluster)
+    name, doubt = _new_name(inputs, run_module, asks_cluster=bool(keep) or not named_path)
     path = named_path or f"{directory}/{name.file}"
     warnings = [] if named_path else histories.descendant_warnings(inputs, name)
     if doubt and keep:
