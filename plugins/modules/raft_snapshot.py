@@ -19,6 +19,10 @@ description:
   - A restore replaces all of the cluster's data. The module waits until every reachable server has applied it. It
     warns of a follower that fails meanwhile, and goes on without it.
   - Ansible shows warnings only when a task has ended. To see beforehand what a restore undoes, use check mode.
+  - On OpenBao and Vault, a restore can drop users in databases and other systems, and restoring the backup does not
+    bring them back. A warning names the mounts that can manage such credentials.
+  - OpenBao and Vault end an upload after 30 seconds by default. The error then gives values that suffice for the
+    listener's C(http_read_timeout) and C(max_request_duration), and for O(wait_timeout).
   - OpenBao's standbys keep answering from the old state, so the module then seals and unseals them one at a time. See
     O(reseal_standbys) for what that needs.
   - Restoring another cluster's snapshot needs O(force) and that cluster's unseal keys. The restore seals all servers,
@@ -216,7 +220,7 @@ options:
     type: bool
     default: true
   wait_timeout:
-    description: The maximum total time for a restore, including all waiting, in seconds.
+    description: The maximum total time for a restore, including the upload and all waiting, in seconds.
     type: int
     default: 300
 seealso:
@@ -602,7 +606,7 @@ def _perform_restore(module: AnsibleModule, job: Restore, leader: Client, target
     listed = _list_standbys(module, job, target)
     if module.params["backup"]:
         job.keep_present(leader, _backup_dir(module), module.params["backup_name"])
-    losses = job.find_losses(leader)
+    losses = _find_losses(module, job, leader)
     stale = _expected_stale_standbys(module, job, listed)
     with job.explaining_failures():
         job.send(leader)
@@ -616,6 +620,14 @@ def _perform_restore(module: AnsibleModule, job: Restore, leader: Client, target
         if module.params["wait"] and target == OPENBAO:
             stale = _reseal_standbys(module, job, listed)
     return losses, stale
+
+
+def _find_losses(module: AnsibleModule, job: Restore, leader: Client) -> Losses:
+    """Return what the restore undoes, and warn at once of its effects on other systems."""
+    losses = job.find_losses(leader)
+    if losses.external:
+        module.warn(losses.external)
+    return losses
 
 
 def _warn_of_changed_keys(module: AnsibleModule, job: Restore) -> None:
@@ -716,7 +728,7 @@ def _predict_restore(module: AnsibleModule, job: Restore, leader: Client, target
     """Return the effects that `_perform_restore` would have, for check mode."""
     if module.params["backup"]:
         saving.check_writable(_backup_dir(module))
-    losses = job.find_losses(leader)
+    losses = _find_losses(module, job, leader)
     stale = _expected_stale_standbys(module, job, _list_standbys(module, job, target))
     for warning in losses.warnings:
         module.warn(warning)

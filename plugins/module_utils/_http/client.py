@@ -35,6 +35,7 @@ MAX_REDIRECTS = 3
 RECENT_S = 2.0
 PARTIAL_DOWNLOAD_BYTES = 8 << 20  # bytes to request when only the beginning of a download is needed
 CHUNK = 1 << 16
+UPLOAD_PAUSE_S = 60.0  # On a slow link, a full socket buffer may take this long to accept more.
 REDIRECTS = (301, 302, 307, 308)
 TOO_MANY_REQUESTS = 429  # rate-limited, except on sys/health, where it means a standby
 RATE_LIMIT_TIMEOUT_S = 60.0  # default number of seconds for which rate-limited requests are retried
@@ -277,6 +278,8 @@ class Client:
         url = self._where(path)
         url_origin = "the servers report the address"
         start = None if body is None or isinstance(body, bytes) else body.tell()
+        # urllib3 also applies the timeout of the connection to each write.
+        connect_timeout = min(10.0, self.settings.timeout) if start is None else UPLOAD_PAUSE_S
         hops = 0
         while hops <= MAX_REDIRECTS:
             if self.settings.refuses(url):
@@ -290,7 +293,7 @@ class Client:
                     url,
                     data=body,
                     headers={**_headers(self.settings), **(headers or {})},
-                    timeout=(min(10.0, self.settings.timeout), timeout or self.settings.timeout),
+                    timeout=(connect_timeout, timeout or self.settings.timeout),
                     stream=True,
                     allow_redirects=False,
                 )

@@ -44,6 +44,7 @@ FAILED_ATTEMPTS = (
     r"\.snapshot-\w+ is not a complete snapshot",
     "No space left on device.; nothing was changed",
     "no leader reached to confirm the join",
+    r"the upload to \S+ ended early",
     "could not be switched to its new configuration",
 )
 # The refusals that check mode does not make. It sends no key, snapshot or test entry, and downloads no snapshot.

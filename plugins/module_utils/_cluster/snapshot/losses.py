@@ -21,6 +21,9 @@ from ..._base.text import shortened
 from .metadata import SnapshotContents
 
 MOUNT_TABLE = re.compile(rb"core/(local-)?mounts(/.+)?")
+ANY_MOUNT_TABLE = re.compile(rb"(namespaces/[^/]+/)?" + MOUNT_TABLE.pattern)
+NAMESPACE = re.compile(rb"(namespaces/[^/]+/)?core/namespaces/[^/]+")
+MOUNT_DATA = re.compile(rb"(?:namespaces/[^/]+/)?logical/([0-9a-f-]{36})/")
 RECORD = re.compile(
     rb"(?:namespaces/[^/]+/)?logical/(?P<mount>[^/]+)/"
     rb"(?P<kind>revoked(?=/[0-9a-f:-]+$)|policy|archive|config/issuer|config(?=/ca_private_key$))/(?P<name>[^/]+)"
@@ -31,11 +34,14 @@ UNKNOWN = (
     "you use PKI or transit, repeat the revocations since then, and expect newer ciphertexts not to decrypt"
 )
 
+MountTable = t.Dict[str, t.Mapping[str, t.Any]]  # by UUID
+
 
 class KeyRecords(SnapshotContents):
-    """The records of PKI, SSH and transit mounts in one state.
+    """The mount tables, and the records of PKI, SSH and transit mounts, in one state.
 
-    `mounts` has their storage keys by mount UUID, kind and name.
+    `mounts` has those records' storage keys by mount UUID, kind and name. `used_mounts` has the UUID of every mount
+    with data.
     """
 
     folders = (b"core/", b"logical/", b"namespaces/")
@@ -45,19 +51,22 @@ class KeyRecords(SnapshotContents):
         self.mounts: dict[str, dict[str, dict[str, bytes]]] = collections.defaultdict(
             lambda: collections.defaultdict(dict)
         )
+        self.used_mounts: set[str] = set()
         self._keyring: dict[bytes, bytes] = {}
 
     def _keeps(self, key: bytes) -> bool:
-        if key.startswith(b"core/"):
-            return super()._keeps(key) or bool(MOUNT_TABLE.fullmatch(key))
+        if super()._keeps(key) or ANY_MOUNT_TABLE.fullmatch(key) or NAMESPACE.fullmatch(key):
+            return True
         match = RECORD.fullmatch(key)
         return match is not None and match["kind"] in (b"policy", b"config/issuer", b"config")
 
     def entry(self, key: bytes, value: bytes) -> None:
+        if data := MOUNT_DATA.match(key):
+            self.used_mounts.add(data[1].decode())
         if match := RECORD.fullmatch(key):
             mount, kind, name = (part.decode("utf-8", "replace") for part in match.groups())
             self.mounts[mount][kind][name] = key
-        if match or key.startswith(b"core/"):
+        if match or key.startswith(b"core/") or (not data and self._keeps(key)):
             super().entry(key, value)
 
     def unlock(self, key_sets: t.Iterable[t.Sequence[str]], seal_keys: t.Sequence[bytes]) -> None:
@@ -76,9 +85,9 @@ class KeyRecords(SnapshotContents):
         """Return a record as it is stored, or b"" if it is missing."""
         return self._values.get(key, b"")
 
-    def table(self) -> dict[str, t.Mapping[str, t.Any]]:
-        """Return the mounts that can be read, by UUID."""
-        records = [self.read(key) for key in self._values if MOUNT_TABLE.fullmatch(key)]
+    def table(self, tables: re.Pattern[bytes] = MOUNT_TABLE) -> MountTable:
+        """Return the mounts that can be read from the records whose names match `tables`."""
+        records = [self.read(key) for key in self._values if tables.fullmatch(key)]
         mounts = {}
         for record in records:
             for entry in record.get("entries") or [record]:
@@ -86,13 +95,36 @@ class KeyRecords(SnapshotContents):
                     mounts[entry["uuid"]] = entry
         return mounts
 
+    def all_mounts(self) -> MountTable:
+        """Return the mounts of all namespaces that can be read, each with its namespace in its path."""
+        prefixes = {"root": "", "": ""}
+        for key in filter(NAMESPACE.fullmatch, self._values):
+            namespace = self.read(key)
+            if "id" in namespace and "path" in namespace:
+                prefixes[namespace["id"]] = namespace["path"]
+        mounts: MountTable = {}
+        for uuid, mount in self.table(ANY_MOUNT_TABLE).items():
+            namespace_id = mount.get("namespace_id") or ""
+            prefix = prefixes.get(namespace_id, f"<namespace {namespace_id}>/")
+            mounts[uuid] = {**mount, "path": prefix + mount["path"]}
+        return mounts
+
+    def shows_all_mounts(self) -> bool:
+        """Return whether every mount table can be read. A namespace with its own seal has other keys."""
+        keys = list(filter(ANY_MOUNT_TABLE.fullmatch, self._values))
+        return bool(keys) and all(map(self.read, keys))
+
 
 @dataclasses.dataclass
 class Losses:
-    """The warnings about a restore, and all serial numbers that it makes valid again, by mount."""
+    """The warnings about a restore, and all serial numbers that it makes valid again, by mount.
+
+    `external` is the warning about credentials in other systems, or "".
+    """
 
     warnings: list[str] = dataclasses.field(default_factory=list)
     revocations: dict[str, list[str]] = dataclasses.field(default_factory=dict)
+    external: str = ""
 
     @classmethod
     def unknown(cls, reason: str) -> Losses:
@@ -104,7 +136,7 @@ class Losses:
         revocations = dict(self.revocations)
         for mount, serials in other.revocations.items():
             revocations[mount] = sorted({*revocations.get(mount, ()), *serials})
-        return Losses(list(dict.fromkeys([*self.warnings, *other.warnings])), revocations)
+        return Losses(list(dict.fromkeys([*self.warnings, *other.warnings])), revocations, self.external)
 
     def add(self, effect: str, items: t.Sequence[str], advice: str) -> None:
         """Add a warning, unless there are no items."""

@@ -19,6 +19,7 @@ from ..models import Node
 from ..seal.unseal import unseal
 from ..session import RAFT, Cluster, read_nodes, routes
 from ..workers import for_each, within
+from . import external_credentials
 from .losses import KeyRecords, Losses, compare
 from .metadata import SnapshotContents
 from .postgres import Database, Dump
@@ -124,6 +125,8 @@ class Restore:
                 for state in (contents, self.restored):
                     state.unlock([self.shares], [])
                 self.losses = compare(contents, self.restored)
+                if warning := external_credentials.warning(self.restored, [contents]):
+                    self.losses.warnings.append(warning)
             if keep and dump.entries:
                 self.backup_file = publish_backup(partial.name, path, "dump")
 

@@ -12,16 +12,8 @@ import typing as t
 
 from ansible.module_utils.common.warnings import warn
 
-from ..._base import overrides, progress
-from ..._base.errors import (
-    ApiError,
-    ArchiveError,
-    Forbidden,
-    OutcomeUnknown,
-    RaftError,
-    Refused,
-    TimedOut,
-)
+from ..._base import overrides
+from ..._base.errors import ApiError, ArchiveError, Forbidden, RaftError, Refused, TimedOut
 from ..._base.products import HOLDFAST, OPENBAO, VAULT, Product
 from ..._base.waiter import Waiter
 from ..._http.client import Client
@@ -29,7 +21,7 @@ from .. import token
 from ..audit import Device
 from ..models import Node, Server
 from ..session import RAFT, Cluster, product_of, read_nodes, try_node
-from . import archive, audit, compatibility, leader_lock, losses, stalls
+from . import archive, audit, compatibility, external_credentials, leader_lock, losses, stalls, upload
 from .keys import StoredKeys
 from .metadata import KEYS_ADVICE, SnapshotContents
 from .present import present_state, read_whole
@@ -127,32 +119,37 @@ class Restore:
         return audit.compare(self.path, stored, wanted, product)
 
     def find_losses(self, leader: Client) -> losses.Losses:
-        """Return the revocations and keys that the restore undoes, or the reason why they are unknown.
+        """Return what the restore undoes and which other systems it affects, or the reason why that is unknown.
 
         That includes what an unfinished attempt has undone already. Call it before `send`.
         """
-        own_losses = self._losses_of(leader, self.backup_file)
-        if not self.first_backup:
-            return own_losses
-        return self._losses_of(leader, self.first_backup).merged(own_losses)
+        backups = [self.first_backup, self.backup_file] if self.first_backup else [self.backup_file]
+        result = losses.Losses()
+        replaced = []
+        for backup in backups:
+            try:
+                replaced.append(self._read_records(leader, backup))
+            except RaftError as exc:
+                reason = f"{backup or 'the present state'} cannot be read ({exc})"
+                result = result.merged(losses.Losses.unknown(reason))
+        if self.holdfast and not any(state.mounts for state in replaced):
+            return result
+        restored = self._read_records(leader, self.file)
+        for state in replaced:
+            result = result.merged(losses.compare(state, restored))
+        if not self.holdfast:
+            result.external = external_credentials.warning(restored, replaced, leader)
+        return result
 
-    def _losses_of(self, leader: Client, backup: str) -> losses.Losses:
-        """Compare the snapshot with the file `backup`, or without one, with the leader's state."""
-        present = losses.KeyRecords(leader.url)
-        restored = losses.KeyRecords(self.path)
-        try:
-            if backup:
-                archive.check(backup, present.feed)
-            else:
-                read_whole(leader, present)
-            if present.mounts:
-                archive.check(self.file, restored.feed)
-                seal_keys = self.keys.static_keys()
-                for state in (present, restored):
-                    state.unlock([self.shares, self.keys.cluster_shares()], seal_keys)
-        except RaftError as exc:
-            return losses.Losses.unknown(f"{backup or 'the present state'} cannot be read ({exc})")
-        return losses.compare(present, restored)
+    def _read_records(self, leader: Client, file: str) -> losses.KeyRecords:
+        """Read a snapshot file, or without one the leader's state, and decrypt it if the keys are here."""
+        state = losses.KeyRecords(file or leader.url)
+        if file:
+            archive.check(file, state.feed)
+        else:
+            read_whole(leader, state)
+        state.unlock([self.shares, self.keys.cluster_shares()], self.keys.static_keys())
+        return state
 
     def _check_seal_key(self) -> None:
         """Raise Refused if the snapshot needs an earlier static seal key that only the controller still has."""
@@ -314,22 +311,8 @@ class Restore:
         return self.foreign and not self.shares and self.contents.seal_type == "shamir"
 
     def _upload(self, leader: Client, endpoint: str, file: str) -> None:
+        timeout = max(self.waiter.left(), leader.settings.timeout)
         try:
-            with open(file, "rb") as stream:
-                leader.upload(f"{RAFT}/{endpoint}", stream, timeout=max(self.waiter.left(), leader.settings.timeout))
-                progress.record(f"sent the snapshot to {leader.url}")
+            upload.send(leader, f"{RAFT}/{endpoint}", file, timeout, has_time_limit=not self.holdfast)
         except OSError as exc:
             raise ArchiveError(f"{self.path} cannot be read: {exc.strerror}") from exc
-        except ApiError as exc:
-            if not exc.says("i/o timeout"):
-                raise
-            message = (
-                f"{exc}; the upload took longer than the server's http_read_timeout (30s): raise that listener "
-                "setting, restart the server, and try again"
-            )
-            raise Refused(message, **exc.details) from exc
-        except OutcomeUnknown as exc:
-            progress.record("sent the snapshot (not confirmed)")
-            raise RaftError(
-                f"it is unknown whether the restore began ({exc}); check the cluster before retrying"
-            ) from exc

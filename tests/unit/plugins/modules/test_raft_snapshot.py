@@ -14,7 +14,7 @@ import typing as t
 import pytest
 from ansible.module_utils import basic
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import ArchiveError
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import ArchiveError, Unreachable
 from ansible_collections.holdfast.raft.plugins.module_utils._base.products import VAULT
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import Node
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot import archive as snapshot_archive
@@ -667,6 +667,30 @@ def test_an_upload_timeout_names_the_server_setting(
         lab.nodes["n1"], "_snapshot", lambda update, force, raw: (500, ["read tcp 127.0.0.1:8200: i/o timeout"])
     )
     with pytest.raises(ModuleFailed, match=r"i/o timeout.*http_read_timeout"):
+        run(lab.params(cluster, path=str(path), state="restored", backup=False))
+
+
+@pytest.mark.parametrize(
+    ("sent", "message"),
+    [
+        (200_000, r"0\.2 of 0\.4 MB were sent in 30 s, and nothing was restored.*http_read_timeout: \d+s"),
+        (-1, r"unknown whether the restore began.*http_read_timeout: \d+s.*sent the snapshot \(not confirmed\)"),
+    ],
+)
+def test_a_connection_that_ends_a_slow_upload_names_the_server_setting(
+    lab: Lab, cluster: FakeCluster, path: pathlib.Path, monkeypatch: pytest.MonkeyPatch, sent: int, message: str
+) -> None:
+    """Real servers close the connection while the client is still sending."""
+
+    def upload(_client: Client, _path: str, stream: t.BinaryIO, timeout: float) -> None:
+        stream.read(sent)
+        lab.clock.sleep(30)
+        raise Unreachable("no TLS connection: EOF occurred in violation of protocol")
+
+    cluster.state += record("logical/x/z", os.urandom(400_000))
+    run(lab.params(cluster, path=str(path)))
+    monkeypatch.setattr(Client, "upload", upload)
+    with pytest.raises(ModuleFailed, match=message):
         run(lab.params(cluster, path=str(path), state="restored", backup=False))
 
 

@@ -224,3 +224,20 @@ def test_a_server_without_tls_gets_a_remedy(monkeypatch: pytest.MonkeyPatch) -> 
     monkeypatch.setattr(Request, "handle", reject)
     with HttpStub(None) as server, pytest.raises(Unreachable, match="without TLS: set holdfast_node_tls_cert_src"):
         Client(server.url.replace("http:", "https:"), Settings(timeout=5)).get("sys/seal-status")
+
+
+def test_an_upload_may_pause_for_longer_than_a_connection_may_take(monkeypatch: pytest.MonkeyPatch) -> None:
+    """On a slow link, a write waits until a large part of the socket's buffer is free."""
+    timeouts = []
+    sendall = socket.socket.sendall
+
+    def record_timeout(connection: socket.socket, data: bytes) -> None:
+        if data == b"snapshot":
+            timeouts.append(connection.gettimeout())
+        sendall(connection, data)
+
+    monkeypatch.setattr(socket.socket, "sendall", record_timeout)
+    with HttpStub(lambda _request: (204, b"", {})) as server:
+        client = Client(server.url, Settings(user_urls=(server.url,)))
+        client.upload("sys/storage/raft/snapshot", io.BytesIO(b"snapshot"))
+    assert timeouts == [60]
