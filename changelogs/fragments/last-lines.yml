@@ -5,7 +5,7 @@ breaking_changes:
     nothing to do has no ``next:``.
 minor_changes:
   - >-
-    shrink, build, rekey - ``next:`` has the commands for the work that is left, such as a host that was not wiped, or a
+    playbooks - ``next:`` has the commands for the work that is left, such as a host that was not wiped, or a
     server that needs another restart.
   - rebuild - the output names each of the three parts of a rebuild when it begins.
   - >-

@@ -10,7 +10,7 @@ breaking_changes:
     that repairs its job. Before, the run failed although the data was restored.
 minor_changes:
   - seal - the first line of the report says whether secrets can still be read.
-  - raft_seal - the new return values ``forwarding`` and ``may_serve`` name forwarding standbys, and the servers to stop.
+  - raft_seal - the new return values ``forwarding`` and ``may_serve`` name forwarding standbys and servers to stop.
   - >-
     restore - the error of a step after the restore says that the data is restored, and what to run instead of a second
     restore.

@@ -22,6 +22,7 @@
     msg: >-
       WARNING: no snapshot was stored, because none of this run's hosts is the leader. Unseal the cluster if necessary,
       and run the playbook holdfast.raft.snapshot_schedule without --limit
+  register: _hf_unstored
   run_once: true
   when:
     - holdfast_plan.schedule == 'present'

@@ -22,8 +22,8 @@
 - name: Report that the stored root token is used
   ansible.builtin.debug:
     msg: >-
-      the cluster does not know the token that was given (holdfast_token and the like), so the root token that is stored
-      with the unseal keys is used
+      the cluster does not know the token that was given (holdfast_token and the like, BAO_TOKEN or VAULT_TOKEN), so the
+      root token that is stored with the unseal keys is used
   when:
     - holdfast_plan.kept_token
     - _hf_replaced is undefined  # The empty cluster of a rebuild cannot know the token.

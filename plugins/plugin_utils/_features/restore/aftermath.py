@@ -40,6 +40,18 @@ def with_outcome(inputs: RunInputs, plan: RestorePlan, error: str) -> str:
     return "\n".join([f"{error.rstrip('.')}. {RESTORED}. Run instead:", *commands])
 
 
+def of_outcome(inputs: RunInputs) -> t.Iterator[Change]:
+    """Yield the commands for the restore's own warnings, which the run has printed earlier."""
+    outcome = inputs.registered(inputs.play_hosts[0]).outcome
+    purposes = {}
+    if outcome.get("unused_database"):
+        purposes["build"] = "starts servers for the restored database"
+    if outcome.get("retired_keys"):
+        purposes["rekey"] = "retires the snapshot's keys again"
+    for playbook, purpose in purposes.items():
+        yield Change("", next_steps=[f"{command_line.for_this_inventory(playbook, inputs.variables)}   # {purpose}"])
+
+
 def of_jobs(inputs: RunInputs, plan: Plan) -> t.Iterator[Change]:
     """Yield a warning if the snapshot job has not run on every host after the restore."""
     results = _job_results(inputs, plan)

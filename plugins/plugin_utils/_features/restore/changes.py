@@ -12,7 +12,8 @@ import typing as t
 from ..._plan.changes import result_of
 from ..._plan.playbook import Change
 from ..._plan.run_inputs import RunInputs
-from .aftermath import of_jobs
+from ..snapshot.changes import of_missing_snapshot
+from .aftermath import of_jobs, of_outcome
 from .plan import RestorePlan
 
 
@@ -31,4 +32,6 @@ def of_restore(inputs: RunInputs, plan: RestorePlan) -> t.Iterator[Change]:
     lost_urls = lost_in_restore(inputs)
     updated = [host for host in inputs.wanted if inputs.members[host].url not in lost_urls]
     yield Change(f"replaced the data with that of {snapshot}", started=unsealed, updated=updated)
+    yield from of_outcome(inputs)
     yield from of_jobs(inputs, plan)
+    yield from of_missing_snapshot(inputs, plan)

@@ -8,7 +8,8 @@ from __future__ import annotations
 
 import typing as t
 
-from ..._plan.changes import has_changed
+from ..._plan import command_line
+from ..._plan.changes import has_changed, result_of
 from ..._plan.plan import Plan
 from ..._plan.playbook import Change
 from ..._plan.run_inputs import RunInputs
@@ -17,3 +18,11 @@ from ..._plan.run_inputs import RunInputs
 def of_schedule(inputs: RunInputs, plan: Plan) -> t.Iterator[Change]:
     if has_changed(inputs, "_hf_job"):
         yield Change(f"{'removed' if plan['schedule'] == 'ended' else 'updated'} the snapshot job")
+    yield from of_missing_snapshot(inputs, plan)
+
+
+def of_missing_snapshot(inputs: RunInputs, plan: Plan) -> t.Iterator[Change]:
+    """Yield the command that stores a snapshot, if the run has warned that none of its hosts could."""
+    if plan.get("schedule") == "present" and result_of(inputs, "_hf_unstored").get("msg"):
+        command = command_line.for_this_inventory("snapshot_schedule", inputs.variables)
+        yield Change("", next_steps=[f"{command}   # stores a snapshot, once the cluster has a leader"])

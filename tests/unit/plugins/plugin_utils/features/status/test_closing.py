@@ -555,3 +555,19 @@ def test_a_later_error_says_whether_the_data_is_restored(restored, variables, is
     with pytest.raises(RaftError) as caught:
         run_step(run, "fail", planned, Servers())
     assert ("do not restore again" in str(caught.value), "rolling_restart" in str(caught.value)) == (is_restored,) * 2
+
+
+@pytest.mark.parametrize(
+    ("playbook", "registered", "command"),
+    [
+        ("restore", {"_hf_outcome": {"retired_keys": True}}, "rekey.yml"),
+        ("restore", {"_hf_outcome": {"unused_database": True}}, "build.yml"),
+        ("restore", {"_hf_unstored": {"msg": "WARNING"}}, "snapshot_schedule.yml"),
+        ("build", {"_hf_unstored": {"msg": "WARNING"}}, "snapshot_schedule.yml"),
+        ("build", {"_hf_unstored": {"skipped": True}}, ""),
+    ],
+)
+def test_an_earlier_warning_has_its_command_in_the_last_lines(playbook, registered, command):
+    run, planned = begin(playbook, HEALTHY, {"schedule": "present"}, registered)
+    lines = run_step(run, "check_result", planned, Servers(raft_info=HEALTHY))["summary"]
+    assert ("next:" in lines, command in lines[-1]) == (bool(command), True)
