@@ -197,7 +197,9 @@ def _check_out_of_service(
     servers = exposure.with_roles([exposure.Server(node.url, node) for node in nodes], members)
     if len(servers) > len(nodes) or any(server.is_voter is None for server in servers):
         return
-    found = exposure.assess(servers, members, forwarding_urls, is_forecast=check_mode)
+    found = exposure.assess(
+        servers, members, forwarding_urls, is_forecast=check_mode, is_repetition=not result["sealed"]
+    )
     if found.servers:
         raise RaftError(
             f"not every server could be sealed, so {found.describe()}. Stop {', '.join(found.servers)}, and keep them "

@@ -13,7 +13,7 @@ import dataclasses
 import typing as t
 
 from ..._base.products import HOLDFAST, OPENBAO
-from ..models import Node, hostport
+from ..models import Node, hostport, is_port_closed
 
 
 class Member(t.TypedDict):
@@ -35,8 +35,13 @@ class Server(t.NamedTuple):
     cluster_addr: str = ""
 
     @property
+    def waits_for_its_seal(self) -> bool:
+        """Return whether the server is sealed only until its key service works. Only holdfast reports that."""
+        return self.node.reachable and self.node.sealed and bool(self.node.seal_warning)
+
+    @property
     def may_be_unsealed(self) -> bool:
-        return not self.node.reachable or (self.node.initialized and not self.node.sealed)
+        return not self.node.reachable or (self.node.initialized and not self.node.sealed) or self.waits_for_its_seal
 
 
 class Exposure(t.NamedTuple):
@@ -74,7 +79,7 @@ class Exposure(t.NamedTuple):
 
 def as_sealed(node: Node) -> Node:
     """Return the status of a server that has just been sealed, or would be."""
-    return dataclasses.replace(node, error="", initialized=True, sealed=True, is_leader=False)
+    return dataclasses.replace(node, error="", initialized=True, sealed=True, is_leader=False, seal_warning="")
 
 
 def with_roles(servers: t.Sequence[Server], members: t.Sequence[Member]) -> list[Server]:
@@ -109,7 +114,8 @@ def with_roles(servers: t.Sequence[Server], members: t.Sequence[Member]) -> list
 
 def _member_of(server: Server, members: t.Sequence[Member]) -> Member | None:
     for member in members:
-        if server.node.url == member["api_address"].rstrip("/") or hostport(server.cluster_addr) == member["address"]:
+        has_api_address = bool(server.node.url) and server.node.url == member["api_address"].rstrip("/")
+        if has_api_address or hostport(server.cluster_addr) == member["address"]:
             return member
     return next((member for member in members if member["node_id"] == server.node_id), None)
 
@@ -119,17 +125,26 @@ def _may_be_member(node: Node) -> bool:
 
 
 def assess(
-    servers: t.Sequence[Server], members: t.Sequence[Member], forwarding: t.Collection[str], is_forecast: bool = False
+    servers: t.Sequence[Server],
+    members: t.Sequence[Member],
+    forwarding: t.Collection[str],
+    is_forecast: bool = False,
+    is_repetition: bool = False,
 ) -> Exposure:
     """Return the exposure of a cluster. `servers` comes from `with_roles`, and `members` is empty if it is unknown.
 
     `forwarding` has the addresses of the standbys that can be sealed only as the leader. Those answer no reads. A
-    forecast cannot know which of them the elections leave, only that they are fewer than a quorum.
+    forecast cannot know which of them the elections leave, only that they are fewer than a quorum. A repetition has
+    found nothing to seal, and so knows nothing about the standbys.
     """
     product = next((server.node.product for server in servers if server.node.product), "")
     voters = [server for server in servers if server.is_voter]
     quorum = (sum(member["voter"] for member in members) or len(voters)) // 2 + 1
     candidates = [server for server in voters if server.may_be_unsealed]
+    # Without Raft, one server can take the lock in the storage. A standby that has waited in vain shows that it cannot.
+    has_waited = any(server.node.url in forwarding for server in candidates)
+    if not members and not has_waited and any(server.node.shared for server in servers):
+        quorum = 1
     voting = []
     if product == HOLDFAST.name:
         voting = [server for server in voters if not server.may_be_unsealed and _may_be_member(server.node)]
@@ -143,7 +158,8 @@ def assess(
     for server in servers:
         # A server that does not respond is taken to have the setting of the others.
         forwards = server.node.url in forwarding or (bool(forwarding) and not server.node.reachable)
-        if product == OPENBAO.name and server.may_be_unsealed and not forwards:
+        is_stopped = is_repetition and is_port_closed(server.node.error)
+        if product == OPENBAO.name and server.may_be_unsealed and not forwards and not is_stopped:
             reading.append(server.name)
     return Exposure(
         leading=[server.name for server in servers if server.may_be_unsealed and server.node.is_leader],

@@ -10,7 +10,7 @@ import typing as t
 
 from ....module_utils._base.errors import RaftError
 from ....module_utils._base.products import HOLDFAST, KINDS, OPENBAO, VAULT, Product
-from ....module_utils._cluster.models import is_port_closed
+from ....module_utils._cluster.models import Node, is_port_closed
 from ....module_utils._cluster.seal import exposure
 from ....module_utils._cluster.seal.exposure import Exposure, Server
 from ....module_utils._cluster.seal.unseal import opens_by_restart
@@ -23,6 +23,8 @@ from ..._plan.run_inputs import RunInputs
 from ..._plan.stopping import stop_command
 from ..status import leaders, show
 
+WAITING = "sealed only until its key service works"
+
 
 def report_seal(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> ModuleResult:
     """Return the report (`summary`) and any error (`fault`), from raft_seal's `result` and the state of each server.
@@ -32,9 +34,9 @@ def report_seal(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> Module
     result = inputs.result
     members = result.get("members") or []
     servers = exposure.with_roles(_read_servers(inputs, run_module), members)
-    found = exposure.assess(
-        servers, members, result.get("forwarding") or _forwarding(inputs, servers), inputs.check_mode
-    )
+    forwarding = result.get("forwarding") or _forwarding(inputs, servers)
+    is_repetition = not _sealed_urls(inputs) and not result.get("msg")
+    found = exposure.assess(servers, members, forwarding, inputs.check_mode, is_repetition)
     module_error = "" if result.get("may_serve") else str(result.get("msg") or "")
     is_whole = not inputs.left_out(inputs.groups[inputs.group])
 
@@ -61,10 +63,11 @@ def _read_servers(inputs: RunInputs, run_module: RunModule) -> list[Server]:
     """Return the group's servers. One that the run has sealed counts as sealed, unless it now says otherwise."""
     members = inputs.servers(inputs.groups[inputs.group])
     servers = []
-    for host, node in leaders.read_nodes(inputs, run_module, members).items():
+    nodes = leaders.read_nodes(inputs, run_module, members)
+    for host, member in members.items():
+        node = nodes.get(host) or Node(url="", error="it has no API address of its own")
         if node.url in _sealed_urls(inputs) and (inputs.check_mode or not node.reachable):
             node = exposure.as_sealed(node)
-        member = members[host]
         servers.append(Server(host, node, not member.non_voter, member.node_id, member.cluster_addr))
     return servers
 
@@ -83,13 +86,24 @@ def _forwarding(inputs: RunInputs, servers: t.Sequence[Server]) -> list[str]:
 
 def _state_lines(inputs: RunInputs, servers: t.Sequence[Server]) -> list[str]:
     sealed = []
-    states = ("already sealed", "still unsealed", "no response", "not in the inventory")
+    states = (
+        "already sealed",
+        "still unsealed",
+        WAITING,
+        "no response",
+        "no address of its own",
+        "not in the inventory",
+    )
     hosts_by_state: dict[str, list[str]] = {state: [] for state in states}
     for server in servers:
         if not server.node_id:
             hosts_by_state["not in the inventory"].append(server.name)
+        elif not server.node.url:
+            hosts_by_state["no address of its own"].append(server.name)
         elif not server.node.reachable:
             hosts_by_state["no response"].append(server.name)
+        elif server.waits_for_its_seal:
+            hosts_by_state[WAITING].append(server.name)
         elif server.may_be_unsealed:
             hosts_by_state["still unsealed"].append(server.name)
         elif server.node.url in _sealed_urls(inputs):

@@ -14,6 +14,9 @@ STATES = {
     "r": {"initialized": True, "sealed": False},  # a standby that has not refused as one
     "l": {"initialized": True, "sealed": False, "is_leader": True},
     "e": {},  # empty
+    "w": {"initialized": True, "sealed": True, "seal_warning": "the server stays sealed and tries again"},
+    "d": {"initialized": True, "sealed": True, "storage_type": "postgresql"},
+    "x": {"error": "Connection refused"},
     "?": {"error": "timed out"},
 }
 
@@ -22,7 +25,7 @@ def servers(product, voters, non_voters=""):
     """Return a server for each letter of STATES, named after its position."""
     listed = []
     for number, state in enumerate(voters + non_voters, 1):
-        node = Node(url=f"https://{number}", product=product * (state != "?"), **STATES[state])
+        node = Node(url=f"https://{number}", product=product * (state not in "?x"), **STATES[state])
         listed.append(exposure.Server(str(number), node, is_voter=number <= len(voters)))
     return listed
 
@@ -53,6 +56,9 @@ def member(node_id, voter=True, api_address=""):
         ("holdfast", "ss?", "", "3", "3 could be elected, because sealed servers still vote"),
         ("holdfast", "ssssr", "", "5", "5 could be elected"),
         ("holdfast", "eer", "", "", "cannot be read"),
+        ("holdfast", "sws", "", "2", "2 could be elected"),
+        ("Vault", "dd?", "", "3", "3 could be elected"),
+        ("Vault", "ddf", "", "", "cannot be read"),
     ],
 )
 def test_the_servers_that_were_not_seen_sealed_are_counted(product, voters, non_voters, to_stop, words):
@@ -60,6 +66,13 @@ def test_the_servers_that_were_not_seen_sealed_are_counted(product, voters, non_
     forwarding = [server.node.url for server, state in zip(listed, voters + non_voters) if state == "f"]
     found = exposure.assess(listed, [], forwarding)
     assert ("".join(found.servers), words in found.describe()) == (to_stop, True), found.describe()
+
+
+@pytest.mark.parametrize(
+    ("state", "is_repetition", "to_stop"), [("x", True, []), ("x", False, ["4"]), ("?", True, ["4"])]
+)
+def test_a_repetition_accepts_a_standby_that_was_stopped_as_advised(state, is_repetition, to_stop):
+    assert exposure.assess(servers("OpenBao", "sss", state), [], [], is_repetition=is_repetition).servers == to_stop
 
 
 @pytest.mark.parametrize(("voters", "to_stop"), [("sff", []), ("sf?", ["2", "3"])])

@@ -106,6 +106,13 @@ def test_only_voters_count_without_the_membership():
     assert report("OpenBao", "ssuu?", "12", "234", hosts=hosts)["fault"] == ""
 
 
+def test_hosts_with_one_address_are_not_sealed_together():
+    hosts = {name: {"holdfast_node_api_addr": "https://n1:8200"} for name in ("n1", "n2", "n3")}
+    found = report("Vault", "s", "1", hosts=hosts)
+    assert "no address of its own: n2, n3" in found["summary"]
+    assert "one of n2, n3 could be elected" in found["fault"]
+
+
 def test_a_member_outside_the_inventory_counts():
     members = [{"node_id": name, "address": f"{name}:8201", "api_address": "", "voter": True} for name in "abc"]
     hosts = {"n1": {"holdfast_node_id": "a"}, "n2": {"holdfast_node_id": "b"}}
