@@ -7,6 +7,7 @@ import dataclasses
 import json
 import os
 import pathlib
+import re
 import shutil
 import signal
 import sys
@@ -233,7 +234,7 @@ def test_a_rebuild_takes_the_recovered_side_although_the_old_side_goes_on(
     )
     rebuilt = Leader(cluster, keys, "n3")
     assert read(rebuilt) == "recovered"
-    assert f"{of_old_side} is newer" in said
+    assert re.search(rf"{re.escape(of_old_side)} of [-: \d]+ UTC is newer", said)
     assert "does not know the token" not in said
     assert "the valid ones from now on" not in said
     assert said.count("is healthy") == 1
