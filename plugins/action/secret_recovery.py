@@ -82,4 +82,6 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         if checked.error_messages:
             raise RaftError(checked.error_messages[0])
         vault_files.use_passwords(self._loader)
-        return types.SimpleNamespace(params=checked.validated_parameters, no_log_values=set())
+        return types.SimpleNamespace(
+            params=checked.validated_parameters, no_log_values=set(), check_mode=bool(self._task.check_mode)
+        )
