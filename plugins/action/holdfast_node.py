@@ -54,7 +54,7 @@ class ActionModule(Action):
         action = copy.copy(self)  # This action keeps its connection to the host.
         with serving_routes(self, self._task_vars):
             values = use_controller(action, self._task_vars)
-            return run_module(action, values, module, tolerate=True, optional=True, **arguments)
+            return run_module(action, values, module, tolerate=True, **arguments)
 
     def offers(self, package: str) -> bool:
         return bool(package_offered(self, package))

@@ -596,6 +596,12 @@ cluster_addr:
   type: str
   sample: https://192.0.2.11:8201
   version_added: 0.5.0
+clock_offset:
+  description: The seconds by which the host's clock is ahead of the controller's.
+  returned: O(state) is V(planned)
+  type: float
+  sample: -0.2
+  version_added: 0.8.0
 network_id:
   description: An ID that is equal for all hosts that share a loopback interface, until a reboot. Empty if it is
     unknown.
@@ -613,6 +619,7 @@ log_command:
 import contextlib
 import os
 import platform
+import time
 
 from ansible.module_utils.basic import AnsibleModule
 
@@ -659,6 +666,9 @@ def run(module: AnsibleModule) -> Inspection:
     adoption = (module.params["_given"] or {}).get("adoption", "")
     instance = Instance(module, dry=module.check_mode or state == "planned")
     node = NODES[adoption](instance)
+    period = (module.params["_given"] or {}).get("certificate_period")
+    if period and tls_files.would_install_invalid(instance, period):
+        return {"changed": False, "needs_clock_check": True, "time": time.time()}
     if state == "absent":
         inspection = uninstall.remove_server(instance)
     elif state == "renewed":
@@ -690,6 +700,7 @@ def run(module: AnsibleModule) -> Inspection:
         inspection["lost_members"] = DataDirectory(instance.paths.data).lost_members()
         if module.get_bin_path("dnf") and not module.get_bin_path("rclone"):
             inspection["lacks_rclone"] = True
+        inspection["time"] = time.time()
         return inspection
     inspection["changed"] = bool(instance.changes.done)
     inspection["done"] = instance.changes.done

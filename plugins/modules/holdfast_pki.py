@@ -68,6 +68,12 @@ options:
     description: Also reissue the certificates of O(servers) and O(clients) that are at least this many days old, or
       whose lifetime differs from O(valid_days). V(0) reissues all of them.
     type: int
+  renew_expired_ca:
+    description: Renew a CA that has expired, with the same key. By default, the task fails, because a wrong clock is
+      the likelier cause.
+    type: bool
+    default: false
+    version_added: 0.8.0
   ca_rotation:
     description:
       - Replaces the CA in three stages, without interrupting clients. Run each stage separately.
@@ -185,10 +191,23 @@ def remove(module: AnsibleModule) -> dict[str, object]:
     }
 
 
+def warn_of_client_files(module: AnsibleModule, result: t.Mapping[str, t.Any]) -> None:
+    """Name the renewed files that clients need. If a later task fails, the next run finds nothing to renew."""
+    for change in result["diff"]:
+        path = change["before_header"]
+        previous = change["before"]
+        is_renewed = pki_certificate.EXPIRES_SOON in result["issued"][os.path.basename(path)]
+        if is_renewed and previous["usage"] != "server":
+            module.warn(f"{path} was renewed. The validity of the clients' old copy ends at {previous['not_after']}")
+
+
 def run(module: AnsibleModule) -> dict[str, object]:
     if module.params["state"] == "absent":
         return remove(module)
-    return store.keep(module.params, module.check_mode)
+    result = store.keep(module.params, module.check_mode)
+    if not module.check_mode:
+        warn_of_client_files(module, result)
+    return result
 
 
 def main() -> None:

@@ -189,7 +189,7 @@ TASK_FILES = {"holdfast_node": "tasks/server.yml", "holdfast_pki": "tasks/main.y
 # Module options that the role sets itself.
 LEFT_OUT = {
     "holdfast_node": ("seen", "backup_id", "tls_ca_content", "tls_cert_content", "tls_key_content"),
-    "holdfast_pki": ("servers", "state", "older_than"),
+    "holdfast_pki": ("servers", "state", "older_than", "renew_expired_ca"),
 }
 
 

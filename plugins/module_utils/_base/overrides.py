@@ -48,6 +48,7 @@ STATUS_PROBLEMS = Check("status_problems", "adopt servers for which the playbook
 # Certificates and keys
 YOUNG_CERTIFICATES = Check("young_certificates", "replace certificates that are less than a day old")
 OLDER_CERTIFICATES = Check("older_certificates", "replace a certificate of your own CA with an older one")
+CONTROLLER_CLOCK = Check("controller_clock", "install certificates that are not valid by the servers' clocks")
 RUNNING_REKEY = Check("running_rekey", "cancel a rekey that someone else has begun")
 # Snapshots
 OVERWRITE_FILE = Check("overwrite_file", "overwrite a file that is no backup of this cluster")

@@ -187,6 +187,9 @@ class Inspection(TaskResult, total=False):
     kept: str
     lacks_rclone: bool
     needs_mounts: bool
+    needs_clock_check: bool
+    time: float  # The action plugin replaces it with clock_offset.
+    clock_offset: float
     planned: list[str]
     done: list[str]
     network: NetworkFacts

@@ -2,12 +2,13 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""Formatting of tables, lists and commands for messages."""
+"""Formatting of tables, lists, times and commands for messages."""
 
 from __future__ import annotations
 
 import json
 import shlex
+import time
 import typing as t
 
 # A module knows no inventory. In a playbook, the plan completes such a command at the end of an error.
@@ -50,3 +51,8 @@ def grouped(pairs: t.Iterable[tuple[str, str]]) -> dict[str, list[str]]:
     for name, reason in pairs:
         names_by_reason.setdefault(reason, []).append(name)
     return names_by_reason
+
+
+def utc_time(moment: float) -> str:
+    """Format a Unix time to the minute."""
+    return time.strftime("%Y-%m-%d %H:%M UTC", time.gmtime(moment))

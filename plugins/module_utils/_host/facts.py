@@ -91,7 +91,11 @@ def text_of(path: str | os.PathLike[str], newline: str | None = "") -> str:
 
 def certificates(path: str) -> str:
     """Return only the certificates in a PEM file, without keys or other content."""
-    return "\n".join(re.findall(r"-----BEGIN CERTIFICATE-----.+?-----END CERTIFICATE-----", text_of(path), re.DOTALL))
+    return only_certificates(text_of(path))
+
+
+def only_certificates(pem: str) -> str:
+    return "\n".join(re.findall(r"-----BEGIN CERTIFICATE-----.+?-----END CERTIFICATE-----", pem, re.DOTALL))
 
 
 def start_time(pid: int) -> float:

@@ -46,6 +46,7 @@ CERTIFICATE_ERRORS = (
     "bad certificate",
     "unknown ca",
     "certificate unknown",
+    "certificate expired",
 )
 
 

@@ -21,6 +21,10 @@ from .._base.secret_files import plaintext_path
 PARTIAL_CHAIN = getattr(ssl, "VERIFY_X509_PARTIAL_CHAIN", 0x80000)  # OpenSSL's flag, which has a name since Python 3.10
 # the file names from `openssl rehash`; OpenSSL ignores others in a CA directory
 HASHED = re.compile(r"[0-9a-f]{8}\.\d+")
+# OpenSSL's words for a server's certificate or CA, and for the alert with which a server rejects the client's.
+EXPIRED = "certificate has expired"
+NOT_YET_VALID = "certificate is not yet valid"
+CLIENT_EXPIRED = "alert certificate expired"
 
 
 def check_files(**files: str | None) -> None:
@@ -97,6 +101,16 @@ def unverified_context() -> ssl.SSLContext:
     context.check_hostname = False
     context.verify_mode = ssl.CERT_NONE
     return context
+
+
+def served_chain(stream: ssl.SSLSocket) -> str:
+    """Return the certificates that a server has sent, in PEM. Before Python 3.10, only the first can be read."""
+    if hasattr(stream, "get_unverified_chain"):
+        return "".join(map(ssl.DER_cert_to_PEM_cert, stream.get_unverified_chain()))
+    connection = t.cast(t.Any, stream)._sslobj  # Python 3.13 has made this method public.
+    if hasattr(connection, "get_unverified_chain"):
+        return "".join(certificate.public_bytes() for certificate in connection.get_unverified_chain() or ())
+    return ssl.DER_cert_to_PEM_cert(stream.getpeercert(True) or b"")
 
 
 def _has_certificates(context: ssl.SSLContext, path: str) -> bool:

@@ -6,10 +6,14 @@
 
 from __future__ import annotations
 
+import typing as t
+
 from ansible.errors import AnsibleActionFail
 
+from .._plan import expiry
 from .._plan.command_line import with_override_launch
 from .._plan.inventory.values import RunVariables
+from .._plan.plan import Plan
 from .._plan.policies import UPGRADE_POLICIES, with_config_policy, with_needed_policies
 from .controller import Values
 
@@ -38,7 +42,7 @@ def exposed_keys_warning(arguments: Values, uses_become: bool, is_local: bool) -
 
 
 def add_advice(result: Values, module: str, plan: object, variables: RunVariables) -> None:
-    """Add to an error the policies that the running playbook needs, and the AWX launch that overrides a check."""
+    """Add to an error the policies that the running playbook needs, a renewal, or the launch with an override."""
     error = result.get("msg")
     if not result.get("failed") or not isinstance(error, str) or not isinstance(plan, dict):
         return
@@ -48,4 +52,6 @@ def add_advice(result: Values, module: str, plan: object, variables: RunVariable
         error = with_needed_policies(error, "upgrade", UPGRADE_POLICIES)
     elif "policies" in plan:
         error = with_needed_policies(error, plan["playbook"], plan["policies"])
+    if "has_own_ca" in plan and expiry.is_cause_of(error):
+        error = expiry.with_renewal(error, t.cast(Plan, plan), variables)
     result["msg"] = with_override_launch(error, plan.get("overridable", ()), variables)

@@ -54,6 +54,7 @@ class Plan(t.TypedDict, total=False):
     home: str
     ca: str
     certificate_dir: str
+    has_own_ca: bool  # The playbooks create and renew the CA.
     own_certificates: list[str]  # the hosts that get no certificate from the controller
     seal_key: str
     stored_seal_key: str  # the same path if the file exists, or else empty
@@ -82,6 +83,7 @@ class Plan(t.TypedDict, total=False):
     pki: Options
     certificates_due: bool
     seal_key_due: bool
+    client_files: dict[str, str]  # the clients' deadline for each of their files that the run changes, by path
     # The check of the possible successors, if the run moves the leadership
     successor_hosts: list[str]  # the hosts that try what a leader needs, before the first change
     retried_successors: list[str]  # the hosts that try it after the run has changed them

@@ -336,6 +336,7 @@ class RunInputs:
             "home": self.paths.home,
             "ca": self.paths.certificates.ca,
             "certificate_dir": self.paths.certificates.directory,
+            "has_own_ca": self.paths.certificates.own_ca,
             "own_certificates": self.own_certificates,
             "seal_key": self.seal_key,
             "stored_seal_key": self.seal_key if os.path.isfile(self.seal_key) else "",

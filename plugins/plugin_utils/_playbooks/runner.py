@@ -13,7 +13,7 @@ from ...module_utils._base.errors import RaftError
 from .._features.restore import standbys
 from .._features.servers import data_key, failure, ports, restarts, rollback, seal_check, version_change
 from .._features.status import closing, leaders, reminders, show, successors
-from .._plan import cluster_settings, installed, jobs, lock, written_paths
+from .._plan import cluster_settings, expiry, installed, jobs, lock, written_paths
 from .._plan.inventory.generated import GeneratedFiles
 from .._plan.inventory.overrides import FORCE_WARNING
 from .._plan.modules import RunModule
@@ -129,9 +129,14 @@ def _call(step: Step[RunInputs], inputs: RunInputs, run_module: RunModule, plan:
     try:
         return dict(step.function(inputs, run_module, plan))
     except RaftError as exc:
-        if not inputs.playbook.explain_error or step.stage in (Stage.READ, Stage.PLAN):
+        error = str(exc)
+        if inputs.playbook.explain_error and step.stage not in (Stage.READ, Stage.PLAN):
+            error = inputs.playbook.explain_error(inputs, plan, error)
+        if expiry.is_cause_of(error):
+            error = expiry.with_renewal(error, inputs.described(), inputs.variables)
+        if error == str(exc):
             raise
-        raise RaftError(inputs.playbook.explain_error(inputs, plan, str(exc))) from None
+        raise RaftError(error) from None
 
 
 def _validate(

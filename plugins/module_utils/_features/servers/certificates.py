@@ -16,6 +16,7 @@ from ..._base.errors import MissingLibrary, RaftError, Refused
 from ..._cluster.models import Node
 from ..._host.pki import ca_checks, store
 from ..._http.client import TLS_OPTIONS, Settings, describe_origins
+from ..._http.tls import CLIENT_EXPIRED, EXPIRED
 from .work import UNCHANGED
 
 
@@ -39,9 +40,12 @@ def _ca_origin(settings: Settings) -> str:
     return f", because no host gets the CA from {origin}" if origin else ""
 
 
-def check_variables(nodes: t.Iterable[Node], settings: Settings) -> None:
-    """Raise Refused if a server is rejected with TLS options that come from the environment."""
+def check_rejections(nodes: t.Iterable[Node], settings: Settings) -> None:
+    """Raise Refused if a certificate has expired, or is rejected with TLS options that come from the environment."""
     errors = [node.error for node in nodes if node.untrusted]
+    for error in errors:
+        if EXPIRED in error or CLIENT_EXPIRED in error:
+            raise Refused(f"this run needs the API to join or restart servers, but there is {error}; {UNCHANGED}")
     if errors and describe_origins(settings.origins, *TLS_OPTIONS):
         raise Refused(f"{errors[0]}; {UNCHANGED}. If that value is for another cluster, unset it. Otherwise correct it")
 

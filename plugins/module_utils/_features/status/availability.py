@@ -11,8 +11,10 @@ import time
 import typing as t
 
 from ..._base.products import KINDS
+from ..._base.text import utc_time
 from ..._host.log import EXIT_LINES, MAX_QUOTE, SETUP_FAILED
 from ..._http.proxy import connect
+from ..._http.tls import CLIENT_EXPIRED, NOT_YET_VALID
 from . import remedies
 from .evidence import Evidence, ServerFacts
 from .finding import Diagnosis, on_host, only_if, playbook
@@ -125,7 +127,23 @@ def certificate_rejected(evidence: Evidence, server: ServerFacts) -> Diagnosis |
         date = time.strftime("%Y-%m-%d", time.gmtime(expiry))
         cause = f"the certificate of {server.label} expired on {date} ({error})"
         return Diagnosis(server.name, cause, *remedies.renew_certificate(evidence, server))
+    if NOT_YET_VALID in error:
+        cause = f"the certificate of {server.label} or its CA is not valid yet ({error})"
+        remedy = (
+            f"This controller's clock says {utc_time(evidence.observed.time)}. If that is right, a wrong clock has "
+            "issued the certificate, so replace it"
+        )
+        command = remedies.systemctl(server, "reload") if server.service else playbook("build", restart="false")
+        return Diagnosis(server.name, cause, remedy, only_if("this controller's clock is right", [command]))
     # These come from the server.
+    if CLIENT_EXPIRED in error:
+        cause = f"{server.label} rejects this controller's client certificate or its CA as expired ({error})"
+        remedy = (
+            "Renew the file in BAO_CLIENT_CERT. If the CA in tls_client_ca_file has expired, renew that too. Then "
+            "restart and unseal each server of OpenBao or Vault, which read that file only when they start"
+        )
+        commands = [playbook("renew_certificates")] if evidence.controller.own_ca else []
+        return Diagnosis(server.name, cause, remedy, commands)
     if re.search("certificate required|bad certificate|unknown ca", error.lower().replace("_", " ")):
         remedy = (
             "Name a client certificate that it accepts, and its key, in the environment variables BAO_CLIENT_CERT and "

@@ -23,6 +23,15 @@ from .host_report import HostReport
 Port = t.Literal["open", "refused", "silent"]
 
 
+class Authority(t.TypedDict):
+    """A CA on which a server's certificate depends. The times are Unix times."""
+
+    name: str
+    is_root: bool
+    start: float
+    end: float
+
+
 @dataclasses.dataclass(frozen=True)
 class Probe:
     """The results of the extra checks of one API address. A value is None if it is unknown.
@@ -30,7 +39,7 @@ class Probe:
     - `port`: `refused` means that the host is up and nothing listens. `silent` means that the host was not reached.
     - `certificate_expiry`, `certificate_names`: of the certificate that the listener presents. The expiry is a Unix
       time.
-    - `certificate_lifetime`: the seconds for which that certificate was issued.
+    - `certificate_lifetime`: the seconds for which that certificate was issued. `authorities`: the CAs above it.
     - `free_bytes`: the free space for data, from the server's metrics.
     - `behind`: the server responds, and has not applied the leader's latest log entry.
     - `seal_error`: the error from testing its seal now. `seal_metric_fails`: its own periodic test has failed.
@@ -46,6 +55,7 @@ class Probe:
     certificate_expiry: float | None = None
     certificate_names: t.Sequence[str] = ()
     certificate_lifetime: float | None = None
+    authorities: t.Sequence[Authority] | None = ()
     free_bytes: float | None = None
     behind: bool = False
     seal_error: str | None = None
@@ -197,6 +207,7 @@ class Controller:
     """The facts about the controller and the run.
 
     - `issues_certificates`: the playbooks have the CA's key.
+    - `own_ca`: the file of the CA, if the playbooks renew it. `ca_stage`: the next stage of its rotation.
     - `key_holders`: people unseal the servers, and the playbooks do not.
     - `has_keys`: unseal keys or recovery keys are stored here, so the cluster has existed.
     - `in_database`: the data is in PostgreSQL, and Raft only elects the leader.
@@ -217,6 +228,8 @@ class Controller:
 
     cluster_name: str = "NAME"
     issues_certificates: bool = False
+    own_ca: str = ""
+    ca_stage: str = "begin"
     key_holders: bool = False
     has_keys: bool = False
     in_database: bool = False

@@ -8,11 +8,10 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
-import ssl
 import typing as t
 
 from ..._base.address import endpoint
-from ..._base.errors import Forbidden, NotFound, ProxyError
+from ..._base.errors import Forbidden, NotFound, ProxyError, RaftError
 from ..._base.products import HOLDFAST, OPENBAO
 from ..._cluster import audit
 from ..._cluster.backup import record
@@ -21,13 +20,15 @@ from ..._cluster.raft import replication
 from ..._cluster.seal import health as seal_health
 from ..._cluster.session import Cluster, read_nodes, try_node
 from ..._cluster.workers import for_each
-from ..._host.pki.x509 import describe_certificate
+from ..._host.facts import text_of
+from ..._host.pki import chain
+from ..._host.pki.x509 import common_name, describe_certificate
 from ..._host.probing import Probes
 from ..._http.client import Client, Settings
 from ..._http.proxy.connect import connect
-from ..._http.tls import unverified_context
+from ..._http.tls import served_chain, unverified_context
 from . import data_key_probe, file_probe, issuers, login_crls, metrics, mounts, namespace_probe, standbys
-from .evidence import Observation, Probe, lagging
+from .evidence import Authority, Observation, Probe, lagging
 
 LISTENER_TIMEOUT_S = 5.0
 NO_MEMBERSHIP = "the membership is unknown"
@@ -45,16 +46,37 @@ def listener(url: str, settings: Settings) -> Probe:
     with connection, contextlib.suppress(OSError, ValueError):
         if url.startswith("https:"):
             with context.wrap_socket(connection, server_hostname=settings.tls_server_name or host) as stream:
-                pem = ssl.DER_cert_to_PEM_cert(stream.getpeercert(True) or b"")
-                return Probe("open", *describe_certificate(pem))
+                pem = served_chain(stream)
+            return Probe("open", *describe_certificate(pem), authorities=_authorities(pem, settings))
     return Probe("open")
+
+
+def _authorities(pem: str, settings: Settings) -> list[Authority] | None:
+    """Return the CAs above a served certificate, from its chain and the CA file, or None if they cannot be read."""
+    try:
+        trusted = chain.readable_certificates(text_of(settings.ca_cert or ""))
+        issuing_cas = chain.issuers(chain.readable_certificates(pem), trusted)
+    except RaftError:  # The library is missing, or too old for a signature.
+        return None
+    authorities = []
+    for ca in issuing_cas:
+        start, end = chain.common_period([ca])
+        name = common_name(ca) or ca.subject.rfc4514_string()
+        authorities.append(Authority(name=name, is_root=ca.subject == ca.issuer, start=start, end=end))
+    return authorities
 
 
 def unread_certificates(nodes: t.Sequence[Node], listeners: t.Mapping[str, Probe]) -> list[str]:
     """Describe the certificates that `listener` has not read, although their servers respond."""
     reason = "reading it needs the library cryptography, and a handshake without a client certificate"
     urls = [node.url for node in nodes if node.reachable and node.url.startswith("https:")]
-    return [f"the certificate of {url}: {reason}" for url in urls if listeners[url].certificate_expiry is None]
+    unread = []
+    for url in urls:
+        if listeners[url].certificate_expiry is None:
+            unread.append(f"the certificate of {url}: {reason}")
+        elif listeners[url].authorities is None:
+            unread.append(f"the CA of {url}: its signature needs cryptography 42 or later")
+    return unread
 
 
 def from_status(node: Node) -> Probe:

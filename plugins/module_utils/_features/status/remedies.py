@@ -157,13 +157,23 @@ def _move_data_aside(evidence: Evidence, server: ServerFacts) -> Command:
     return on_host(server.name, f"(cd {shlex.quote(server.report.data_dir or 'DATA_DIR')} && mkdir {name} && {move})")
 
 
+def renew_expired(evidence: Evidence) -> list[Command]:
+    """Return the commands that bring the API back after the playbooks' own certificates have expired.
+
+    The renewal comes first, because build needs the API for a pending restart or join.
+    """
+    return [playbook(_limited(evidence, "renew_certificates")), build(evidence)]
+
+
 def renew_certificate(evidence: Evidence, server: ServerFacts) -> tuple[str, list[Command]]:
     """Return the advice and the commands that give a server a new certificate."""
     if server.service:
         return "Replace the certificate file on its host, and reload the server", [systemctl(server, "reload")]
     if evidence.controller.issues_certificates:
         if server.expected.certificate_expiry in (None, server.probe.certificate_expiry):
-            return "Issue and install a new certificate", [playbook("build")]
+            has_expired = server.node.untrusted and evidence.controller.own_ca
+            commands = renew_expired(evidence) if has_expired else [playbook("build")]
+            return "Issue and install a new certificate", commands
         # The playbook build refuses to replace a certificate that is newer than the controller's.
         rotation = playbook("rotate_certificates", override=overrides.YOUNG_CERTIFICATES.name)
         return "It is not the one on this controller. Give all servers new certificates", [rotation]

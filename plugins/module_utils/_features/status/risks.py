@@ -9,11 +9,11 @@ from __future__ import annotations
 import math
 import shlex
 import statistics
-import time
 import typing as t
 
 from ..._base.address import endpoint, host_of
 from ..._base.products import HOLDFAST
+from ..._base.text import utc_time
 from ..._base.versions import without_packaging
 from ..._cluster.backup import record
 from ..._cluster.backup.names import ID_LENGTH, file_safe
@@ -34,10 +34,6 @@ MANY_LOST_ELECTIONS = 3
 TOKEN_WARNING_S = 7 * DAY_S
 MANY_LEASES = 256_000  # the number at which OpenBao and Vault log a warning
 LOCAL_HOSTS = ("127.", "localhost", "::1")
-
-
-def _date(moment: float) -> str:
-    return time.strftime("%Y-%m-%d %H:%M UTC", time.gmtime(moment))
 
 
 def dead_mount(evidence: Evidence) -> t.Iterator[Diagnosis]:
@@ -77,7 +73,7 @@ def certificate_not_loaded(_evidence: Evidence, server: ServerFacts) -> Diagnosi
     stored = server.report.certificate_expiry
     if served is None or stored is None or stored <= served:
         return None
-    cause = f"{server.label} has not loaded its new certificate, and presents one that expires on {_date(served)}"
+    cause = f"{server.label} has not loaded its new certificate, and presents one that expires on {utc_time(served)}"
     return Diagnosis(server.name, cause, "Reload the server", [remedies.systemctl(server, "reload")])
 
 
@@ -91,7 +87,7 @@ def certificate_expiring(evidence: Evidence, server: ServerFacts) -> Diagnosis |
         margin = evidence.controller.certificate_days * DAY_S
     if expiry is None or expiry - evidence.observed.time > margin:
         return None
-    cause = f"the certificate of {server.label} expires on {_date(expiry)}"
+    cause = f"the certificate of {server.label} expires on {utc_time(expiry)}"
     return Diagnosis(server.name, cause, *remedies.renew_certificate(evidence, server))
 
 
@@ -101,7 +97,7 @@ def certificate_not_installed(_evidence: Evidence, server: ServerFacts) -> Diagn
     issued = server.expected.certificate_expiry
     if served is None or issued is None or issued <= served:
         return None
-    cause = f"{server.label} does not use its new certificate yet, and presents one that expires on {_date(served)}"
+    cause = f"{server.label} does not use its new certificate yet, and presents one that expires on {utc_time(served)}"
     return Diagnosis(server.name, cause, "Install and load it", [playbook("build")])
 
 
@@ -113,7 +109,7 @@ def _ending(evidence: Evidence, kind: str, seconds: float, share: float) -> t.It
         time_left = validity.end - now
         if validity.kind == kind and time_left <= min(seconds, share * lifetime):
             verb = "expired" if time_left <= 0 else "expires"
-            yield validity, f"{validity.mount}issuer/{validity.issuer} {verb} on {_date(validity.end)}"
+            yield validity, f"{validity.mount}issuer/{validity.issuer} {verb} on {utc_time(validity.end)}"
 
 
 def ca_expiring(evidence: Evidence) -> t.Iterator[Diagnosis]:
@@ -144,8 +140,8 @@ def login_crl_outdated(evidence: Evidence) -> t.Iterator[Diagnosis]:
         if crl.next_update <= evidence.observed.time:
             yield Diagnosis(
                 "",
-                f"the CRL {crl.path} has been out of date since {_date(crl.next_update)}, so certificates that its CA "
-                "has revoked since then can log in",
+                f"the CRL {crl.path} has been out of date since {utc_time(crl.next_update)}, so certificates that "
+                "its CA has revoked since then can log in",
                 "Write the CA's current CRL there. If it has a URL, write that again: an error says why the download "
                 "fails, and otherwise the CA must publish a new CRL (docs/use/auth-methods.md)",
             )
@@ -219,6 +215,16 @@ def clock_skew(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
     return Diagnosis(server.name, cause, "Synchronise it with NTP", [on_host(server.name, "timedatectl set-ntp true")])
 
 
+def controller_clock(evidence: Evidence) -> t.Iterator[Diagnosis]:
+    """Find a controller whose clock differs from that of every server. It dates certificates and snapshots."""
+    offsets = [node.clock_offset for node in evidence.nodes if node.clock_offset is not None]
+    nearest = min(offsets, key=abs, default=0)
+    if abs(nearest) > MAX_CLOCK_SKEW_S:
+        direction = "behind" if nearest > 0 else "ahead of"
+        cause = f"the clock of this controller is {abs(nearest)} seconds {direction} the servers"
+        yield Diagnosis("", cause, "Synchronise it and the servers with NTP. It dates new certificates and snapshots")
+
+
 def mixed_versions(evidence: Evidence) -> t.Iterator[Diagnosis]:
     """Find servers with different versions, which an interrupted upgrade leaves behind."""
     versions: dict[str, list[str]] = {}
@@ -257,7 +263,7 @@ def token_expiring(evidence: Evidence) -> t.Iterator[Diagnosis]:
     """Find a token that will stop working soon, however often it is used."""
     ttl = evidence.observed.token_ttl
     if ttl is not None and ttl < TOKEN_WARNING_S:
-        cause = f"the token of this run expires on {_date(evidence.observed.time + ttl)}"
+        cause = f"the token of this run expires on {utc_time(evidence.observed.time + ttl)}"
         yield Diagnosis(
             "",
             cause,
@@ -313,14 +319,14 @@ def snapshot_overdue(evidence: Evidence) -> t.Iterator[Diagnosis]:
         )
     elif job.is_ahead(now):
         cause = (
-            f"the last snapshot in {job.target} is dated {_date(job.stored)}, so a clock is or was wrong, and its "
+            f"the last snapshot in {job.target} is dated {utc_time(job.stored)}, so a clock is or was wrong, and its "
             "age is unknown"
         )
         yield Diagnosis("", cause, *_snapshot_remedy(evidence))
     elif job.is_overdue(now):
         cause = f"no snapshot has been stored in {job.target}"
         if job.stored:
-            cause += f" since {_date(job.stored)}, although one is due every {job.every} seconds"
+            cause += f" since {utc_time(job.stored)}, although one is due every {job.every} seconds"
         if job.error:
             error = f"The job's error: {job.error}"
         else:

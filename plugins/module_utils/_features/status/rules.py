@@ -13,6 +13,7 @@ from __future__ import annotations
 import typing as t
 
 from . import (
+    api_ca,
     audit,
     availability,
     certificate_names,
@@ -97,11 +98,12 @@ RULES = (
         _each(risks.certificate_not_loaded),
         ("cannot_start", "restart_would_fail", "certificate_lacks_address"),
     ),
+    Rule("api_ca_expired", "problem", api_ca.api_ca_expired),
     Rule(
         "certificate_rejected",
         "problem",
         _each(availability.certificate_rejected),
-        ("cannot_start", "certificate_not_loaded"),
+        ("cannot_start", "certificate_not_loaded", "api_ca_expired"),
     ),
     Rule("quorum_lost", "problem", availability.quorum_lost, ("not_initialized",)),
     Rule("other_cluster", "problem", _each(membership.other_cluster), _NO_DATA),
@@ -229,6 +231,8 @@ RULES = (
     Rule("frequent_elections", "warning", risks.frequent_elections, ("disk_full",)),
     Rule("token_expiring", "warning", risks.token_expiring),
     Rule("many_leases", "warning", risks.many_leases),
+    Rule("controller_clock", "warning", risks.controller_clock),
+    Rule("api_ca_expiring", "warning", api_ca.api_ca_expiring, ("api_ca_expired",)),
     Rule("ca_expiring", "warning", risks.ca_expiring),
     Rule("crl_expiring", "warning", risks.crl_expiring),
     Rule("login_crl_outdated", "warning", risks.login_crl_outdated),

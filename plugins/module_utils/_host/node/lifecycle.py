@@ -111,7 +111,7 @@ class Node:
             instance.changes.preview(lambda: self._switch.write_change(texts))
         if starts and not (outdated or restarts) and (not running or not instance.service.settled()):
             instance.changes.do("start", lambda: instance.service.start(start))
-        if running and not (restarts or reloads or certificate_waits) and tls_files.serves_old_certificate(instance):
+        if running and not (restarts or reloads or certificate_waits) and tls_files.needs_reload(instance, inspection):
             instance.changes.do("reload", instance.service.reload)
         if restart_pending and certificate_waits:
             instance.module.warn(

@@ -6,6 +6,9 @@
 
 from __future__ import annotations
 
+import time
+import typing as t
+
 from ..._base.address import covers, host_of
 from ..._base.errors import RaftError, Refused
 from ..._base.results import Inspection
@@ -36,7 +39,7 @@ def renew(instance: Instance) -> Inspection:
         )
     write_ca(instance)
     write_certificate(instance)
-    if inspection["running"] and serves_old_certificate(instance):
+    if inspection["running"] and needs_reload(instance, inspection):
         instance.changes.do("reload", instance.service.reload)
         for _round in Waiter(RELOAD_TIMEOUT_S).rounds(0.2):
             if instance.changes.dry or not serves_old_certificate(instance):
@@ -79,6 +82,23 @@ def write_certificate(instance: Instance) -> None:
     for path, text in texts.items():
         if text and instance.changes.file(path, text, instance.owner(0o640)) and not instance.changes.dry:
             forget(instance.paths.kept, texts)
+
+
+def is_new_chain(instance: Instance, installed: str) -> bool:
+    """Return whether the wanted certificate or its intermediates differ from those in the PEM `installed`."""
+    wanted = facts.only_certificates(instance.options["tls_cert_content"] or "")
+    return bool(wanted) and wanted.split() != installed.split()
+
+
+def needs_reload(instance: Instance, inspection: Inspection) -> bool:
+    """Return whether a running server has to load its certificate file. Only an intermediate may have changed."""
+    return is_new_chain(instance, inspection["certificate"]) or serves_old_certificate(instance)
+
+
+def would_install_invalid(instance: Instance, period: t.Sequence[float]) -> bool:
+    """Return whether the host would get a new certificate, whose `period` does not include its own time."""
+    start, end = period
+    return not start <= time.time() < end and is_new_chain(instance, facts.certificates(instance.paths.certificate))
 
 
 def serves_old_certificate(instance: Instance) -> bool:

@@ -13,8 +13,8 @@ from __future__ import annotations
 import dataclasses
 import hashlib
 import os
-import re
 import ssl
+import time
 import typing as t
 from concurrent.futures import ThreadPoolExecutor
 from urllib.parse import urlsplit
@@ -27,6 +27,7 @@ from ..._http.tls import verifying_context
 from ..facts import text_of
 from . import certificate as pki_certificate
 from . import x509 as pki_x509
+from .chain import readable_certificates
 from .x509 import issued_by
 
 try:
@@ -47,6 +48,7 @@ ADVICE = (
     "controller (or set its location with holdfast_pki_dir, holdfast_ca_cert). Only if the CA is lost, build with "
     "holdfast_pki_new_ca=true: all clients then need the new CA"
 )
+SECOND_CA_ADVICE = "To change to a new CA of your own, put both CAs into the file holdfast_ca_cert"
 ROOT_ADVICE = (
     "nothing was changed. A renewal may come from another intermediate CA, so name the root: put the root's "
     "certificate into the file holdfast_ca_cert, followed by the intermediate that has issued the servers' current "
@@ -109,8 +111,10 @@ def check(ca: ControllerCa, hosts: t.Sequence[HostCertificates], proxy: Proxy | 
             reason = f"shows a certificate that the CA in {ca.cert} has not issued"
         if reason:
             ca_files = (evidence.ca, text_of(ca.cert, newline=None))
-            lacks_root = any(pki_x509.lacks_root(_readable_certificates(pem)) for pem in ca_files)
-            advice = ROOT_ADVICE if lacks_root and not ca.key else ADVICE
+            lacks_root = any(pki_x509.lacks_root(readable_certificates(pem)) for pem in ca_files)
+            advice = ADVICE
+            if not ca.key:
+                advice = ROOT_ADVICE if lacks_root else f"{ADVICE}. {SECOND_CA_ADVICE}"
             raise Refused(
                 f"{evidence.host} {reason}; it would get a certificate that its clients do not trust; {advice}"
             )
@@ -123,11 +127,11 @@ def check_newest(ca_cert: str, hosts: t.Sequence[HostCertificates], remade: t.Co
     otherwise keep the keys that this controller has.
     """
     pki_x509.require_library()
-    trusted = _readable_certificates(text_of(ca_cert, newline=None))
+    trusted = readable_certificates(text_of(ca_cert, newline=None))
     older = []
     for evidence in hosts:
-        host_chain = _readable_certificates(evidence.certificate)
-        controller_chain = _readable_certificates(text_of(evidence.own, newline=None)) if evidence.own else []
+        host_chain = readable_certificates(evidence.certificate)
+        controller_chain = readable_certificates(text_of(evidence.own, newline=None)) if evidence.own else []
         key_holder: object = None
         if controller_chain:
             key_holder = controller_chain[0]
@@ -221,14 +225,14 @@ def _missing(ca: ControllerCa) -> str:
     """Return a message if the controller lacks its CA's key or certificate, or ""."""
     if ca.key and pki_certificate.load_key(ca.key) is None:
         return f"there is no {ca.key}"
-    if not _readable_certificates(text_of(ca.cert, newline=None)):
+    if not readable_certificates(text_of(ca.cert, newline=None)):
         return f"there is no certificate in {ca.cert}"
     return ""
 
 
 def _difference(ca: ControllerCa, evidence: HostCertificates) -> str:
     """Return an error message if the host's CA or certificate does not match the controller's CA, or ""."""
-    authorities = _readable_certificates(text_of(ca.cert, newline=None))
+    authorities = readable_certificates(text_of(ca.cert, newline=None))
     trusted = {_fingerprint(authority): authority for authority in authorities}
     if ca.key:  # the run signs with the key, whatever the certificate file says
         key = pki_certificate.load_key(ca.key)
@@ -236,11 +240,13 @@ def _difference(ca: ControllerCa, evidence: HostCertificates) -> str:
         trusted = {fingerprint: authority for fingerprint, authority in trusted.items() if fingerprint == signer}
         if not trusted:
             return f"has a certificate already, and {ca.key} is not the key of {ca.cert}"
-    host_cas = _readable_certificates(evidence.ca)
-    chain = _readable_certificates(evidence.certificate)
+    host_cas = readable_certificates(evidence.ca)
+    chain = readable_certificates(evidence.certificate)
     if not ca.key and pki_x509.lacks_root(host_cas) and _any_issued_by(chain, trusted.values()):
         return ""
     if host_cas:
+        if not ca.key and max(map(pki_x509.not_after, host_cas)).timestamp() <= time.time():
+            return ""  # No client trusts the host's CA any more.
         if not any(_fingerprint(authority) in trusted for authority in host_cas):
             return f"has the CA {_described(host_cas[0])}, this controller {_described(authorities[0])} ({ca.cert})"
         names = [pki_certificate.describe(authority)["common_name"] for authority in host_cas]
@@ -273,17 +279,6 @@ def _classify_served_certificate(url: str, trusted: str, proxy: Proxy | None) ->
         return FOREIGN if exc.verify_code in ISSUER_ERROR_CODES else OWN
     except (OSError, ValueError):
         return NONE
-
-
-def _readable_certificates(pem: str) -> list[x509.Certificate]:
-    """Return every readable certificate in a PEM string."""
-    certificates = []
-    for block in re.findall(r"-----BEGIN CERTIFICATE-----.+?-----END CERTIFICATE-----", pem, re.DOTALL):
-        try:
-            certificates.append(x509.load_pem_x509_certificate(block.encode()))
-        except ValueError:
-            continue
-    return certificates
 
 
 def _fingerprint(holder: t.Any) -> str:

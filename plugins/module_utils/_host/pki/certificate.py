@@ -45,7 +45,7 @@ class CertificateSpec:
     """The desired properties of a certificate. Raises RaftError for invalid values.
 
     `usage` is `ca`, `server` or `client`. `names` are `DNS:...` and `IP:...` entries. They identify the subject, so a
-    long `common_name` is simply truncated.
+    long `common_name` is simply truncated. With `renew_expired_ca`, an expired CA is renewed instead of refused.
     """
 
     usage: str
@@ -53,6 +53,7 @@ class CertificateSpec:
     names: tuple[str, ...]
     valid_days: int
     renew_before_days: int
+    renew_expired_ca: bool = False
 
     def __post_init__(self) -> None:
         if not self.common_name:
@@ -148,8 +149,12 @@ def require_usable_ca(paths: CertificatePaths, wanted: CertificateSpec, now: dat
     ca = load_certificate(path)
     if ca is None:
         return
-    advice = f"move {path} away to have a new one issued with the key {key_path}, and give the new one to every client"
-    if validity_error(ca, now):
+    advice = (
+        f"move {path} away to have a new one issued with the key {key_path}, and give the new one to every client (the "
+        "playbook build then needs holdfast_pki_new_ca=true)"
+    )
+    is_renewed = wanted.renew_expired_ca and not_after(ca) <= now
+    if validity_error(ca, now) and not is_renewed:
         raise RaftError(f"the CA {path} {validity_error(ca, now)}; correct the clock, or {advice}")
     key = load_key(key_path)
     if key is None or _public(key.public_key()) != _public(ca.public_key()):

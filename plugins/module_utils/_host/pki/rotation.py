@@ -17,11 +17,21 @@ import typing as t
 from ..._base import durable, secret_files
 from ..._base.durable import write_credential
 from ..._base.errors import RaftError
+from ..facts import text_of
 from . import certificate
 
 BEGIN = "begin"
 SWITCH = "switch"
 FINISH = "finish"
+FINISHED = "the previous CA is no longer trusted"
+
+
+def next_stage(directory: str) -> str:
+    """Return the stage that continues the rotation in `directory`, or BEGIN if none is under way."""
+    if os.path.exists(os.path.join(directory, "ca-next.pem")):
+        return SWITCH
+    has_previous_ca = text_of(os.path.join(directory, "ca.pem")).count("-----BEGIN CERTIFICATE-----") > 1
+    return FINISH if has_previous_ca else BEGIN
 
 
 class Rotation:
@@ -57,7 +67,7 @@ class Rotation:
         if len(trusted) == 1:
             return []
         self._do(lambda: write_credential(self._ca, certificate.pem_of(trusted[:1]), 0o644))
-        return ["the previous CA is no longer trusted"]
+        return [FINISHED]
 
     def _begin(self, now: datetime.datetime) -> list[str]:
         changes = []

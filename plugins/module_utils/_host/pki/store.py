@@ -31,6 +31,7 @@ SPEC: dict[str, dict[str, t.Any]] = {
     "clients": {"type": "list", "elements": "str", "default": []},
     "new_keys": {"type": "bool", "default": False},
     "older_than": {"type": "int"},
+    "renew_expired_ca": {"type": "bool", "default": False},
     "ca_rotation": {"type": "str", "choices": ["begin", "switch", "finish"]},
     "allow_ephemeral": {"type": "bool", "default": False},
 }
@@ -42,7 +43,12 @@ def certificates(params: t.Mapping[str, t.Any]) -> list[tuple[str, pki_certifica
     def wanted(usage: str, common_name: str, names: t.Sequence[str] = ()) -> pki_certificate.CertificateSpec:
         days = params["ca_valid_days" if usage == "ca" else "valid_days"]
         return pki_certificate.CertificateSpec(
-            usage, common_name, pki_certificate.normal_names(list(names)), days, params["renew_before_days"]
+            usage,
+            common_name,
+            pki_certificate.normal_names(list(names)),
+            days,
+            params["renew_before_days"],
+            params["renew_expired_ca"],
         )
 
     specs = [("ca", wanted("ca", params["ca_common_name"]))]

@@ -6,12 +6,14 @@
 
 from __future__ import annotations
 
+import os
 import typing as t
 
 from ..._plan.changes import changed_hosts, has_changed
 from ..._plan.playbook import Change
 from ..._plan.run_inputs import RunInputs
 from ..servers.changes import of_build
+from ..servers.client_files import CA, of_client_files
 from ..servers.plan import BuildPlan
 
 
@@ -22,5 +24,16 @@ def of_rotation(inputs: RunInputs, plan: BuildPlan) -> t.Iterator[Change]:
 
 
 def of_renewal(inputs: RunInputs, plan: BuildPlan) -> t.Iterator[Change]:
-    if renewed := changed_hosts(inputs, plan["installing"], "_holdfast_node_seen"):
+    if plan.get("certificates_due") and plan["client_files"]:
+        yield Change(f"renewed {', '.join(map(os.path.basename, plan['client_files']))}")
+    changed = changed_hosts(inputs, plan["installing"], "_holdfast_node_seen")
+    if renewed := [host for host in changed if not _got_only_the_ca(inputs, host)]:
         yield Change(f"renewed the certificates of {', '.join(renewed)}", updated=renewed)
+    if others := [host for host in changed if host not in renewed]:
+        yield Change(f"copied {CA} to {', '.join(others)}", updated=others)
+    yield from of_client_files(inputs, plan)
+
+
+def _got_only_the_ca(inputs: RunInputs, host: str) -> bool:
+    steps = inputs.registered(host).inspection.get("done", ())
+    return [os.path.basename(step) for step in steps] == [CA]

@@ -16,6 +16,7 @@ from . import changes, rules, steps
 RENEW_CERTIFICATES = Playbook[RunInputs](
     "renew_certificates",
     includes=(BUILD,),
+    overrides=(overrides.CONTROLLER_CLOCK,),
     steps={"read": Step(steps.hosts, Stage.READ), "plan": Step(steps.renew, Stage.PLAN)},
     sends_secrets=False,
     needs_one_leader=False,
@@ -27,7 +28,7 @@ ROTATE_CERTIFICATES = Playbook[RunInputs](
     "rotate_certificates",
     variables=("holdfast_allow_ephemeral", "holdfast_rotate", "holdfast_snapshot_schedule"),
     includes=(BUILD,),
-    overrides=(overrides.YOUNG_CERTIFICATES,),
+    overrides=(overrides.YOUNG_CERTIFICATES, overrides.CONTROLLER_CLOCK),
     rules=(
         validation.check_in_service,
         validation.check_managed_servers,

@@ -7,12 +7,15 @@
 from __future__ import annotations
 
 import os
+import time
+import typing as t
 
 from ....module_utils._base.errors import RaftError
-from ....module_utils._host.pki import ca_checks, certificate, store
+from ....module_utils._host.pki import ca_checks, certificate, chain, store
 from ..._plan.modules import RunModule
 from ..._plan.plan import Plan
 from ..._plan.run_inputs import RunInputs
+from ..servers.certificates import plan_installation
 from ..servers.options import ca_name, pki_options
 from ..servers.plan import BuildPlan
 
@@ -22,10 +25,10 @@ def hosts(inputs: RunInputs, _run_module: RunModule, _plan: Plan) -> BuildPlan:
     return {} if _issues(inputs) else {"managed_hosts": [], "unmanaged_hosts": []}
 
 
-def renew(inputs: RunInputs, _run_module: RunModule, _plan: Plan) -> BuildPlan:
+def renew(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> Plan:
     """Plan the renewal for the hosts that have a certificate.
 
-    Raise RaftError if a certificate would change in another way too.
+    Raise RaftError if a certificate would change in another way too, unless all servers have lost their clients.
     """
     if not _issues(inputs):
         return {
@@ -51,14 +54,24 @@ def renew(inputs: RunInputs, _run_module: RunModule, _plan: Plan) -> BuildPlan:
         installed,
     )
     due = store.due(pki)
+    if not all(map(_has_expired, installed)):  # Otherwise build could not help, if it needs the API.
+        _check_only_renewals(due)
+    ca_checks.check_newest(certificates.ca, installed, [name for name in names if f"{name}.pem" in due], new_keys=False)
+    return {"installing": names, **plan_installation(inputs, run_module, pki, bool(due))}
+
+
+def _has_expired(installed: ca_checks.HostCertificates) -> bool:
+    period = chain.accepted_period(installed.certificate, installed.ca)
+    return period is not None and period.end <= time.time()
+
+
+def _check_only_renewals(due: t.Mapping[str, list[str]]) -> None:
     for file, reasons in due.items():
         if other_reasons := sorted(set(reasons) - {certificate.EXPIRES_SOON, certificate.KEY_MODE}):
             raise RaftError(
                 f"{file} needs more than a renewal ({', '.join(other_reasons)}). Nothing was changed. Run the playbook "
                 "build"
             )
-    ca_checks.check_newest(certificates.ca, installed, [name for name in names if f"{name}.pem" in due], new_keys=False)
-    return {"installing": names, "pki": pki, "certificates_due": bool(due)}
 
 
 def _issues(inputs: RunInputs) -> bool:

@@ -11,6 +11,7 @@ import typing as t
 from ..._plan.playbook import Change
 from ..._plan.run_inputs import RunInputs
 from ..servers.changes import of_firewalls
+from ..servers.client_files import of_client_files
 from ..snapshot.changes import of_schedule
 from .plan import RecoveryPlan
 
@@ -21,3 +22,4 @@ def of_recovery(inputs: RunInputs, plan: RecoveryPlan) -> t.Iterator[Change]:
         yield Change(f"brought {', '.join(started)} back into service, with the data of {survivor}", started=started)
     yield from of_firewalls(inputs, plan)
     yield from of_schedule(inputs, plan)
+    yield from of_client_files(inputs, plan, has_updated_jobs=True)

@@ -25,6 +25,7 @@ from ..._plan.run_inputs import REBOOT_LOCK_S, RESTART_LOCK_S, RunInputs
 from ..configure.rules import check_new_mounts
 from ..status import leaders
 from . import (
+    certificates,
     data_key,
     election,
     firewall,
@@ -63,6 +64,7 @@ def build(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> BuildPlan:
             **_closed_ports(inputs, hosts),
         )
     leaders.check_former_members(inputs, preflight)
+    certificate_plan = certificates.plan_installation(inputs, run_module, pki, preflight["certificates_due"])
     switchover_plan = switchover.plan_switchover(inputs, run_module, preflight)
     seal_key_due = _seal_key_due(inputs, preflight)
     # These restart immediately, because the new configuration may have the seal key that they lack.
@@ -88,8 +90,7 @@ def build(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> BuildPlan:
         "installing": installing,
         # Otherwise the summary would show the servers as they were before the run.
         "settled": preflight["settled"] and not installing,
-        "pki": pki,
-        "certificates_due": preflight["certificates_due"],
+        **certificate_plan,
         "seal_key_due": seal_key_due,
         "audited": _needs_audit_api(inputs, preflight["initialized"]),
         "serves": _will_serve(inputs, preflight),
@@ -280,8 +281,10 @@ def rolling_restart(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> Bu
             f"{', '.join(sealed_hosts)}: sealed or stopped. Nothing was restarted; start {units} there and unseal the "
             "server first."
         )
+    certificate_plan: Plan = {}
     if installs:
         _seal_key_due(inputs, preflight)
+        certificate_plan = certificates.plan_installation(inputs, run_module, {}, is_due=False)
     if preflight["joining"]:
         remedy = "let them join" if service else "use the playbook build"
         raise RaftError(f"{', '.join(preflight['joining'])}: not members yet. Nothing was restarted; {remedy} first.")
@@ -297,6 +300,7 @@ def rolling_restart(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> Bu
         **version_change.plan_safeguards(inputs, run_module, preflight, [], updating or reinstallable),
         **restarts.hand_over(inputs, updating),
         **version_change.plan_program_checks(inputs, preflight["restarting"] if service else []),
+        **certificate_plan,
         "restart_tasks": "restart_service" if service else "restart",
     }
 
@@ -330,8 +334,7 @@ def check_recovery(inputs: RunInputs, run_module: RunModule, hosts: list[Options
         raise RaftError(error)
     return {
         **standby_setting.plan_value(inputs, run_module, initialized=True),
-        "pki": pki,
-        "certificates_due": preflight["certificates_due"],
+        **certificates.plan_installation(inputs, run_module, pki, preflight["certificates_due"]),
     }
 
 

@@ -13,6 +13,7 @@ from ..._plan.playbook import Change
 from ..._plan.run_inputs import RunInputs
 from ..configure.changes import of_configure
 from ..snapshot.changes import of_schedule
+from .client_files import of_client_files
 from .data_key import of_second_restarts
 from .plan import BuildPlan, NetworkPlan, ShrinkPlan
 
@@ -37,6 +38,8 @@ def of_build(inputs: RunInputs, plan: BuildPlan) -> t.Iterator[Change]:
     yield from of_firewalls(inputs, plan)
     yield from of_configure(inputs, plan)
     yield from of_schedule(inputs, plan)
+    has_all_hosts = plan["closing"] == inputs.wanted
+    yield from of_client_files(inputs, plan, has_updated_jobs=plan.get("serves", False) and has_all_hosts)
 
     # A server must serve at the end even if it has unsealed itself, or no task has reported a change for it.
     due_hosts = []
@@ -133,6 +136,7 @@ def of_restarts(inputs: RunInputs, plan: BuildPlan) -> t.Iterator[Change]:
 def of_rolling_restart(inputs: RunInputs, plan: BuildPlan) -> t.Iterator[Change]:
     yield from of_restarts(inputs, plan)
     yield from of_second_restarts(inputs, plan)
+    yield from of_client_files(inputs, plan)
 
 
 def of_shrink(inputs: RunInputs, plan: ShrinkPlan) -> t.Iterator[Change]:

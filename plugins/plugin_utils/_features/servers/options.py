@@ -83,6 +83,7 @@ def pki_options(inputs: RunInputs) -> Options:
         "path": inputs.paths.certificates.directory,
         "servers": [vars(member) for host, member in inputs.members.items() if host in inputs.play_hosts],
         "allow_ephemeral": variables.flag("holdfast_allow_ephemeral"),
+        "renew_expired_ca": True,  # The plan checks the controller's clock.
     }
     settings = {name: variables.value(f"holdfast_pki_{name}") for name in PKI}
     settings["clients"] = variables.value("holdfast_pki_client_names")

@@ -53,6 +53,7 @@ RESTART_CHECKS = (
     overrides.DIFFERENCES,
     overrides.DAMAGED_FILES,
     overrides.OLDER_CERTIFICATES,
+    overrides.CONTROLLER_CLOCK,
     overrides.TAKEOVER,
 )
 ZONE_RULES = (zones.check_zones, zones.check_active_zone)

@@ -24,6 +24,7 @@ from ....module_utils._features.status.host_report import HostReport
 from ....module_utils._host.configuration import standby_reads
 from ....module_utils._host.facts import certificates
 from ....module_utils._host.next_start import data
+from ....module_utils._host.pki import rotation
 from ....module_utils._host.pki.x509 import describe_certificate
 from ..._plan import addresses, restore_record
 from ..._plan.inventory.values import RunVariables
@@ -65,6 +66,8 @@ def gather(
         retired={host: member.node_id for host, member in retired.items()},
         cluster_name=inputs.name,
         issues_certificates=inputs.paths.certificates.issued_by_us,
+        own_ca=inputs.paths.certificates.ca if inputs.paths.certificates.own_ca else "",
+        ca_stage=rotation.next_stage(inputs.paths.certificates.directory),
         key_holders=inputs.leave_sealed,
         has_keys=os.path.isfile(inputs.paths.keys.shares_file),
         in_database=inputs.in_database,

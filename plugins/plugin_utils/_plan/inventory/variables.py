@@ -411,7 +411,7 @@ ROLES = {
     "holdfast_node": node_options.SPEC,
     "holdfast_pki": {**store.SPEC, "dir": {}, "client_names": {}, "api_addr": {}},
 }
-for name in ("state", "older_than"):  # Only the playbooks set these.
+for name in ("state", "older_than", "renew_expired_ca"):  # Only the playbooks set these.
     del ROLES["holdfast_pki"][name]
 # The roles' variables that have one value for the whole cluster. All others may differ between hosts.
 CLUSTER_ROLE_SETTINGS = {

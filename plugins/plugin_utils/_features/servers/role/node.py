@@ -11,6 +11,7 @@ import hashlib
 import hmac
 import json
 import secrets
+import time
 import typing as t
 
 from ansible.module_utils.parsing.convert_bool import boolean
@@ -20,6 +21,7 @@ from .....module_utils._base.address import url
 from .....module_utils._base.errors import RaftError
 from .....module_utils._host.installation.install_holdfast import PYTHON_PACKAGE
 from .....module_utils._host.installation.release import Release
+from .....module_utils._host.pki.chain import Period
 from ...._actions import forecast
 from ...._actions.controller import Templated, Values
 from ...._actions.host_python import explain_old_python
@@ -27,15 +29,19 @@ from ...._actions.release import download
 from ...._actions.release.package import INSTALLER, SUPERVISOR, Package
 from ...._plan.inventory.cache import prepare_cache
 from ...._plan.inventory.extra_vars import cut_value_errors
-from ...._plan.inventory.local import port_variable
+from ...._plan.inventory.hosts import api_address
+from ...._plan.inventory.local import HostsWithLocalDefaults, port_variable
 from ...._plan.inventory.overrides import overridden_checks, override_error
 from ...._plan.inventory.templates import check_templates
 from ...._plan.inventory.unknown import ignored_variable_warnings
 from ...._plan.inventory.values import RunVariables
+from ...._plan.modules import ANONYMOUS
+from ...status.leaders import STATUS_TIMEOUT_S
+from .. import clocks
 from ..playbooks import BUILD
 from .node_options import validate
 from .node_package import HostPackage
-from .node_secrets import check_certificate, read_pem, seal_with_keys
+from .node_secrets import certificate_period, check_certificate, read_pem, seal_with_keys
 from .validation import scheme_warning
 
 TLS = ("tls_ca", "tls_cert", "tls_key")
@@ -66,7 +72,7 @@ class Host(t.Protocol):
         """Copy a file to the host, and return its path there."""
 
     def ask_cluster(self, module: str, arguments: Values) -> Values:
-        """Run mount_info or version_check on the controller, and return its result, even if it fails."""
+        """Run a module that calls the API on the controller, and return its result, even if it fails."""
 
     def list_installations(self, prefix: str) -> str:
         """Run `installations.command`, and return its output."""
@@ -185,6 +191,8 @@ class NodeTask:
         if inspection.get("digest") == digest and settled and options["state"] == "present" and not self._adoption:
             return {**inspection, "changed": False, "done": []}
         controller_inputs.update(self._type_check(options))
+        if options["state"] != "planned" and forecast.is_users_play(self.task_vars):  # A playbook's plan checks it.
+            controller_inputs["certificate_period"] = certificate_period(contents)
         plan = self.task_vars.get("holdfast_plan") or {}
         # These two compare the node IDs themselves, and a recovery may set a host's data aside.
         if plan.get("playbook") in ("adopt", "recover_quorum") and not forecast.is_users_play(self.task_vars):
@@ -202,7 +210,11 @@ class NodeTask:
             # A dry run that needs no archive names the platform too, in a complete result.
             needs_archive = "archive_for" in result and not (dry_run and "running" in result)
             has_uploaded = "supervisor" in controller_inputs
-            if result.get("needs_mounts") and controller_inputs.pop("asks_for_mounts", False):
+            if result.get("needs_clock_check"):
+                self._check_clocks(
+                    options, Period(*controller_inputs.pop("certificate_period")), result["clock_offset"]
+                )
+            elif result.get("needs_mounts") and controller_inputs.pop("asks_for_mounts", False):
                 controller_inputs.update(self._check_new_version(options, controller_inputs))
             elif needs_archive and not has_uploaded and (not dry_run or "mounts" in controller_inputs):
                 package = packages.built(result["archive_for"])
@@ -217,6 +229,22 @@ class NodeTask:
             self.host.check_offered("rclone")
         self._announce(options, result)
         return {**result, "digest": digest}
+
+    def _check_clocks(self, options: Values, period: Period, own_offset: float) -> None:
+        """Raise RaftError unless another server of the play accepts a certificate that this host's clock rejects."""
+        own_host = self.task_vars["inventory_hostname"]
+        hostvars = HostsWithLocalDefaults(self.task_vars["hostvars"])
+        other_hosts = [host for host in self.task_vars["ansible_play_hosts_all"] if host != own_host]
+        host_of = {api_address(host, hostvars[host]): host for host in other_hosts}
+        offsets = {own_host: own_offset}
+        if host_of:
+            arguments = {"url": list(host_of), "nodes_only": True, "timeout": STATUS_TIMEOUT_S, **ANONYMOUS}
+            for node in self.host.ask_cluster("raft_info", arguments).get("nodes", ()):
+                if node["clock_offset"] is not None:
+                    offsets[host_of[node["url"]]] = node["clock_offset"]
+        is_overridden = overrides.CONTROLLER_CLOCK.name in overridden_checks(self._run_variables())
+        if warning := clocks.check({options["tls_cert_src"] or "certificate": period}, offsets, is_overridden):
+            self.warn(warning)
 
     def _warn_of_scheme(self, options: Values, has_certificate: bool) -> None:
         """Warn in a user's play if the address and the certificate disagree. The playbooks supply both."""
@@ -259,6 +287,7 @@ class NodeTask:
             "ca_cert": variables.path("holdfast_ca_cert") or options["tls_ca_src"],
             "token": variables.text("holdfast_token"),
             "token_file": variables.path("holdfast_token_file"),
+            "optional": True,
             **module_options,
         }
         result = self.host.ask_cluster(module, {name: value for name, value in arguments.items() if value})
@@ -288,7 +317,7 @@ class NodeTask:
 
         If the host has no Python for the holdfast server and dnf offers one, install that or plan to.
         """
-        result = explain_old_python(self.host.execute(arguments))
+        result = explain_old_python(self._execute(arguments))
         if not (result.get("lacks_python") and self.host.offers(PYTHON_PACKAGE)):
             return result
         self.warn(
@@ -299,7 +328,14 @@ class NodeTask:
             arguments = {**arguments, "_given": {**arguments["_given"], "gets_python": True}}
         else:
             self.host.install(PYTHON_PACKAGE)
-        return self.host.execute(arguments)
+        return self._execute(arguments)
+
+    def _execute(self, arguments: Values) -> Values:
+        """Run the module once, and turn the time that it reports into an offset."""
+        result = self.host.execute(arguments)
+        if "time" in result:
+            result["clock_offset"] = result.pop("time") - time.time()
+        return result
 
 
 def _description(package: Package) -> Values:

@@ -12,11 +12,12 @@ import json
 import os
 import re
 import shlex
+import time
 import typing as t
 
 from .....module_utils._base.errors import MissingLibrary, RaftError
 from .....module_utils._cluster.seal.key_parser import seal_key_in
-from .....module_utils._host.pki import certificate, x509
+from .....module_utils._host.pki import certificate, chain, x509
 from ...._actions.controller import Values
 from ...._ansible import vault_files
 
@@ -102,3 +103,9 @@ def check_certificate(options: Values, contents: dict[str, str]) -> None:
             f"the certificate {options['tls_cert_src'] or 'of tls_cert_content'} was not copied: {'; '.join(errors)}. "
             "Correct it (or the controller's clock), and run again"
         )
+
+
+def certificate_period(contents: dict[str, str]) -> list[float]:
+    """Return the start and the end of the certificate's validity, or [] unless the controller's clock accepts it."""
+    period = chain.accepted_period(contents["tls_cert"], contents["tls_ca"])
+    return list(period) if period and period.contains(time.time()) else []

@@ -55,12 +55,23 @@ SOON = {"probe": {"certificate_expiry": NOW + 3 * DAY}}
 NAMED = {"probe": {"certificate_names": ["10.0.0.3", "127.0.0.1"]}}
 LOCAL_ONLY = {"certificate_names": ["127.0.0.1"]}
 WRONG_FILE = {"report": {**LOCAL_ONLY, "certificate_expiry": NOW + 90 * DAY}}
+OWN_CA = {"issues_certificates": True, "own_ca": "pki/ca.pem"}
+ROTATE = "rotate_certificates -e holdfast_rotate=ca_"
 TUNNEL = "https://127.0.0.1:8230"
 MOVED = {"member": {**DEAD, "address": "10.9.9.9:8201"}}
 LEAVE, MOVE = "shrink -e holdfast_remove=n3 -e holdfast_wipe=false", "(cd DATA_DIR && mkdir before-rejoin-"
 REJOIN = [LEAVE, "systemctl stop holdfast", MOVE, "build"]
 SEAL_TEST = "[WARN] core.autoseal: failed to decrypt seal health test value"
 RECOVER = "recover_quorum -e holdfast_confirm=prod"
+
+
+def with_ca(days_left, lifetime=3650, **controller):
+    end = NOW + days_left * DAY
+    authorities = [{"name": "root", "is_root": True, "start": end - lifetime * DAY, "end": end}]
+    server = {"probe": {"authorities": authorities}}
+    if days_left < 0:
+        server = untrusted("certificate has expired", authorities=authorities)
+    return {"controller": {**OWN_CA, **controller}, **dict.fromkeys(URL, server)}
 
 
 def untrusted(error: str, **probe: object) -> dict[str, object]:
@@ -669,7 +680,49 @@ CASES = {
         ["clock_skew n3"],
         ["timedatectl set-ntp true   # on n3"],
     ),
-    "the controller's clock is wrong": ({name: {"node": {"clock_offset": 500}} for name in URL}, [], []),
+    "the controller's clock is wrong": (
+        {name: {"node": {"clock_offset": 500}} for name in URL},
+        ["controller_clock "],
+        [],
+    ),
+    "the controller's clock is nearly right": ({name: {"node": {"clock_offset": -10}} for name in URL}, [], []),
+    "the CA has over a year left": (with_ca(366), [], []),
+    "the CA has under a year left": (with_ca(364), ["api_ca_expiring "], [f"{ROTATE}begin"]),
+    "a CA for 30 years has two left": (with_ca(730, lifetime=10950), [], []),
+    "a CA for a year has 40 days left": (with_ca(40, lifetime=365), [], []),
+    "a CA for a year has 35 days left": (with_ca(35, lifetime=365), ["api_ca_expiring "], [f"{ROTATE}begin"]),
+    "the next CA does not sign yet": (
+        with_ca(9, ca_stage="switch"),
+        ["api_ca_expiring "],
+        [f"{ROTATE}switch   # only if"],
+    ),
+    "the CA's last rotation is unfinished": (
+        with_ca(9, ca_stage="finish"),
+        ["api_ca_expiring "],
+        [f"{ROTATE}switch", f"{ROTATE}finish"],
+    ),
+    "the CA has expired": (with_ca(-1), ["api_ca_expired "], ["renew_certificates", "build"]),
+    "the user's CA has expired": (with_ca(-1, own_ca=""), ["api_ca_expired "], ["build -e holdfast_restart=false"]),
+    "the CA of unmanaged servers expires": (
+        {**VAULT, **with_ca(9, own_ca="")},
+        ["api_ca_expiring "],
+        ["systemctl reload vault"] * 3,
+    ),
+    "our certificate has expired": (
+        {"controller": OWN_CA, "n3": untrusted("certificate has expired", certificate_expiry=NOW - 1)},
+        ["certificate_rejected n3"],
+        ["renew_certificates", "build"],
+    ),
+    "a certificate is not valid yet": (
+        {"n3": untrusted("certificate is not yet valid")},
+        ["certificate_rejected n3"],
+        ["build"],
+    ),
+    "the client certificate has expired": (
+        {"controller": OWN_CA, "n3": untrusted("sslv3 alert certificate expired")},
+        ["certificate_rejected n3"],
+        ["renew_certificates"],
+    ),
     "the seal fails": (
         {"n3": {"node": {"seal_warning": "403"}}},
         ["seal_failing n3"],
@@ -784,7 +837,7 @@ CASES = {
     "one snapshot has failed": (scheduled(stored(4000, "403")), ["snapshot_failing "], ["snapshot_schedule"]),
     "snapshots look old by the controller's clock": (
         {**scheduled(stored(9000)), **{name: {"node": {"clock_offset": -8000}} for name in URL}},
-        [],
+        ["controller_clock "],
         [],
     ),
 }

@@ -1,0 +1,137 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The files that a run changes and that clients need: the CA and the client certificates."""
+
+from __future__ import annotations
+
+import os
+import time
+import typing as t
+
+from ....module_utils._base import secret_files
+from ....module_utils._base.errors import KeyStoreError
+from ....module_utils._base.text import utc_time
+from ....module_utils._host.pki import certificate, chain, rotation, x509
+from ....module_utils._host.pki.chain import readable_certificates
+from ..._plan import addresses, command_line
+from ..._plan.plan import Plan
+from ..._plan.playbook import Change
+from ..._plan.run_inputs import RunInputs
+from .options import ca_name
+
+CA = "ca.pem"
+AT_ONCE = 0.0
+
+
+def find_changed(inputs: RunInputs, hosts: t.Iterable[str], issued: t.Collection[str]) -> dict[str, str]:
+    """Return the clients' deadline for each file, by path. `issued` names the files that get a new certificate."""
+    return {**_changed_ca(inputs, hosts, issued), **_changed_client_certificates(inputs, issued)}
+
+
+def read_pem(path: str) -> str:
+    """Return a PEM file, or "" if it cannot be read. The role reports that before it changes anything."""
+    try:
+        return secret_files.read(path).decode(errors="replace")
+    except (OSError, KeyStoreError):
+        return ""
+
+
+def _changed_ca(inputs: RunInputs, hosts: t.Iterable[str], issued: t.Collection[str]) -> dict[str, str]:
+    """Return the CA file with the clients' deadline, if it gets a certificate that the hosts' copies lack.
+
+    Those copies stand for the clients' files. They also show a change that the user or an interrupted run has made.
+    """
+    certificates = inputs.paths.certificates
+    current_pem = read_pem(certificates.ca)
+    is_issued = CA in issued and certificates.own_ca and inputs.rotation != "ca_switch"
+    if is_issued and not current_pem and os.path.isfile(inputs.paths.keys.shares_file):
+        return {certificates.ca: _deadline(AT_ONCE)}
+
+    ends = []
+    if is_issued and current_pem:
+        ends.append(_end_of_own_ca(inputs, current_pem, current_pem))
+    for host in hosts:
+        old_pem = inputs.registered(host).inspection.get("ca", "")
+        old_cas = readable_certificates(old_pem)
+        if not old_cas or (not is_issued and set(readable_certificates(current_pem)) <= set(old_cas)):
+            continue
+        if certificates.own_ca:
+            ends.append(_end_of_own_ca(inputs, old_pem, current_pem))
+        else:
+            ends.append(_end_of_trust(old_pem, read_pem(addresses.certificate_file(inputs, host))))
+
+    stage = rotation.next_stage(certificates.directory)
+    if not ends:
+        drops_old_ca = inputs.rotation == "ca_finish" and stage == rotation.FINISH
+        return {certificates.ca: "that should stop trusting the old CA. There is no deadline"} if drops_old_ca else {}
+    if inputs.rotation == "ca_switch":
+        return {certificates.ca: _deadline(AT_ONCE)}
+    has_next_ca = inputs.rotation == "ca_begin" or stage == rotation.SWITCH
+    return {certificates.ca: _deadline(min(ends), "ca_switch" if has_next_ca else "")}
+
+
+def _end_of_own_ca(inputs: RunInputs, old_pem: str, current_pem: str) -> float:
+    """Return the time until which the CAs in `old_pem` can verify the certificates that this run's CA signs."""
+    signers = readable_certificates(current_pem)[:1]
+    if not signers or x509.common_name(signers[0]) != ca_name(inputs)[: certificate.MAX_COMMON_NAME_LENGTH]:
+        return AT_ONCE
+    earlier_versions = [ca for ca in readable_certificates(old_pem) if x509.issued_by(signers[0], ca)]
+    return max((x509.not_after(ca).timestamp() for ca in earlier_versions), default=AT_ONCE)
+
+
+def _end_of_trust(old_pem: str, chain_pem: str) -> float:
+    """Return the time until which the CAs in `old_pem` can verify a server's certificate."""
+    old_cas = readable_certificates(old_pem)
+    anchors = [ca for ca in chain.issuers(readable_certificates(chain_pem), old_cas) if ca in old_cas]
+    return chain.common_period(anchors).end if anchors else AT_ONCE
+
+
+def _changed_client_certificates(inputs: RunInputs, issued: t.Iterable[str]) -> dict[str, str]:
+    """Return each client certificate that the run replaces, with its client's deadline."""
+    certificates = inputs.paths.certificates
+    ca = read_pem(os.path.join(certificates.directory, CA))
+    deadlines = {}
+    for name in issued:
+        path = os.path.join(certificates.directory, name)
+        previous = readable_certificates(read_pem(path)) if name.startswith("client-") else []
+        if not previous:
+            continue
+        is_trusted = chain.issuers(previous, readable_certificates(ca))
+        end = chain.common_period(previous).end if is_trusted else AT_ONCE
+        deadlines[path] = _deadline(end, "ca_finish" if inputs.rotation == "ca_switch" else "")
+    return deadlines
+
+
+def _deadline(end: float, next_stage: str = "") -> str:
+    """Return the words for the time by which a client needs a file. The rotation's next stage may come earlier."""
+    if end <= time.time():
+        return "now, because the old one no longer works"
+    deadline = f"by {utc_time(end)}, when the old one expires"
+    return f"before holdfast_rotate={next_stage}, and at the latest {deadline}" if next_stage else deadline
+
+
+def of_client_files(inputs: RunInputs, plan: Plan, has_updated_jobs: bool = False) -> t.Iterator[Change]:
+    """Yield a warning for each changed file that clients need, and the commands for the CA's other users."""
+    verb = "would change" if inputs.check_mode else "has changed"
+    for path, deadline in plan.get("client_files", {}).items():
+        if path == plan["ca"]:
+            warning = f"{path} {verb}. Give it to every client {deadline}"
+            yield Change("", warning=warning, next_steps=_ca_commands(inputs, has_updated_jobs))
+        else:
+            yield Change("", warning=f"{path} {verb}. Give it and its key to that client {deadline}")
+
+
+def _ca_commands(inputs: RunInputs, has_updated_jobs: bool) -> list[str]:
+    purposes = {}
+    if inputs.schedule_state == "present" and not has_updated_jobs:
+        purposes["snapshot_schedule"] = "gives the snapshot job the new CA"
+    listener = inputs.variables.value("holdfast_node_listener_settings")
+    if inputs.release and isinstance(listener, t.Mapping) and listener.get("tls_client_ca_file"):
+        purposes["rolling_restart"] = "the servers read tls_client_ca_file only when they start"
+    commands = []
+    for name, purpose in purposes.items():
+        if name != inputs.playbook.name:
+            commands.append(f"{command_line.for_this_inventory(name, inputs.variables)}   # {purpose}")
+    return commands

@@ -1,0 +1,50 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The next step for a playbook that has failed on an expired certificate."""
+
+from __future__ import annotations
+
+import os
+
+from ...module_utils._http.tls import CLIENT_EXPIRED, EXPIRED
+from .command_line import for_this_inventory
+from .inventory.values import RunVariables
+from .plan import Plan
+
+SERVER_CAUSE = "Unless this controller's clock is wrong, the server's certificate or its CA has expired"
+CLIENT_CAUSE = "The controller's client certificate has expired, or the CA with which the server verifies it"
+
+
+def is_cause_of(error: str) -> bool:
+    """Return whether an error comes from any expired certificate, and has no remedy yet."""
+    has_remedy = SERVER_CAUSE in error or CLIENT_CAUSE in error
+    return (EXPIRED in error or CLIENT_EXPIRED in error) and not has_remedy
+
+
+def with_renewal(error: str, plan: Plan, variables: RunVariables) -> str:
+    """Add the remedy to an error that an expired certificate has caused, unless it is another service's."""
+    if not any(f"no TLS connection to {url}" in error for url in plan["api"]["url"]):
+        return error
+    if EXPIRED in error:
+        return f"{error.rstrip('.')}. {SERVER_CAUSE}. {_server_remedy(plan, variables)}"
+    return f"{error.rstrip('.')}. {CLIENT_CAUSE}. For the remedy, run: {for_this_inventory('status', variables)}"
+
+
+def _server_remedy(plan: Plan, variables: RunVariables) -> str:
+    if plan["service"] or plan["own_certificates"]:
+        return (
+            "Replace the certificate file on each host, and reload its server. Put a new CA into holdfast_ca_cert. "
+            "Then repeat this run"
+        )
+    if not plan["has_own_ca"]:
+        return (
+            "Put valid files into holdfast_tls_cert and holdfast_ca_cert, and install them before you repeat this run. "
+            "Leave any new host out with --limit: "
+            f"{for_this_inventory('build -e holdfast_restart=false', variables)}"
+        )
+    command = for_this_inventory("renew_certificates", variables)
+    if not os.path.exists(os.path.join(plan["certificate_dir"], "ca.key")):
+        return f"Renew it on the controller that has the CA's key, and copy its ca.pem to {plan['ca']}: {command}"
+    return f"Renew it before you repeat this run: {command}"
