@@ -3,16 +3,22 @@
 
 from __future__ import annotations
 
+import os
 import pathlib
+import random
+import re
 
 import pytest
-from framework import experiments
+from framework import experiments, policy_texts
 from framework.products import LIVE
-from framework.single_server import HOLDFAST, SingleServer
+from framework.single_server import HOLDFAST, Api, SingleServer
 from test_migration_proof import product
 
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.behaviour import rows
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.behaviour.model import Server
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.behaviour.model import Difference, Server
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.contents import affected, version_changes
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.contents.reader import Reader
+from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client, Settings
 from tools import live_server
 
 # The experiments in which a row's releases differ from holdfast. In all other experiments, every server must agree.
@@ -95,3 +101,57 @@ def test_a_server_behaves_as_the_table_says(release: str, usual: dict[str, objec
     expected["long string"] = rows.MANY_ENTRIES not in deviations
     expected["own nonce"] = server.product == "openbao"
     assert results == expected
+
+
+def statuses_of(client: Api) -> list[int]:
+    """Return the status of a read, and of writes with single values and with lists."""
+    values = ("prod", "other", ["prod"], ["dev"], ["prod", "dev"], [])
+    bodies = [{name: value} for name in policy_texts.PARAMETERS for value in values]
+    url = f"{client.url}/v1/kv/app"
+    with client.session() as session:
+        responses = [session.get(url, timeout=60), *(session.put(url, json=body, timeout=60) for body in bodies)]
+    return [response.status_code for response in responses]
+
+
+@pytest.mark.gate
+def test_the_check_names_the_random_policies_that_an_upgrade_changes(
+    tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    old_program, new_program = live_server.vault("1.19.0"), live_server.vault()
+    if not old_program or not new_program:
+        pytest.skip(live_server.NONE)
+    chance = random.Random(int(os.environ.get("HOLDFAST_SEED", "1")))
+    texts = {f"p{number}": policy_texts.Writer(chance).policy() for number in range(500)}
+    monkeypatch.setattr(affected, "MAX_LISTED", len(texts))
+    with SingleServer(old_program, tmp_path) as server:
+        server.call("sys/mounts/kv", type="kv")
+        server.call("kv/app", user="ann")
+        clients = {}
+        for name, text in texts.items():
+            if server.request("PUT", f"sys/policies/acl/{name}", {"policy": text}).ok:
+                token = server.call("auth/token/create", policies=[name])["auth"]["client_token"]
+                clients[name] = Api(server.url, token)
+        before = {name: statuses_of(client) for name, client in clients.items()}
+        with Reader(Client(server.url, Settings(token=server.token, user_urls=(server.url,)))) as reader:
+            obstacles = version_changes.examine(reader, live_server.VERSION).obstacles
+        server.stop()
+        server.program = new_program
+        server.start()
+        server.unseal(server.shares())
+        after = {name: statuses_of(client) for name, client in clients.items()}
+
+    def named_for(row: Difference) -> set[str]:
+        return {name for text in obstacles if row.setting in text for name in re.findall(r"acl/(p\d+)", text)}
+
+    broken = {name for name in clients if before[name][0] != after[name][0]}
+    changed = {name for name in clients if before[name] != after[name]} - broken
+    unparsable = named_for(rows.REPEATED_ATTRIBUTE)
+    possible = named_for(rows.PARAMETER_LISTS) - broken
+    print(f"{len(clients)} valid policies: {len(broken)} break, {len(unparsable)} were said to.")
+    print(f"{len(changed)} others change, {len(possible)} were said to possibly change.")
+    assert min(len(broken), len(changed), len(clients.keys() - broken - changed)) > 30
+    assert [texts[name] for name in broken - unparsable] == []
+    assert [texts[name] for name in unparsable - broken] == []
+    assert [texts[name] for name in changed - possible] == []
+    # Another rule can hide a limit from these requests, but a policy without values is never named.
+    assert [texts[name] for name in possible if not re.search('"(pro|dev)', texts[name])] == []

@@ -15,14 +15,14 @@ import re
 import typing as t
 
 from .errors import RaftError
-from .hcl_scanner import Scanner, Token
+from .hcl_scanner import INTERPOLATION, Scanner, Token
 
 MIN_SECRET_LENGTH = 4  # Masking shorter values would make messages unreadable.
 MAX_DEPTH = 50
 MAX_LENGTH = 8_000_000  # In characters. By default, Raft storage takes no policy above 1 MiB.
 MAX_ERRORS = 10_000  # `salvage` gives up after this many errors and skipped tokens.
 TRUE = ("true", "t", "1")
-_ESCAPE = re.compile(r"""\$\{[^{}]*\}|\\(?:[abfnrtv"\\]|[0-7]{3}|x\w{2}|u\w{4}|U\w{8})""")
+_ESCAPE = re.compile(INTERPOLATION + r"""|\\(?:[abfnrtv"\\]|[0-7]{3}|x\w{2}|u\w{4}|U\w{8})""")
 
 Body = t.Tuple["Item", ...]
 

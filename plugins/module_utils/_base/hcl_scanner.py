@@ -17,7 +17,8 @@ _TOKEN = re.compile(
     r"""[\s\ufeff]*(?:
     (?P<comment>(?:\#|//)[^\n]*)
     |(?P<string>"[^"\\\n$]*")
-    |(?P<number>-?\.?\d[\w.+-]*)
+    |(?P<number>-?\d+(?=[a-z_]+(?:\s|/\*[^*]*\*/)*[={])  # The next key needs no space before it.
+        |-?\.?\d[\w.+-]*)
     |(?P<word>\w[\w.-]*)
     |(?P<sign>[][{}=:,])
     |(?P<other>[^][{}=:,\s\ufeff\w"\#/<.-]+|.)
@@ -25,10 +26,11 @@ _TOKEN = re.compile(
     re.VERBOSE,
 )
 _HEREDOC_START = re.compile(r"<<-?(\w+)\r?\n")
-_HEREDOC_END = re.compile(r"^[ \t]*(\w+)(?=\r?\n|\s*\Z)", re.MULTILINE)
+_HEREDOC_END = re.compile(r"^[ \t\f\v\r]*(\w+)(?=\r*\n|\s*\Z)", re.MULTILINE)
 _PLAIN_STRING_MARK = re.compile(r'\\.|(?P<end>["\n])')
-# In HCL, the servers leave the text between `${` and `}` as it is.
-_HCL_STRING_MARK = re.compile(r'\$\{[^{}]*\}|\\.|(?P<end>["\n])')
+# In HCL, the servers leave the text between `${` and its `}` as it is. This allows two more levels of braces.
+INTERPOLATION = r"\$\{[^{}]*(?:\{[^{}]*(?:\{[^{}]*\}[^{}]*)*\}[^{}]*)*\}"
+_HCL_STRING_MARK = re.compile(INTERPOLATION + r'|\\.|(?P<end>["\n])')
 
 
 class Token(t.NamedTuple):

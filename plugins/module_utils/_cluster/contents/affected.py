@@ -10,7 +10,7 @@ import abc
 import contextlib
 import typing as t
 
-from ..._base import kv
+from ..._base import hcl, kv
 from ..._base.errors import RaftError
 from ..._base.text import shortened
 from ..behaviour import acl, objects, rows
@@ -54,7 +54,8 @@ class AffectedObjects(abc.ABC):
     def _add(self, path: str, applies: t.Mapping[Difference, object]) -> None:
         for row, value in applies.items():
             if value and self._differs(row):
-                self.affected.setdefault(row, set()).add(path)
+                remark = acl.UNCHECKED if value == acl.UNCHECKED else ""
+                self.affected.setdefault(row, set()).add(path + remark)
 
     @contextlib.contextmanager
     def _reading(self, path: str, *candidates: Difference) -> t.Iterator[None]:
@@ -70,7 +71,9 @@ class AffectedObjects(abc.ABC):
             try:
                 parsed = policy_blocks.parse(policy["policy"])
             except RaftError as exc:
-                candidates = (rows.PARAMETER_LISTS, rows.LIST_RULES, rows.NAME_CASE)
+                candidates = [rows.PARAMETER_LISTS, rows.LIST_RULES, rows.NAME_CASE]
+                if not hcl.is_json(policy["policy"]):
+                    candidates.append(rows.REPEATED_ATTRIBUTE)
                 self._add(f"{POLICIES}{name} (perhaps: {exc})", dict.fromkeys(candidates, True))
                 continue
             served = [(path, body) for path, body in parsed.blocks if not path.startswith(tuple(staying))]
@@ -91,7 +94,9 @@ class AffectedObjects(abc.ABC):
         text = policy["policy"]
         if "{{" not in text and "\\" not in text:  # An escape sequence could hide a brace.
             return
-        for template, denies in templates.used_in(text).items():
+        used = templates.used_in(text)
+        significant = templates.used_in(text.replace(OWN_ENTITY, "")) if OWN_ENTITY in text else used
+        for template, denies in used.items():
             for row, (characters, setting) in POLICY_TEMPLATES.items():
                 if policy.get(setting) or not self._differs(row, rows.TEMPLATE_ERRORS):
                     continue
@@ -105,7 +110,6 @@ class AffectedObjects(abc.ABC):
                         "policy."
                     )
                 else:
-                    significant = templates.used_in(text.replace(OWN_ENTITY, ""))
                     applies = {row: template in significant, rows.TEMPLATE_ERRORS: True}
                     self._add(f"{POLICIES}{name} (for {owners})", applies)
 

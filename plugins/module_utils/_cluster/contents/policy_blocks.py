@@ -6,14 +6,17 @@
 
 from __future__ import annotations
 
+import collections
+import contextlib
 import typing as t
 
 from ..._base import hcl
 from ..._base.errors import RaftError
+from ..behaviour import acl
 
 
 class Parsed(t.NamedTuple):
-    """The path and the attributes of each block, and whether one of them sets an attribute twice in HCL."""
+    """The path and the attributes of each block, and whether the policy assigns a key twice in HCL, at any level."""
 
     blocks: list[tuple[str, dict[str, t.Any]]]
     repeats_attribute: bool
@@ -21,34 +24,56 @@ class Parsed(t.NamedTuple):
 
 def rules(policy: str) -> list[hcl.Block]:
     """Return the path blocks of a policy. Raise RaftError if it has a form that is not supported."""
-    try:
-        return hcl.blocks(hcl.read(policy), "path")
-    except RaftError:
-        raise RaftError("the policy has a form that cannot be read") from None
+    return hcl.blocks(_read(policy)[1], "path")
 
 
 def parse(policy: str) -> Parsed:
     """Read the attributes of a policy's blocks. Raise RaftError like `rules`."""
-    blocks = []
-    repeats = False
-    for rule in rules(policy):
-        attributes = _attributes(rule.body)
-        blocks.append((rule.label, attributes))
-        repeats = repeats or len(attributes) < len(rule.body)
-    return Parsed(blocks, repeats and not hcl.is_json(policy))
+    text, items = _read(policy)
+    blocks = [(rule.label, _attributes(rule.body)) for rule in hcl.blocks(items, "path")]
+    spellings = (text[token.start : token.end] for token in hcl.tokens(text) if token.kind != "comment")
+    return Parsed(blocks, not hcl.is_json(text) and bool(acl.repeated_assignment(spellings)))
+
+
+def _read(policy: str) -> tuple[str, hcl.Body]:
+    """Return the text that counts, and its items."""
+    with contextlib.suppress(RaftError):
+        return policy, hcl.read(policy)
+    text = _balanced(policy) if hcl.is_json(policy) else _without_open_assignment(policy)
+    try:
+        return text, hcl.read(text)
+    except RaftError:
+        raise RaftError("the policy has a form that cannot be read") from None
+
+
+def _balanced(policy: str) -> str:
+    """Return the first object of JSON. The servers ignore what follows it, and need no closing braces."""
+    depth = 0
+    for token in hcl.tokens(policy):
+        depth += {"{": 1, "}": -1}.get(token.kind, 0)
+        if not depth:
+            return policy[: token.end]
+    return policy + "}" * depth
+
+
+def _without_open_assignment(policy: str) -> str:
+    """Return HCL without a last assignment that has no value. The servers ignore it."""
+    ending = collections.deque((token for token in hcl.tokens(policy) if token.kind != "comment"), maxlen=2)
+    return policy[: ending[0].start] if ending and ending[-1].kind == "=" else policy
 
 
 def _attributes(body: t.Sequence[hcl.Item]) -> dict[str, t.Any]:
     """Return the attributes of a block. Repeated lists and objects are joined."""
-    attributes: dict[str, t.Any] = {}
+    lists: dict[str, list[t.Any]] = {}
     objects: dict[str, list[hcl.Item]] = {}
+    scalars = {}
     for item in body:
-        earlier = attributes.get(item.key)
-        if isinstance(item.data, dict) and not item.labels:
+        if hcl.as_blocks(item.data) and not item.labels:
             objects.setdefault(item.key, []).extend(item.body)
-            attributes[item.key] = _attributes(objects[item.key])
-        elif isinstance(item.data, list) and isinstance(earlier, list):
-            attributes[item.key] = earlier + item.data
+        elif isinstance(item.data, list):
+            lists.setdefault(item.key, []).extend(item.data)
         else:
-            attributes[item.key] = item.data
-    return attributes
+            scalars[item.key] = item.data
+    joined_objects = {key: _attributes(items) for key, items in objects.items()}
+    filled_lists = {key: values for key, values in lists.items() if values}
+    return {**lists, **scalars, **joined_objects, **filled_lists}

@@ -10,7 +10,7 @@ import typing as t
 
 from ..._http.bulk.connection import Connection
 from ..._http.bulk.reader import is_transient
-from ..behaviour import rows
+from ..behaviour import acl, rows
 from ..behaviour.model import Difference, Outcome, Server
 from .affected import SIZE_LIMITS, AffectedObjects, listed
 from .source import POLICIES, Json, Source, Unreadable, mounts_of, policy_names
@@ -19,7 +19,7 @@ MANUAL = "docs/operate/restart-and-upgrade.md#the-check-of-differences"
 NAMESPACES = "sys/namespaces/"
 # By the name of each row that separates two versions of one product.
 REMEDIES = {
-    rows.REPEATED_ATTRIBUTE.name: "Write the policy again, with each attribute only once in a block.",
+    rows.REPEATED_ATTRIBUTE.name: "Write the policy again, with each attribute and parameter only once in a block.",
     rows.STRICT_MATCHING.name: "Write the names in the policy's paths in lower case.",
     rows.LIST_RULES.name: "Add a rule for the folder's exact path, with its final slash.",
     rows.LEASE_PATHS.name: "Grant the paths below sys/leases/, and let the clients use them.",
@@ -66,6 +66,12 @@ def examine(reader: Source, version: str) -> Findings:
     findings.obstacles.extend(search.refusals)
     for row in differing:
         paths = search.affected.get(row, set())
+        unchecked = {path for path in paths if path.endswith(acl.UNCHECKED)}
+        if unchecked:
+            findings.warnings.append(
+                f"{target} differs for {row.setting}. This may apply to {listed(list(unchecked))}."
+            )
+        paths -= unchecked
         subjects = {listed(list(paths))} if paths else set()
         if row in SIZE_LIMITS:
             subjects.add("such secrets, which were not checked")

@@ -3,21 +3,20 @@
 
 from __future__ import annotations
 
+import functools
+import itertools
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from typing import Any
 
 from holdfast.convert.behaviour import rows
 from holdfast.convert.behaviour.model import Difference
+from holdfast.convert.behaviour.patterns import Block, Index, Search, TooManyPaths
 
+__all__ = ["UNCHECKED", "Block", "list_conflicts", "name_conflicts", "of_policy", "repeated_assignment"]
+
+# The remark after the name of a policy for which a row could not be ruled out.
+UNCHECKED = " (not checked: too many of its wildcard rules overlap, so split it)"
 _LIMITS = ("allowed_parameters", "denied_parameters", "required_parameters", "min_wrapping_ttl", "max_wrapping_ttl")
-# The capabilities for each value of the old attribute `policy`.
-_SHORTHANDS = {
-    "deny": "deny",
-    "read": "read list",
-    "write": "read list create update delete",
-    "sudo": "read list create update delete sudo",
-}
 # A path up to a name whose case the server ignores.
 _CASELESS = re.compile(
     r"(?:(?:sys|\+)/(?:policy|policies/(?:acl|\+))|auth/.+?/(?:role|users|login|certs|crls|\+)"
@@ -51,63 +50,30 @@ _LISTS = {
 _BUILT_IN_MOUNTS = {"sys/": "system", "identity/": "identity", "auth/token/": "token"}
 
 
-class Block:
-    """One path block of a policy. Of two blocks that match a path, the one with the higher `priority` applies."""
+def repeated_assignment(tokens: Iterable[str]) -> str:
+    """Return a key that HCL assigns twice between the same braces, or "". `tokens` are as written, without comments.
 
-    def __init__(self, path: str, body: Mapping[str, Any]) -> None:
-        self.path = path.lstrip("/")
-        self.body = body
-        self.capabilities = set(body.get("capabilities") or ())
-        self.capabilities.update(_SHORTHANDS.get(body.get("policy", ""), "").split())
-        self.denies = "deny" in self.capabilities
-        self._is_glob = self.path.endswith("*")
-        self.segments = (self.path[:-1] if self._is_glob else self.path).split("/")
-        literal_start = re.split(r"(?<![^/])\+(?![^/])|\*$", self.path)[0]
-        self.is_exact = literal_start == self.path
-        plus_count = self.segments.count("+")
-        self.priority = (len(literal_start), not self._is_glob, -plus_count, len(self.path), self.path)
-
-    def matches(self, path: str) -> bool:
-        """Return whether the block's pattern matches a path."""
-        segments = path.split("/")
-        count = len(self.segments)
-        if self._is_glob and len(segments) >= count:
-            segments[count - 1 :] = [segments[count - 1][: len(self.segments[-1])]]
-        if len(segments) != count:
-            return False
-        return all(self.segments[index] in ("+", segment) for index, segment in enumerate(segments))
-
-    def example(self, other: Block) -> str:
-        """Return the shortest path of the block, with the segments of `other` in the place of each +."""
-        replacements = dict(enumerate(other.segments))
-        segments = list(self.segments)
-        for index, segment in enumerate(segments):
-            if segment == "+":
-                segments[index] = replacements.get(index) or "+"
-        return "/".join(segments)
-
-
-def _deciding(blocks: Iterable[Block], path: str) -> list[Block]:
-    """Return the blocks that decide about a path. They all have the same pattern."""
-    matching = [block for block in blocks if block.matches(path)]
-    highest = max((block.priority for block in matching), default=None)
-    return [block for block in matching if block.priority == highest]
-
-
-def _granted(blocks: Sequence[Block]) -> set[str]:
-    if any(block.denies for block in blocks):
-        return set()
-    return {capability for block in blocks for capability in block.capabilities}
-
-
-def _examples(block: Block, blocks: Sequence[Block]) -> set[str]:
-    """Return paths of a block, among them those that it shares with the other blocks."""
-    others = blocks if "+" in block.segments else [block]
-    return {block.example(other) for other in others}
+    Like Vault, this compares spellings, so `a` and `"a"` differ, and it allows repeated blocks without `=`.
+    """
+    scopes: list[set[str]] = [set()]
+    key = ""
+    for text in tokens:
+        if text == "{":
+            scopes.append(set())
+        elif text == "}":
+            scopes.pop()
+        elif text == "=":
+            if key in scopes[-1]:
+                return key
+            scopes[-1].add(key)
+        key = text
+    return ""
 
 
 def _limits_list_values(block: Block) -> bool:
     """Return whether a block limits the values of a parameter that may be a list."""
+    if block.denies:
+        return False
     for attribute in ("allowed_parameters", "denied_parameters"):
         limits = block.body.get(attribute) or {}
         for parameters in limits if isinstance(limits, list) else [limits]:
@@ -126,31 +92,65 @@ def _has_name_in_capitals(block: Block) -> bool:
     return match is not None and not match["identity"] and match["name"] != match["name"].lower()
 
 
-def _row_for_capitals(block: Block, blocks: Sequence[Block]) -> Difference | None:
-    """Return the row that applies if a client gains something by writing a name in the block's path in capitals."""
-    match = _CASELESS.match(block.path)
-    if not match:
-        return None
-    row = rows.IDENTITY_CASE if match["identity"] else rows.NAME_CASE
-    if block.denies:  # Another policy may grant the other spelling.
-        return row
-    position = block.path.count("/", 0, match.start("name"))
-    for path in _examples(block, blocks):
+@functools.lru_cache(maxsize=1024)
+def _respelled(name: str) -> str:
+    """Change the case of the last letter, which is the least likely to be part of a wider block's pattern."""
+    return re.sub(r"(?i)[a-z](?=[^a-z]*$)", lambda letter: letter[0].swapcase(), name)
+
+
+class _NamedRule:
+    """A block whose path has a name in which the server ignores case. `match` is that of _CASELESS."""
+
+    def __init__(self, block: Block, match: re.Match[str]) -> None:
+        self._block = block
+        self._position = block.path.count("/", 0, match.start("name"))
+        self._limits = {name: block.body[name] for name in _LIMITS if block.body.get(name) is not None}
+        self.row = rows.IDENTITY_CASE if match["identity"] else rows.NAME_CASE
+        is_restriction = not block.capabilities or block.body.get("denied_parameters")
+        self.combined_row = self.row if is_restriction else _COMBINED[self.row]
+        # Most rules for the client's own name, or for an action such as role/NAME/secret-id, only mean to grant.
+        self.only_grants = not is_restriction and ("{{" in block.path or "/" in block.path[match.end() :])
+
+    def respelled(self, path: str) -> str:
+        """Return one of the block's paths with another spelling of the name."""
         segments = path.split("/")
-        # The last letter is the least likely to be part of a wider block's pattern.
-        segments[position] = re.sub(r"(?i)[a-z](?=[^a-z]*$)", lambda letter: letter[0].swapcase(), segments[position])
-        wider = _deciding(blocks, "/".join(segments))
-        granted = _granted(wider) - {"list"}
-        if not granted or block in wider:
-            continue
-        has_own_limit = any(block.body.get(name) not in (None, wider[0].body.get(name)) for name in _LIMITS)
-        if has_own_limit or granted - _granted(_deciding(blocks, path)):
-            return row
-    return None
+        segments[self._position] = _respelled(segments[self._position])
+        return "/".join(segments)
+
+    def is_avoided(self, usual: Block | None, wider: Block | None) -> bool:
+        """Return whether a client gains something if `wider` decides about its request instead of `usual`."""
+        if usual is None or wider is None or wider.path == self._block.path:
+            return False
+        granted = wider.granted - {"list"}
+        if granted - usual.granted:
+            return True
+        return bool(granted) and any(limit != wider.body.get(name) for name, limit in self._limits.items())
+
+
+def _named_rules(blocks: Iterable[Block]) -> dict[Block, _NamedRule]:
+    return {block: _NamedRule(block, match) for block in blocks if (match := _CASELESS.match(block.path))}
+
+
+def _rows_for_capitals(blocks: Sequence[Block]) -> dict[Difference, object]:
+    """Return the rows that apply because a client gains something by writing a name in capitals."""
+    rules = _named_rules(blocks)
+    # Another policy may grant the other spelling of a denied name.
+    applies: dict[Difference, object] = {rule.row: True for block, rule in rules.items() if block.denies}
+    search = Search(blocks)
+    try:
+        for block, path in search.examples(list(rules)):
+            rule = rules[block]
+            wider = None if rule.row in applies else search.deciding(rule.respelled(path))
+            if wider and rule.is_avoided(search.deciding(path), wider):
+                applies[rule.row] = True
+    except TooManyPaths:
+        for rule in rules.values():
+            applies.setdefault(rule.row, UNCHECKED)
+    return applies
 
 
 def of_policy(blocks: Sequence[Block]) -> dict[Difference, object]:
-    """Return which rows apply to the blocks of one policy."""
+    """Return which rows apply to the blocks of one policy. A row that may apply has the value UNCHECKED."""
     granted_paths = [block.path for block in blocks if not block.denies]
     has_new_lease_path = any(path.startswith(("sys/leases/re", "sys/leases/*")) for path in granted_paths)
     applies: dict[Difference, object] = {
@@ -158,118 +158,142 @@ def of_policy(blocks: Sequence[Block]) -> dict[Difference, object]:
         rows.RULE_IN_CAPITALS: any(map(_has_name_in_capitals, blocks)),
         rows.LEASE_PATHS: any(map(_OLD_LEASE_PATH.match, granted_paths)) and not has_new_lease_path,
     }
-    for block in blocks:
-        if row := _row_for_capitals(block, blocks):
-            applies[row] = True
-    return applies
+    return {**applies, **_rows_for_capitals(blocks)}
 
 
-class _Index:
-    """A tree of blocks by their segments. Blocks with the same path and capabilities are kept once."""
+def _wildcards(policies: Mapping[str, Sequence[Block]]) -> Index:
+    return Index(block for blocks in policies.values() for block in blocks if not block.is_exact)
 
-    def __init__(self) -> None:
-        self._children: dict[str, _Index] = {}
-        self._blocks: dict[tuple[str, frozenset[str]], Block] = {}
 
-    def add(self, block: Block) -> None:
-        node = self
-        for segment in block.segments:
-            node = node._children.setdefault(segment, _Index())
-        node._blocks[block.path, frozenset(block.capabilities)] = block
-
-    def candidates(self, segments: Sequence[str | None]) -> Iterator[Block]:
-        """Yield the blocks that may match the path with these segments. None stands for any segment."""
-        if not segments:
-            return
-        segment = segments[0]
-        if segment is None:
-            names = set(self._children)
-        else:
-            names = {"+", *(segment[:length] for length in range(len(segment) + 1))}
-        for name in names:
-            if child := self._children.get(name):
-                yield from child._blocks.values()
-                if segment is None or name in (segment, "+"):
-                    yield from child.candidates(segments[1:])
+def _narrows(rule: _NamedRule, path: str, search: Search, wildcards: Index, others: int) -> bool:
+    """Return whether a client avoids a rule at a path if it also has one of the selected wildcard rules."""
+    pairs = search.deciding_with_each(wildcards, others, path, rule.respelled(path))
+    return any(rule.is_avoided(*pair) for pair in pairs)
 
 
 def name_conflicts(policies: Mapping[str, Sequence[Block]]) -> Iterator[tuple[Difference, str]]:
-    """Yield a row and a policy's name for each rule for a name that narrows the wildcard rule of another policy."""
-    wildcards = _Index()
-    for blocks in policies.values():
-        for block in blocks:
-            if not block.is_exact and block.path.startswith(("sys", "auth", "identity", "+", "*")):
-                wildcards.add(block)
+    """Yield a row and a policy's name if a rule for a name narrows the wildcard rule of another policy.
+
+    The name ends in UNCHECKED if the row may apply.
+    """
+    wildcards = _wildcards(policies)
     for name, blocks in policies.items():
-        for block in blocks:
-            is_restriction = not block.capabilities or block.body.get("denied_parameters")
-            match = _CASELESS.match(block.path)
-            if not match or block.denies:
-                continue
-            # Most rules for the client's own name, or for an action such as role/NAME/secret-id, only mean to grant.
-            if not is_restriction and ("{{" in block.path or "/" in block.path[match.end() :]):
-                continue
-            for other in wildcards.candidates([None if segment == "+" else segment for segment in block.segments]):
-                if other in blocks or not other.matches(block.example(other)):
-                    continue
-                if row := _row_for_capitals(block, [*blocks, other]):
-                    yield (row if is_restriction else _COMBINED[row]), name
-                    break
+        foreign = ~wildcards.select(blocks)
+        rules = _named_rules(block for block in blocks if not block.denies)
+        overlaps = {block: foreign & wildcards.matching(block.filled(), is_pattern=True) for block in rules}
+        candidates = [block for block, rule in rules.items() if overlaps[block] and not rule.only_grants]
+        undecided = {rules[block].combined_row for block in candidates}
+        search = Search(blocks)
+        shared = (
+            (block, block.example(other)) for block in candidates for other in wildcards.selected(overlaps[block])
+        )
+        try:
+            search.spend(sum(f"{overlaps[block]:b}".count("1") for block in candidates))
+            for block, path in itertools.chain(shared, search.examples(candidates)):
+                rule = rules[block]
+                if rule.combined_row in undecided and _narrows(rule, path, search, wildcards, overlaps[block]):
+                    undecided.remove(rule.combined_row)
+                    yield rule.combined_row, name
+        except TooManyPaths:
+            yield from ((row, name + UNCHECKED) for row in undecided)
 
 
-def _can_be_listed(folder: str, mounts: Mapping[str, str]) -> bool:
-    """Return whether a server may have a list at a folder. That is assumed if its type of mount is not known."""
-    wanted = Block(re.sub(r"[^/]*\{\{[^/]*", "+", folder), {})
-    has_mount = False
-    for path, kind in {**_BUILT_IN_MOUNTS, **mounts}.items():
-        example = wanted.example(Block(path, {})) + "/"
-        if example.startswith(path) or path.startswith(example):
-            has_mount = True
-            if kind not in _LISTS and example.startswith(path):
-                return True
-            patterns = [Block(path + pattern, {}) for pattern in _LISTS.get(kind, "").split()]
-            if any(pattern.matches(wanted.example(pattern)) for pattern in patterns):
-                return True
-    return not has_mount
+class _Folders:
+    """The folders at which a server may have a list. `mounts` has the type of each mount by its path."""
+
+    def __init__(self, mounts: Mapping[str, str]) -> None:
+        mounts = {**_BUILT_IN_MOUNTS, **mounts}
+        self._paths = tuple(mounts)
+        lists = []
+        known = []
+        for path, kind in mounts.items():
+            if kind in _LISTS:
+                lists += [path + pattern for pattern in _LISTS[kind].split()]
+            else:
+                lists += [path.rstrip("/"), path + "*"]
+            known.append(path + "*")
+            known += [path[: slash.start()] for slash in re.finditer("/", path)]
+        self._lists = Index(Block(pattern, {}) for pattern in lists)
+        self._known = Index(Block(pattern, {}) for pattern in known)
+
+    def has_list(self, folder: str) -> bool:
+        """Return whether a folder may have a list. That is assumed if its type of mount is not known."""
+        pattern = "/".join("+" if "{{" in segment else segment for segment in folder.split("/"))
+        if self._lists.matching(pattern, is_pattern=True):
+            return True
+        return not self._known.matching(pattern, is_pattern=True)
+
+    def rules_out(self, pattern: str) -> bool:
+        """Return whether no folder that matches a pattern has a list."""
+        return pattern.startswith(self._paths) and not self.has_list(pattern)
 
 
-def _list_conflict(blocks: Sequence[Block], folder: str) -> list[Block]:
-    """Return the blocks that decide about a folder with and without its final slash, if only one form may be listed."""
-    without_slash = _deciding(blocks, folder)
-    with_slash = _deciding(blocks, folder + "/")
-    deciding = without_slash + with_slash
-    if not without_slash or not with_slash or any(block.is_exact for block in deciding):
-        return []
-    if ("list" in _granted(without_slash)) == ("list" in _granted(with_slash)):
-        return []
-    return deciding
+def _disagree(without_slash: Block | None, with_slash: Block | None) -> bool:
+    """Return whether the blocks that decide about the two forms of a folder allow listing only one of them."""
+    if not without_slash or not with_slash or without_slash.is_exact or with_slash.is_exact:
+        return False
+    return ("list" in without_slash.granted) != ("list" in with_slash.granted)
+
+
+class _ListRules:
+    """The wildcard rules of all policies, as far as they decide about lists."""
+
+    def __init__(self, policies: Mapping[str, Sequence[Block]], mounts: Mapping[str, str]) -> None:
+        self._folders = _Folders(mounts)
+        self._wildcards = _wildcards(policies)
+        self._listing = self._wildcards.select(block for block in self._wildcards.blocks if "list" in block.granted)
+
+    def rows_of(self, blocks: Sequence[Block]) -> Iterator[Difference]:
+        """Yield each row that applies to a policy once. Raise TooManyPaths if there may be more."""
+        foreign = ~self._wildcards.select(blocks)
+        by_path = {block.path: block for block in blocks}
+        disputes = {block: self._disputing(block) for block in by_path.values()}
+        search = Search(blocks)
+        undecided = {rows.LIST_RULES, rows.COMBINED_LIST_RULES}
+        for block, path in search.examples([block for block in disputes if disputes[block]]):
+            folder = path.rstrip("/")
+            for row in self._rows_at(folder, search, disputes[block] & foreign):
+                if row in undecided and self._folders.has_list(folder):
+                    undecided.remove(row)
+                    yield row
+
+    def _disputing(self, block: Block) -> int:
+        """Select the rules for a block's folders, unless they cannot disagree about a list."""
+        # A pattern such as kv/a* matches each folder with and without its slash.
+        if block.is_exact or (block.is_glob and not block.path.endswith("/*")):
+            return 0
+        pattern = block.filled().rstrip("/")
+        selection = self._wildcards.matching(pattern, is_pattern=True)
+        selection |= self._wildcards.matching(pattern + "/", is_pattern=True)
+        are_alike = (selection & self._listing) in (0, selection)
+        return 0 if are_alike or self._folders.rules_out(pattern) else selection
+
+    def _rows_at(self, folder: str, search: Search, others: int) -> Iterator[Difference]:
+        """Yield the rows for a folder of a policy, alone or together with one of the selected rules."""
+        if _disagree(search.deciding(folder), search.deciding(folder + "/")):
+            yield rows.LIST_RULES
+            return
+        for without_slash, with_slash in search.deciding_with_each(self._wildcards, others, folder, folder + "/"):
+            if _disagree(without_slash, with_slash):
+                has_deny = any(block and block.denies for block in (without_slash, with_slash))
+                yield rows.LIST_RULES if has_deny else rows.COMBINED_LIST_RULES
 
 
 def list_conflicts(
     policies: Mapping[str, Sequence[Block]], mounts: Mapping[str, str]
 ) -> Iterator[tuple[Difference, str]]:
-    """Yield a row and a policy's name for each folder whose final slash decides whether it may be listed.
+    """Yield a row and a policy's name if the final slash of a folder decides whether it may be listed.
 
-    `mounts` has the type of each mount by its path, with `kv2` for a versioned one.
+    `mounts` has the type of each mount by its path, with `kv2` for a versioned one. The name ends in UNCHECKED if the
+    row may apply.
     """
-    index = _Index()
-    folders: set[tuple[str, str]] = set()
+    list_rules = _ListRules(policies, mounts)
     for name, blocks in policies.items():
-        for block in blocks:
-            if not block.is_exact:
-                index.add(block)
-                # A pattern such as kv/a* matches each folder with and without its slash.
-                if block.path.endswith("/*") or not block.path.endswith("*"):
-                    folders.update((name, path.rstrip("/")) for path in _examples(block, blocks))
-    for name, folder in folders:
-        own_blocks = _deciding(policies[name], folder) + _deciding(policies[name], folder + "/")
         applying = set()
-        if _list_conflict(own_blocks, folder):
-            applying.add(rows.LIST_RULES)
-        else:
-            for other in index.candidates(f"{folder}/".split("/")):
-                if conflict := _list_conflict([*own_blocks, other], folder):
-                    has_deny = any(block.denies for block in conflict)
-                    applying.add(rows.LIST_RULES if has_deny else rows.COMBINED_LIST_RULES)
-        if applying and _can_be_listed(folder, mounts):
-            yield from ((row, name) for row in applying)
+        try:
+            for row in list_rules.rows_of(blocks):
+                applying.add(row)
+                yield row, name
+        except TooManyPaths:
+            if rows.LIST_RULES not in applying:
+                yield rows.LIST_RULES, name + UNCHECKED

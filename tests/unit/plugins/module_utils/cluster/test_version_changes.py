@@ -3,9 +3,11 @@
 
 from __future__ import annotations
 
+import itertools
+
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.behaviour import rows
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.behaviour import patterns, rows
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.contents import version_changes
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.contents.source import POLICIES, Source, Unreadable
 
@@ -107,3 +109,78 @@ def test_a_denied_path_hides_no_other_finding(path):
 def test_an_outage_is_not_a_pass():
     with pytest.raises(Unreadable):
         examine(VAULT, {**policy(""), POLICIES + "web": (503,)})
+
+
+def rule(path, capability):
+    return f'path "{path}" {{ capabilities = ["{capability}"] }}\n'
+
+
+@pytest.mark.parametrize(
+    ("text", "is_rejected"),
+    [
+        ('path "a" { allowed_parameters = { "b" = [] "c" = [] "b" = [] } }', True),
+        ('path "a" { denied_parameters { b = [] b /* again */ = [] } }', True),
+        ('path "a" { allowed_parameters = {} allowed_parameters = {} }', True),
+        ('path "a" { comment = [[{ b = 1, b = 2 }]] }', True),
+        ('name = "a" name = "a"', True),
+        ('path "a" { allowed_parameters { b = [] } allowed_parameters { b = [] } }', False),
+        ('path "a" { allowed_parameters { b = [] } allowed_parameters = { b = [] } }', False),
+        ('path "a" { allowed_parameters = { b = [] "b" = [] B = [] } }', False),
+        ('path "a" { comment = "${ {"b" = 1, "b" = 2} }" }', False),
+        ('path "a" { min_wrapping_ttl = 1policy = "read" }', False),
+        ('path "a" { policy = "deny" allowed_parameters = { b = ["c"] } }', False),
+        ('name = "a" name =', False),
+        ('{"path": {"a": {"policy": "read", "policy": "read"}}}', False),
+        ('{"path": {"a": {"policy": "read"}}}}', False),
+        ('{"path": {"a": {"policy": "read"}', False),
+    ],
+)
+def test_a_repeated_assignment_counts_as_in_vault(text, is_rejected):
+    obstacles, _warnings = examine(VAULT, policy(text))
+    assert ("acl/web. Write the policy again" in obstacles) if is_rejected else not obstacles
+
+
+def test_hcl_that_cannot_be_read_may_have_a_repeated_assignment():
+    text = 'path "a" { comment = ' + "[" * 60 + "]" * 60 + " }"
+    assert "cannot be read). Write the policy again" in examine(VAULT, policy(text))[0]
+
+
+def test_values_count_in_each_of_several_objects():
+    text = '{"path": {"a": {"policy": "write", "denied_parameters": [{"b": ["c"]}], "denied_parameters": {"d": []}}}}'
+    assert "acl/web. Check that the policy is right" in examine(VAULT, policy(text))[0]
+
+
+WIDEST_STEP = ("OpenBao", "2.5.0", "2.7.0")
+# Two kinds of rules, of which each pair shares a path, and whether 4,000 of them are still compared.
+SHAPES = [
+    (rule("secret/data/+/appN/*", "read") + rule("secret/data/teamN/*", "list"), True),
+    (rule("kv/+/appN/*", "list") + rule("kv/teamN/*", "list"), True),
+    (rule("kv/+/appN/*", "read") + rule("kv/teamN/*", "list"), False),
+    (rule("auth/+/role/appN", "read") + rule("auth/teamN/*", "read"), False),
+]
+
+
+@pytest.mark.parametrize("rule_count", [400, pytest.param(4000, marks=pytest.mark.slow)])
+@pytest.mark.parametrize(("pair", "has_no_limit"), SHAPES, ids=range(len(SHAPES)))
+def test_a_large_policy_takes_a_bounded_number_of_searches(pair, has_no_limit, rule_count, monkeypatch):
+    searches = itertools.count()
+    matching = patterns.Index.matching
+
+    def counted(*arguments, **options):
+        assert next(searches) < 100_000
+        return matching(*arguments, **options)
+
+    monkeypatch.setattr(patterns.Index, "matching", counted)
+    text = "".join(pair.replace("N", str(number)) for number in range(rule_count // 2))
+    mounts = {"secret/": {"type": "kv", "options": {"version": "2"}}}
+    obstacles, warnings = examine(WIDEST_STEP, {**policy(text), "sys/mounts": mounts})
+    assert not obstacles
+    assert ("acl/web (not checked" in warnings) == (rule_count > 400 and not has_no_limit)
+
+
+def test_the_limit_hides_no_plain_conflict_and_no_other_row(monkeypatch):
+    monkeypatch.setattr(patterns, "MAX_STEPS", 0)
+    text = rule("kv/+/a/*", "read") + rule("kv/*", "list") + rule("kv/b/*", "deny") + OLD_PATH
+    obstacles, _warnings = examine(OPENBAO, policy(text))
+    assert "acl/web. Add a rule" in obstacles
+    assert "acl/web. Grant the paths" in obstacles

@@ -240,7 +240,8 @@ LARGE = secret({"data": {str(number): "a" for number in range(500)}})
         (web('path "a" { allowed_parameters = { b = [], ttl = ["1h"], c = [true] } }'), {}, ""),
         (web('path "a/*" { policy = "read" } path "a/b/*" { policy = "deny" }'), {}, "list-rules"),
         (web(r'path "a" { comment = "\x61" }'), {"version": "1.19.0"}, ""),
-        (web('path "a" { comment = "${{"a"}}" }'), {"version": "1.19.0"}, "list-rules"),  # It cannot be read.
+        (web('path "a" { comment = "${{"a"}}" }'), {"version": "1.19.0"}, ""),
+        (web('path "a" { comment = "${{{{"a"}}}}" }'), {"version": "1.19.0"}, "list-rules"),  # It cannot be read.
         (web('path "a" { comment = <<-END\r\n 5" {\r\n END\r\n}'), {}, ""),
         (web('path "a" { comment = <<END\n/*\nEND\n denied_parameters { b = ["*/"] } }'), {}, "parameter-values"),
         (web('path "a" { min_wrapping_ttl = 1/* s */ denied_parameters = { b = ["c"] } }'), {}, "parameter-values"),
