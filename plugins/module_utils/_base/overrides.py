@@ -38,6 +38,9 @@ KEY_VERIFICATION = Check("key_verification", "restart a server with unseal keys 
 AUDIT_CONFLICT = Check("audit_conflict", "add an audit device to OpenBao without comparing it with the enabled ones")
 MOUNT_TYPES = Check("mount_types", "start a version that lacks the type of a mount or of the seal")
 DIFFERENCES = Check("version_differences", "start a version in which a policy or role stops working or grants more")
+POSSIBLE_DIFFERENCES = Check(
+    "possible_differences", "start a version with differences that matter only if clients send certain requests"
+)
 DAMAGED_FILES = Check("damaged_files", "restart the only server with the data, although its files may be damaged")
 TAKEOVER = Check("takeover", "move the leadership although a possible successor would fail its clients")
 # Members

@@ -51,6 +51,7 @@ RESTART_CHECKS = (
     overrides.AUDIT_CONFLICT,
     overrides.MOUNT_TYPES,
     overrides.DIFFERENCES,
+    overrides.POSSIBLE_DIFFERENCES,
     overrides.DAMAGED_FILES,
     overrides.OLDER_CERTIFICATES,
     overrides.CONTROLLER_CLOCK,
