@@ -1,9 +1,13 @@
 ---
 breaking_changes:
   - >-
-    build, grow, rolling_restart, upgrade, drill, migrate - before a change to Vault 1.21 or later, the run now stops for
+    build, grow, rolling_restart, upgrade, drill, migrate - before a change to Vault 1.21 or later, a run now stops for
     a policy that assigns a key twice at any level, such as in ``allowed_parameters``. Before, it succeeded, and the
     policy's tokens got status 500.
+minor_changes:
+  - >-
+    upgrade - ``holdfast_override=possible_differences`` accepts only the differences that depend on what clients send,
+    and still stops for a policy that breaks. ``version_differences`` accepts both, as before.
 bugfixes:
   - >-
     upgrade - the check of differences no longer stops for a repeated block, or for a key that is repeated in another

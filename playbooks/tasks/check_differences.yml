@@ -6,4 +6,5 @@
     version: "{{ holdfast_plan.differing_version }}"
     optional: "{{ holdfast_plan.differences_optional }}"
     overridden: "{{ holdfast_plan.accepts_differences }}"
+    accepts_possible: "{{ 'possible_differences' in holdfast_plan.overrides }}"
   run_once: true

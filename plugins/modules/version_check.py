@@ -33,6 +33,12 @@ options:
     description: Warn instead of failing.
     type: bool
     default: false
+  accepts_possible:
+    description:
+      - Private. Only warn of the differences that depend on what clients send.
+      - Without a value, the error does not advise that override.
+    type: bool
+    version_added: 0.8.0
 seealso:
   - module: holdfast.raft.mount_info
 """
@@ -59,10 +65,10 @@ notes:
 from ansible.module_utils.basic import AnsibleModule
 
 from ..module_utils._base.errors import RaftError
-from ..module_utils._base.overrides import DIFFERENCES
+from ..module_utils._base.overrides import DIFFERENCES, POSSIBLE_DIFFERENCES
 from ..module_utils._cluster import module_base
 from ..module_utils._cluster.contents.reader import Reader
-from ..module_utils._cluster.contents.version_changes import Findings, examine, not_checked
+from ..module_utils._cluster.contents.version_changes import Findings, certain, examine, not_checked
 
 
 def read(module: AnsibleModule) -> Findings:
@@ -86,14 +92,21 @@ def run(module: AnsibleModule) -> dict[str, object]:
     except RaftError as exc:
         obstacles = [f"The policies and roles could not be checked: {exc}."]
         notes = []
-    is_overridden = module.params["overridden"]
-    if obstacles and is_overridden:
+    accepts_possible = module.params["accepts_possible"]
+    certain_obstacles = certain(obstacles)
+    possible_obstacles = [obstacle for obstacle in obstacles if obstacle not in certain_obstacles]
+    if obstacles and module.params["overridden"]:
         notes = [*notes, *obstacles, DIFFERENCES.notice]
+        obstacles = []
+    elif possible_obstacles and accepts_possible:
+        notes = [*notes, *possible_obstacles, POSSIBLE_DIFFERENCES.notice]
+        obstacles = certain_obstacles
     for note in notes:
         module_base.warn(module, note)
-    if obstacles and not is_overridden:
+    if obstacles:
+        check = DIFFERENCES if certain_obstacles or accepts_possible is None else POSSIBLE_DIFFERENCES
         heading = f"The change to version {module.params['version']} could lock clients out or grant them more."
-        advice = f"Then run again. To accept all of this instead, set {DIFFERENCES.setting}"
+        advice = f"Then run again. To accept all of this instead, set {check.setting}"
         raise RaftError("\n".join([heading, *obstacles, advice]), notes=notes)
     return {"changed": False, "notes": notes}
 
@@ -103,6 +116,7 @@ def main() -> None:
         "version": {"type": "str", "required": True},
         "optional": {"type": "bool", "default": False},
         "overridden": {"type": "bool", "default": False},
+        "accepts_possible": {"type": "bool"},
     }
     module = module_base.api_module(options)
     module_base.run(module, run, assumed={"changed": False, "notes": []})

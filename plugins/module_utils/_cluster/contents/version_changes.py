@@ -31,6 +31,9 @@ REMEDIES = {
     rows.CERT_RENEWAL.name: "Check that the clients log in again when a renewal fails.",
     rows.MANY_STRINGS.name: "Raise the limit if you have such data.",
 }
+# The rows whose objects keep working, except for requests that the clients may never send.
+DEPENDS_ON_CLIENTS = (rows.PARAMETER_LISTS, rows.NAME_CASE, rows.NOT_BEFORE, rows.RSA_PADDING, rows.CERT_RENEWAL)
+MAY_MATTER = "This may matter, depending on what clients send."
 
 
 class Findings(t.NamedTuple):
@@ -38,6 +41,11 @@ class Findings(t.NamedTuple):
 
     obstacles: list[str]
     warnings: list[str]
+
+
+def certain(obstacles: t.Iterable[str]) -> list[str]:
+    """Return the obstacles that do not depend on what clients send."""
+    return [obstacle for obstacle in obstacles if not obstacle.startswith(MAY_MATTER)]
 
 
 def differing_rows(source: Server, target: Server) -> list[Difference]:
@@ -82,6 +90,8 @@ def examine(reader: Source, version: str) -> Findings:
             findings.warnings.append(text)
         elif row in SIZE_LIMITS:  # The data stays readable, and the listener may have a higher limit already.
             findings.warnings.append(f"{text} {REMEDIES[row.name]}")
+        elif row in DEPENDS_ON_CLIENTS:
+            findings.obstacles.append(f"{MAY_MATTER} {text} {REMEDIES[row.name]}")
         else:
             findings.obstacles.append(f"{text} {REMEDIES[row.name]}")
     if search.unreadable:

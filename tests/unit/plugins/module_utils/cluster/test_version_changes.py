@@ -10,6 +10,8 @@ import pytest
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.behaviour import patterns, rows
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.contents import version_changes
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.contents.source import POLICIES, Source, Unreadable
+from ansible_collections.holdfast.raft.plugins.modules import version_check
+from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 
 VAULT = ("Vault", "1.19.0", "2.0.1")
 OPENBAO = ("OpenBao", "2.5.0", "2.6.2")
@@ -184,3 +186,33 @@ def test_the_limit_hides_no_plain_conflict_and_no_other_row(monkeypatch):
     obstacles, _warnings = examine(OPENBAO, policy(text))
     assert "acl/web. Add a rule" in obstacles
     assert "acl/web. Grant the paths" in obstacles
+
+
+VALUES = 'path "kv/a" { capabilities = ["update"] allowed_parameters = { "a" = ["prod", "dev"] } }'
+
+
+@pytest.mark.parametrize(
+    ("responses", "options", "advised_override"),
+    [
+        (policy(VALUES), {}, "version_differences"),
+        (policy(VALUES), {"accepts_possible": False}, "possible_differences"),
+        (policy(VALUES), {"accepts_possible": True}, ""),
+        (policy(VALUES), {"overridden": True}, ""),
+        (policy(VALUES + REPEATED), {"accepts_possible": False}, "version_differences"),
+        (policy(VALUES + REPEATED), {"accepts_possible": True}, "version_differences"),
+        (policy(VALUES + REPEATED), {"overridden": True}, ""),
+        ({**policy(TEMPLATED), **ENTITY}, {"accepts_possible": True}, "version_differences"),
+        ({POLICIES: (503,)}, {"accepts_possible": True}, "version_differences"),
+    ],
+)
+def test_each_override_accepts_its_differences(responses, options, advised_override, monkeypatch):
+    server = Server("Vault", "1.19.0", responses)
+    monkeypatch.setattr(version_check, "read", lambda _module: version_changes.examine(server, "2.0.1"))
+    options = {"url": ["https://127.0.0.1:8200"], "version": "2.0.1", **options}
+    if advised_override:
+        with pytest.raises(ModuleFailed, match=f"set holdfast_override={advised_override}"):
+            run_module(version_check.main, options)
+    else:
+        notes = run_module(version_check.main, options)["notes"]
+        assert "acl/web" in notes[-2]
+        assert "was overridden" in notes[-1]
