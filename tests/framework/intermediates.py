@@ -13,13 +13,23 @@ from cryptography.x509.oid import NameOID
 
 
 class Issued:
-    """A new certificate and its key. Without an issuer it is a root. A server's certificate is for 127.0.0.1."""
+    """A new certificate and its key. Without an issuer it is a root. A server's certificate is for 127.0.0.1.
 
-    def __init__(self, name: str, issuer: Issued | None = None, is_ca: bool = True) -> None:
-        self.key = ec.generate_private_key(ec.SECP256R1())
+    It is valid for 90 days, and `age_days` old. With `renews`, it has the key of that certificate.
+    """
+
+    def __init__(
+        self,
+        name: str,
+        issuer: Issued | None = None,
+        is_ca: bool = True,
+        age_days: float = 1 / 24,
+        renews: Issued | None = None,
+    ) -> None:
+        self.key = renews.key if renews else ec.generate_private_key(ec.SECP256R1())
         self.name = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, name)])
         signer = issuer or self
-        start = datetime.datetime.now(datetime.timezone.utc) - datetime.timedelta(hours=1)
+        start = datetime.datetime.now(datetime.timezone.utc) - datetime.timedelta(days=age_days)
         end = start + datetime.timedelta(days=90)
         serial = x509.random_serial_number()
         builder = x509.CertificateBuilder(signer.name, self.name, self.key.public_key(), serial, start, end)

@@ -138,16 +138,14 @@ def certificate_rejected(evidence: Evidence, server: ServerFacts) -> Diagnosis |
     # These come from the server.
     if CLIENT_EXPIRED in error:
         cause = f"{server.label} rejects this controller's client certificate or its CA as expired ({error})"
-        remedy = (
-            "Renew the file in BAO_CLIENT_CERT. If the CA in tls_client_ca_file has expired, renew that too. Then "
-            "restart and unseal each server of OpenBao or Vault, which read that file only when they start"
-        )
+        remedy = "Renew the certificate in BAO_CLIENT_CERT, and any expired CA in tls_client_ca_file"
         commands = [playbook("renew_certificates")] if evidence.controller.own_ca else []
         return Diagnosis(server.name, cause, remedy, commands)
     if re.search("certificate required|bad certificate|unknown ca", error.lower().replace("_", " ")):
         remedy = (
             "Name a client certificate that it accepts, and its key, in the environment variables BAO_CLIENT_CERT and "
-            "BAO_CLIENT_KEY"
+            "BAO_CLIENT_KEY. If the CA in its tls_client_ca_file has changed or was renewed, restart the server on its "
+            "host, and unseal it"
         )
         return Diagnosis(server.name, f"{server.label} demands a client certificate ({error})", remedy)
     if "mismatch" in error.lower() or "doesn't match" in error:

@@ -4,8 +4,10 @@
 from __future__ import annotations
 
 import json
+import time
 
 import pytest
+from framework.intermediates import Issued
 
 from ansible_collections.holdfast.raft.plugins.module_utils._host.node import instance, tls_files
 from ansible_collections.holdfast.raft.plugins.module_utils._host.service import logrotate
@@ -124,3 +126,26 @@ def test_a_rollback_restores_only_the_named_backup(host, made, wanted, restores)
     result = host.run("previous", backup_id=wanted)
     assert result["changed"] == restores
     assert (result["api_addr"] != MOVED["api_addr"]) == restores
+
+
+@pytest.mark.parametrize("state", ["present", "renewed"])
+def test_a_renewed_intermediate_is_loaded(host, state):
+    root = Issued("root")
+    old = Issued("intermediate", root, age_days=80)
+    server = Issued("n1", old, is_ca=False)
+    options = {**tls(host, OLD), "tls_ca_content": root.pem, "tls_key_content": server.key_pem}
+    host.run(**{**options, "tls_cert_content": server.pem + old.pem})
+    options["tls_cert_content"] = server.pem + Issued("intermediate", root, renews=old).pem
+    assert host.run(state, **options)["done"][-1] == "reload"
+    assert host.run(state, **options)["done"] == []
+
+
+def test_a_new_certificate_from_the_future_waits_for_the_check_of_the_clocks(host):
+    old = tls(host, OLD)
+    new = tls(host, OLD)
+    host.run(**old)
+    for options in (old, new):
+        options["_given"]["certificate_period"] = [time.time() + 3600, time.time() + 7200]
+    assert "needs_clock_check" not in host.run(**old)
+    assert host.run(**new)["needs_clock_check"]
+    assert has(host, old)

@@ -94,6 +94,15 @@ def test_an_intermediate_ca_gives_way_to_its_root(
         ca_checks.check(ca_checks.ControllerCa(str(tmp_path / "ca.pem")), [host])
 
 
+@pytest.mark.parametrize(("age_days", "advice"), [(89, "put both CAs into the file"), (91, "")])
+def test_a_users_expired_ca_gives_way_to_another(tmp_path: pathlib.Path, age_days: int, advice: str) -> None:
+    old_root = Issued("root", age_days=age_days)
+    (tmp_path / "ca.pem").write_text(Issued("root").pem)
+    host = ca_checks.HostCertificates("n1", "", old_root.pem, Issued("n1", old_root, is_ca=False).pem)
+    with pytest.raises(Refused, match=advice) if advice else contextlib.nullcontext():
+        ca_checks.check(ca_checks.ControllerCa(str(tmp_path / "ca.pem")), [host])
+
+
 def test_a_certificate_from_a_sibling_of_the_ca_asks_for_the_root() -> None:
     root = Issued("root")
     sibling = Issued("sibling", root)

@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import json
 import pathlib
+import time
 from unittest import mock
 
 import pytest
@@ -21,6 +22,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers.ro
     node_secrets,
 )
 from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.declarations import PLAYBOOKS
+from ansible_collections.holdfast.raft.tests.unit.plugins.certificates import issued
 
 DEFAULTS = {name: option.get("default") for name, option in SPEC.items()}
 HOLDFAST = Package("holdfast.tar", "0.4.0", [])
@@ -270,3 +272,21 @@ def test_an_address_with_another_protocol_than_the_listener_gets_a_warning(addre
     run(task, api_addr=address, **arguments)
     assert task.warn.called == bool(expected)
     assert expected in str(task.warn.call_args)
+
+
+@pytest.mark.parametrize(
+    ("other_offset", "override", "warning"),
+    [(-3600, "", ""), (None, "", ""), (0, "", "NTP"), (-3600, "controller_clock", "overridden")],
+)
+def test_a_users_play_asks_the_other_servers_for_the_time(tmp_path, other_offset, override, warning):
+    task = new_task(hostvars={"n1": {}, "n2": {}}, ansible_play_hosts_all=["n1", "n2"], holdfast_override=override)
+    task.host.execute.side_effect = [{"needs_clock_check": True, "time": time.time() - 3600}, {}]
+    task.host.ask_cluster.return_value = {"nodes": [{"url": "https://n2:8200", "clock_offset": other_offset}]}
+    options = {**issued(tmp_path / "pki", "DNS:n1"), "api_addr": "https://n1:8200"}
+    if warning:
+        run(task, **options)
+        assert warning in task.warn.call_args.args[0]
+        assert calls(task) == "execute ask_cluster execute"
+    else:
+        with pytest.raises(RaftError, match="holdfast_override=controller_clock"):
+            run(task, **options)
