@@ -4,6 +4,7 @@ breaking_changes:
     build, grow, rolling_restart, upgrade, drill, migrate - before a change to Vault 1.21 or later, a run now stops for
     a policy that assigns a key twice at any level, such as in ``allowed_parameters``. Before, it succeeded, and the
     policy's tokens got status 500.
+  - node - a conversion to Vault 1.21 or later also refuses a policy that lists a parameter twice.
 minor_changes:
   - >-
     upgrade - ``holdfast_override=possible_differences`` accepts only the differences that depend on what clients send,

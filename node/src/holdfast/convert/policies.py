@@ -5,7 +5,6 @@ from __future__ import annotations
 
 import re
 import time
-from collections import Counter
 from collections.abc import Iterator, Mapping
 from typing import Any
 
@@ -148,15 +147,11 @@ def _literal_rule(path: str, body: Mapping[str, Any]) -> Rule:
 
 
 def _repeated_attribute(text: str) -> str:
-    """Return an attribute that a path block of an HCL policy sets twice, or ""."""
+    """Return a key that an HCL policy assigns twice between the same braces, or ""."""
     if text.lstrip().startswith("{"):
         return ""
-    for _, body, _ in syntax.parse(text):
-        if isinstance(body, syntax.Object):
-            for name, count in Counter(keys[0] for keys, _, _ in body).items():
-                if count > 1:
-                    return name
-    return ""
+    text = text.replace("\r\n", "\n")
+    return acl.repeated_assignment(text[start:end] for start, end in syntax.tokens(text))
 
 
 def _overlap(rule: Rule, other: Rule) -> bool:

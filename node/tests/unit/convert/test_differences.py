@@ -278,6 +278,7 @@ def test_every_row_has_a_case_and_a_usable_name() -> None:
     [
         (policy("a", 'denied_parameters = {a = ["1"]}'), "parameter-values", "1.19.0", "2.0.1"),
         (policy("a", 'capabilities = ["read"]'), "sets capabilities twice", "1.19.0", "2.0.1"),
+        (policy("a", "allowed_parameters = {b = [], b = []}"), "sets b twice", "1.19.0", "2.0.1"),
         (nested_rules, "list-rules", "2.0.3", "2.0.1"),
     ],
 )
