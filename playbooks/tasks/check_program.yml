@@ -25,5 +25,6 @@
   holdfast.raft.version_check:
     version: "{{ _hf_program.version }}"
     overridden: "{{ holdfast_plan.accepts_differences }}"
+    accepts_possible: "{{ 'possible_differences' in holdfast_plan.overrides }}"
   throttle: 1
   when: _hf_program.version | length > 0

@@ -34,10 +34,9 @@ options:
     type: bool
     default: false
   accepts_possible:
-    description:
-      - Private. Only warn of the differences that depend on what clients send.
-      - Without a value, the error does not advise that override.
+    description: Private. Only warn of the differences that depend on what clients send.
     type: bool
+    default: false
     version_added: 0.8.0
 seealso:
   - module: holdfast.raft.mount_info
@@ -104,7 +103,7 @@ def run(module: AnsibleModule) -> dict[str, object]:
     for note in notes:
         module_base.warn(module, note)
     if obstacles:
-        check = DIFFERENCES if certain_obstacles or accepts_possible is None else POSSIBLE_DIFFERENCES
+        check = DIFFERENCES if certain_obstacles else POSSIBLE_DIFFERENCES
         heading = f"The change to version {module.params['version']} could lock clients out or grant them more."
         advice = f"Then run again. To accept all of this instead, set {check.setting}"
         raise RaftError("\n".join([heading, *obstacles, advice]), notes=notes)
@@ -116,7 +115,7 @@ def main() -> None:
         "version": {"type": "str", "required": True},
         "optional": {"type": "bool", "default": False},
         "overridden": {"type": "bool", "default": False},
-        "accepts_possible": {"type": "bool"},
+        "accepts_possible": {"type": "bool", "default": False},
     }
     module = module_base.api_module(options)
     module_base.run(module, run, assumed={"changed": False, "notes": []})

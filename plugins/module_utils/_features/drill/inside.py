@@ -85,12 +85,15 @@ def drill(order: Order, findings: dict[str, t.Any]) -> None:
         upgraded.check_serving()  # A mount that the upgrade repairs must not stop that upgrade.
         findings["upgrade"] = {"version": server.status["version"], "added": upgraded.missing_in(contents)}
         findings["repaired"] = sorted(contents.broken)
-        if findings.get("obstacles") and not order.accepts_differences:
+        is_certain = bool(version_changes.certain(findings.get("obstacles", ())))
+        is_accepted = order.accepts_differences or (order.accepts_possible and not is_certain)
+        if findings.get("obstacles") and not is_accepted:
+            override = "version_differences" if is_certain else "possible_differences"
             obstacles = " ".join(findings.pop("obstacles"))  # Otherwise the report repeats them as warnings.
             raise RaftError(
                 f"the snapshot is good, but the upgrade to {order.package} could lock clients out or grant them more. "
                 f"{obstacles} Then save a new snapshot, and run again. To accept all of "
-                "this instead, set holdfast_override=version_differences"
+                f"this instead, set holdfast_override={override}"
             )
 
 

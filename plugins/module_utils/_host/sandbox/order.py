@@ -29,6 +29,7 @@ class Order:
     - `running`: the ID of the running cluster, if it is known. `lineage`: its history, from `history.to_option`.
     - `package`: the name of the release file or holdfast archive to rehearse an upgrade with, or an empty string.
     - `accepts_differences`: whether objects that stop working or grant more in that version are only warnings.
+    - `accepts_possible`: the same, but only for differences that depend on what clients send.
     - `python`: the interpreter with which to install a holdfast archive.
     - `sizes`: the sizes of the `snapshot` and the `package` that follow the order on standard input, in that sequence.
     - `seal_keys`: the static seal keys by their IDs, the current one first.
@@ -54,6 +55,7 @@ class Order:
     lineage: str = ""
     package: str = ""
     accepts_differences: bool = False
+    accepts_possible: bool = False
     python: str = ""
     sizes: t.Mapping[str, int] = dataclasses.field(default_factory=dict)
     unit: str = ""

@@ -77,6 +77,7 @@ def _drill(options: Values, host: SandboxHost, report: Report, variables: RunVar
             running=options["cluster_id"],
             lineage=options["lineage"],
             package=os.path.basename(package),
+            accepts_possible=bool(package) and overrides.POSSIBLE_DIFFERENCES.name in overridden_checks(variables),
             accepts_differences=bool(package) and overrides.DIFFERENCES.name in overridden_checks(variables),
             new_plugins=inputs.new_plugins(variables) if package else {},
             schedule=dataclasses.asdict(schedule) if schedule else None,

@@ -17,7 +17,7 @@ DRILL = Playbook[RunInputs](
     "drill",
     lock=Lock.IN_AWX,
     home=Home.OWN_OR_EMPTY,
-    overrides=(overrides.DIFFERENCES,),
+    overrides=(overrides.DIFFERENCES, overrides.POSSIBLE_DIFFERENCES),
     variables=(
         *RELEASE_VARIABLES,
         "holdfast_node_archive",

@@ -273,7 +273,10 @@ class NodeTask:
         if package["release"]:
             version = Release(*package["release"]).version
             is_overridden = overrides.DIFFERENCES.name in overridden
-            self._ask_cluster("version_check", options, version=version, overridden=is_overridden)
+            accepts_possible = overrides.POSSIBLE_DIFFERENCES.name in overridden
+            self._ask_cluster(
+                "version_check", options, version=version, overridden=is_overridden, accepts_possible=accepts_possible
+            )
         if overrides.MOUNT_TYPES.name in overridden:
             self.warn(overrides.MOUNT_TYPES.notice)
             return {}

@@ -194,7 +194,7 @@ VALUES = 'path "kv/a" { capabilities = ["update"] allowed_parameters = { "a" = [
 @pytest.mark.parametrize(
     ("responses", "options", "advised_override"),
     [
-        (policy(VALUES), {}, "version_differences"),
+        (policy(VALUES), {}, "possible_differences"),
         (policy(VALUES), {"accepts_possible": False}, "possible_differences"),
         (policy(VALUES), {"accepts_possible": True}, ""),
         (policy(VALUES), {"overridden": True}, ""),

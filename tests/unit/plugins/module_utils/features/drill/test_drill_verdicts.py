@@ -23,7 +23,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import 
     Refused,
     Sealed,
 )
-from ansible_collections.holdfast.raft.plugins.module_utils._base.overrides import DIFFERENCES
+from ansible_collections.holdfast.raft.plugins.module_utils._base.overrides import DIFFERENCES, POSSIBLE_DIFFERENCES
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup.names import CHECKSUM, SnapshotName
 from ansible_collections.holdfast.raft.plugins.module_utils._features.drill import host, inside
 from ansible_collections.holdfast.raft.plugins.module_utils._features.drill.contents import Reader
@@ -325,6 +325,19 @@ def test_an_object_that_stops_working_fails_the_drill_unless_that_is_accepted(re
     findings = {}
     inside.drill(dataclasses.replace(order, accepts_differences=True), findings)
     assert len(findings["obstacles"]) == 1
+
+
+def test_a_difference_that_may_matter_has_its_own_override(restored, monkeypatch):
+    obstacles = [f"{inside.version_changes.MAY_MATTER} web differs."]
+    monkeypatch.setattr(inside, "_install", lambda _order: ("new", "2.7.0"))
+    monkeypatch.setattr(inside.version_changes, "examine", lambda _copy, _version: (obstacles, []))
+    with pytest.raises(RaftError, match=POSSIBLE_DIFFERENCES.setting):
+        inside.drill(dataclasses.replace(ORDER, package="bao.zip"), {})
+    accepting = dataclasses.replace(ORDER, package="bao.zip", accepts_possible=True)
+    inside.drill(accepting, {})
+    obstacles.append("billing breaks.")
+    with pytest.raises(RaftError, match=DIFFERENCES.setting):
+        inside.drill(accepting, {})
 
 
 def test_an_upgrade_may_add_objects(restored):

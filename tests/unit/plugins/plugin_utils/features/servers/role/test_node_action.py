@@ -229,7 +229,7 @@ def test_a_new_version_gets_the_mounts_and_the_archive_for_its_check(check_mode)
     assert task.host.execute.call_args.args[0]["_given"]["mounts"] == [{"name": "ldap"}]
 
 
-@pytest.mark.parametrize("override", ["", "mount_types", "version_differences"])
+@pytest.mark.parametrize("override", ["", "mount_types", "version_differences", "possible_differences"])
 def test_a_new_release_is_checked_for_differences(override, monkeypatch):
     monkeypatch.setattr(node_package, "Packages", lambda *arguments: mock.Mock(described=lambda: VAULT))
     task = new_task(holdfast_override=override)
@@ -239,6 +239,7 @@ def test_a_new_release_is_checked_for_differences(override, monkeypatch):
     requests = dict(call.args for call in task.host.ask_cluster.call_args_list)
     assert requests["version_check"]["version"] == "2.0.1"
     assert ("overridden" in requests["version_check"]) == (override == "version_differences")
+    assert ("accepts_possible" in requests["version_check"]) == (override == "possible_differences")
     assert ("mount_info" in requests) == (override != "mount_types")
 
 
