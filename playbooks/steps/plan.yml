@@ -46,6 +46,15 @@
       failed_when: false
       become: "{{ _hf_become }}"
 
+    # tasks/check_program.yml reports a failure, unless its checks are overridden.
+    - name: Read the server's node ID, and the version of a replaced program
+      holdfast.raft.program_check:
+        location: "{{ _hf_location }}"
+      register: _hf_program
+      failed_when: false
+      become: "{{ _hf_become }}"
+      when: _hf_playbook == 'rolling_restart'
+
 - name: Query the servers
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='wanted') }}"
   strategy: linear

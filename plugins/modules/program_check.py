@@ -47,6 +47,18 @@ version:
   returned: success
   type: str
   sample: 2.0.1
+is_known:
+  description: Private. Whether the program is known to be unchanged, or RV(version) has its version.
+  returned: success
+  type: bool
+  sample: true
+  version_added: 0.8.0
+node_id:
+  description: Private. The server's node ID, or an empty string if it is unknown.
+  returned: success
+  type: str
+  sample: n1
+  version_added: 0.8.0
 """
 
 from ansible.module_utils.basic import AnsibleModule
@@ -61,8 +73,11 @@ def main() -> None:
     module = AnsibleModule(argument_spec=spec, supports_check_mode=True)
     program = ""
     version = ""
+    node_id = ""
+    is_known = False
     try:
         server = location.locate(module)
+        node_id = server.node_id
         program = unmanaged.replacement(server.service.pid, server.program)
         if program and module.params["mounts"] is not None:
             unmanaged.check_types(server, program, module.params["mounts"])
@@ -70,11 +85,12 @@ def main() -> None:
             version = unmanaged.version_of(server, program)
             if not version:
                 module.warn(f"The policies and roles were not checked, because {program} does not tell its version")
+        is_known = not program or bool(version)
     except PermissionError:
         module.warn("Whether the server's program was replaced was not checked, because that needs root")
     except (RaftError, OSError) as exc:
         module.fail_json(msg=str(exc))
-    module.exit_json(changed=False, replaced=bool(program), version=version)
+    module.exit_json(changed=False, replaced=bool(program), version=version, is_known=is_known, node_id=node_id)
 
 
 if __name__ == "__main__":

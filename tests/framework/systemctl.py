@@ -18,6 +18,8 @@ name = sys.argv[-1] if sys.argv[4].startswith("-") else sys.argv[4]
 unit = pathlib.Path(units, name.strip("'"))
 configuration = unit / "server.json"
 disabled = unit / "disabled"
+if (unit / "bao").exists():  # During an upgrade, each host has its own version.
+    program = str(unit / "bao")
 
 
 def running() -> int:

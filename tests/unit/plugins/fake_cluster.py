@@ -83,6 +83,7 @@ class FakeCluster:
         self.vault = False
         self.standby_reads = False  # False imitates OpenBao with disable_standby_reads.
         self.forgetful = False  # If set, sys/ha-status omits sealed servers, as it really does after a few seconds.
+        self.without_heartbeats: set[str] = set()  # Members that sys/ha-status omits, although they are unsealed.
         self.silent_readings = 0  # The remaining number of 404 responses from autopilot/state.
         self.transferable = True
         self.format = 1  # The data format that holdfast writes.
@@ -477,6 +478,7 @@ class FakeNode:
         assert self.cluster is not None
         nodes = [self.lab.nodes[i] for i in self.cluster.members if i in self.lab.nodes]
         nodes = [node for node in nodes if not (node.sealed and self.cluster.forgetful)]
+        nodes = [node for node in nodes if node.node_id not in self.cluster.without_heartbeats]
         return [
             {"api_address": n.url, "cluster_address": f"https://{n.address}", "active_node": n.leads} for n in nodes
         ]

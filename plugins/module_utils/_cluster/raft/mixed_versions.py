@@ -13,11 +13,34 @@ from __future__ import annotations
 import dataclasses
 import typing as t
 
+from ..._base.address import endpoint
 from ..._base.products import OPENBAO, version_numbers
 from ..models import ClusterView, Node
 
-RENAMED_IN = (2, 6)
+RENAMED_IN = "2.6"
 MAX_LAG = 1000  # In log entries, as in autopilot's default for max_trailing_logs.
+
+
+def breaks_heartbeats(versions: t.Iterable[str]) -> bool:
+    """Return whether some of these versions of OpenBao cannot exchange heartbeats. Unknown versions do not count."""
+    known = [numbers for numbers in map(version_numbers, versions) if numbers]
+    return bool(known) and min(known) < version_numbers(RENAMED_IN) <= max(known)
+
+
+def with_addresses(view: ClusterView, nodes: t.Sequence[Node]) -> ClusterView:
+    """Return `view` with the API addresses that the leader would have learned from heartbeats.
+
+    This finds only members with the default cluster address, which is the port after that of the API.
+    """
+    urls = {}
+    for node in _followers_without_heartbeats(nodes):
+        host, port = endpoint(node.url)
+        urls[host, port + 1] = node.url
+    for server in view.servers:
+        url = urls.get(endpoint(server.address))
+        if url and not server.api_address:
+            view = view.having(dataclasses.replace(server, api_address=url))
+    return view
 
 
 def correct_health(view: ClusterView, nodes: t.Mapping[str, Node]) -> ClusterView:
@@ -34,10 +57,9 @@ def correct_health_by_count(view: ClusterView, nodes: t.Sequence[Node]) -> Clust
 
     This is for callers without node IDs. Without heartbeats, the leader does not know a follower's API address.
     """
-    leader = next((node for node in nodes if node.is_leader), None)
-    if leader is None:
-        return view
-    followers = [node for node in nodes if follows_without_heartbeats(node, leader)]
+    view = with_addresses(view, nodes)
+    non_voter_urls = [server.api_address for server in view.servers if not server.voter]
+    followers = [node for node in _followers_without_heartbeats(nodes) if node.url not in non_voter_urls]
     other_voters = [server.node_id for server in view.voters if not server.leader]
     if len(followers) < len(other_voters):
         return view
@@ -48,14 +70,20 @@ def follows_without_heartbeats(node: Node, leader: Node) -> bool:
     """Return whether a server keeps up with the leader's log, and its version cannot send heartbeats to that leader."""
     if {node.product, leader.product} != {OPENBAO.name}:
         return False
-    older, newer = sorted([version_numbers(node.version), version_numbers(leader.version)])
-    if not older or not older < RENAMED_IN <= newer:
+    if not breaks_heartbeats([node.version, leader.version]):
         return False
     if node.sealed or node.leader_address != leader.leader_address:
         return False
     if not node.applied_index or not leader.applied_index:
         return False
     return leader.applied_index - node.applied_index <= MAX_LAG
+
+
+def _followers_without_heartbeats(nodes: t.Sequence[Node]) -> list[Node]:
+    leader = next((node for node in nodes if node.is_leader), None)
+    if leader is None:
+        return []
+    return [node for node in nodes if follows_without_heartbeats(node, leader)]
 
 
 def _with_healthy(view: ClusterView, node_ids: t.Collection[str]) -> ClusterView:

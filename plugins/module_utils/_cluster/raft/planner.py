@@ -130,11 +130,21 @@ def check_restart(
         health_note = f"; {view.silence}" if view.unknown else ""
         raise Refused(
             f"{node_id} is not restarted: {able_count} of the {len(others)} other voters would be left, "
-            f"and {needed} are needed ({', '.join(unable)}){health_note}"
+            f"and {needed} are needed ({', '.join(unable)}){health_note}{_unmatched_note(view, serving)}"
         )
     if len(view.voters) > 2 and server.healthy and (view.failure_tolerance or 0) < 1:
         pairs = "".join(f"; {one} and {other} are not connected" for one, other in view.disconnected)
         raise Refused(f"{node_id} is not restarted: autopilot does not report a failure tolerance of at least 1{pairs}")
+
+
+def _unmatched_note(view: ClusterView, serving: t.Mapping[str, bool | None]) -> str:
+    """Return advice if a voter without a known address may be one of the unsealed servers, or else ""."""
+    unmatched = [name for name, is_unsealed in serving.items() if is_unsealed and view.get(name) is None]
+    if not unmatched or all(voter.node_id in serving for voter in view.voters):
+        return ""
+    return (
+        f"; no member matches the unsealed {', '.join(unmatched)}, so name servers by their node_id (holdfast_node_id)"
+    )
 
 
 def describe_unknown(view: ClusterView, node_ids: t.Sequence[str]) -> str:

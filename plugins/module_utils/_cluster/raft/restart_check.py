@@ -16,7 +16,7 @@ from ..._base.waiter import Waiter
 from ..models import ClusterView, Node, hostport
 from ..session import Cluster, check_not_removed, read_nodes
 from ..workers import within
-from .mixed_versions import correct_health
+from .mixed_versions import correct_health, with_addresses
 from .planner import check_restart, inabilities
 from .replication import proven
 
@@ -77,6 +77,8 @@ def observe(
         raise Forbidden(f"the token may not read the membership: {exc}", exc.status, exc.url, exc.errors) from exc
     except (Unreachable, ApiError) as exc:
         error = str(exc)
+    if view is not None:
+        view = _with_unlisted_members(cluster, view, urls, waiter)
     member_urls = {name_of(view, node_id, url): url for node_id, url in urls.items()}
     if view:
         for server in view.servers:
@@ -101,6 +103,18 @@ def observe(
         if node.reachable and node.product not in ("", HOLDFAST.name):
             versions[node_id] = node.version
     return ClusterObservation(view, serving, error, versions, nodes)
+
+
+def _with_unlisted_members(
+    cluster: Cluster, view: ClusterView, urls: t.Mapping[str, str], waiter: Waiter | None
+) -> ClusterView:
+    """Return `view` with the API addresses of the servers in `urls` that match no member for lack of heartbeats."""
+    unmatched_urls = [url for node_id, url in urls.items() if view.meant(node_id, url) is None]
+    if not unmatched_urls or all(server.api_address for server in view.servers):
+        return view
+    settings = within(cluster.settings, waiter) if waiter else cluster.settings
+    all_urls = list(dict.fromkeys([*unmatched_urls, *cluster.urls]))
+    return with_addresses(view, read_nodes(all_urls, settings))
 
 
 def name_of(view: ClusterView | None, node_id: str, url: str | None) -> str:

@@ -29,6 +29,7 @@ from . import (
     data_key,
     election,
     firewall,
+    heartbeats,
     ports,
     replacement,
     restarts,
@@ -76,6 +77,7 @@ def build(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> BuildPlan:
     restarting = [host for host in preflight["restarting"] if host not in stuck]
     fresh = [*preflight["fresh"], *stuck]
     stopped = [host for host in inputs.play_hosts if not inputs.registered(host).inspection.get("running")]
+    heartbeats.warn(inputs, run_module, preflight, [*stopped, *fresh, *preflight["joining"], *restarting])
     plan: BuildPlan = {
         **_restart_entries(inputs, preflight),
         **seal_check.plan_test(inputs, preflight),
@@ -264,6 +266,9 @@ def rolling_restart(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> Bu
             if error := unit_error(inputs.registered(host).unit, inputs.service_of(host), reboots):
                 raise RaftError(f"{host}: {error}. Nothing was changed")
     hosts = [{**host, "restart": True} for host in preflight_hosts(inputs)]
+    if service:
+        for entry in hosts:  # The leader knows the API addresses only of those members whose heartbeats arrive.
+            entry["node_id"] = inputs.registered(entry["host"]).program.get("node_id") or entry["node_id"]
     installs = not (service or reboots)
     if installs:
         _check_data_directories(inputs, may_restart=True)
@@ -293,6 +298,7 @@ def rolling_restart(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> Bu
     updating = preflight["restarting"] if installs else []
     # A managed server that does not come back from a reboot is installed again.
     reinstallable = [host for host in preflight["restarting"] if inputs.registered(host).inspection.get("storage")]
+    heartbeats.warn(inputs, run_module, preflight, preflight["restarting"])
     return {
         **_restart_entries(inputs, preflight),
         **seal_check.plan_test(inputs, preflight),

@@ -35,6 +35,7 @@ class Registered:
     host_info = _Result[HostInfo]("_hf_host")  # the result of raft_host_info
     successor_info = _Result[HostInfo]("_hf_successor")  # the same, if it has run only for what a leader needs
     unit = _Result[Variables]("_hf_unit")  # the state of an unmanaged server's systemd unit
+    program = _Result[Variables]("_hf_program")  # the result of program_check for such a server
     old_server = _Result[Variables]("_hf_old_server")  # the result of adoption_info, which has secrets
     data = _Result[Variables]("_hf_data")  # the result of raft_data before the first change
     data_after_stop = _Result[Variables]("_hf_stopped")  # the result of raft_data after the server was stopped

@@ -47,6 +47,7 @@ def upgraded(lab, *node_ids):
     for node_id, node in lab.nodes.items():
         node.version = NEW.version if node_id in node_ids else OLD.version
         cluster.members[node_id].healthy = node_id not in node_ids
+    cluster.without_heartbeats = set(node_ids)
     return cluster
 
 
@@ -64,8 +65,32 @@ def test_an_upgraded_follower_must_receive_the_log(lab):
 
 
 def test_the_old_leader_steps_down_only_if_all_other_voters_follow(lab):
-    options = lab.params(upgraded(lab, "n2", "n3"), node_ids=["n1"], wait=False)
+    cluster = upgraded(lab, "n2", "n3")
+    options = lab.params(cluster, url=[node.url for node in lab.nodes.values()], node_ids=["n1"], wait=False)
     assert run_module(raft_step_down.main, options, True)["changed"]
     lab.nodes["n3"].sealed = True
     with pytest.raises(ModuleFailed, match="no other healthy voter"):
         run_module(raft_step_down.main, options)
+
+
+def test_a_non_voter_does_not_count_for_a_sealed_voter(lab):
+    cluster = upgraded(lab, "n2", "n3")
+    cluster.members["n2"].voter = False
+    cluster.members["n2"].permanent = True
+    options = lab.params(cluster, url=[node.url for node in lab.nodes.values()], node_ids=["n1"], wait=False)
+    assert run_module(raft_step_down.main, options, True)["changed"]
+    lab.nodes["n3"].sealed = True
+    with pytest.raises(ModuleFailed, match="no other healthy voter"):
+        run_module(raft_step_down.main, options)
+
+
+def test_an_upgraded_follower_with_another_name_is_found_by_its_cluster_address(lab):
+    cluster = upgraded(lab, "n2")
+    members = {f"host-{node_id}": node.url for node_id, node in lab.nodes.items()}
+    for host in ("host-n2", "host-n3"):
+        assert gate(lab, cluster, "dispensable", node_id=host, members=members)["serving"]["n2"]
+    options = {"node_id": "host-n3", "members": members, "wait": False}
+    lab.nodes["n2"].stuck_at = cluster.index
+    refused(lab, cluster, "dispensable", "n2 responds but does not receive the Raft log", **options)
+    cluster.members["n2"].address = "127.0.0.2:1"
+    refused(lab, cluster, "dispensable", "no member matches the unsealed host-n2.*holdfast_node_id", **options)
