@@ -150,11 +150,9 @@ def test_a_server_failure_stops_a_rolling_restart(cluster: Installed) -> None:
     done = cluster.play("status")
     assert (done.status, "Next: systemctl start vault" in done.text) == (2, True), done.text
     done = cluster.play("rolling_restart")
-    refused = (
-        f"1 of the 2 other voters would be left, and 2 are needed ({cluster.hosts[other]} does not respond); nothing "
-        "was changed"
-    )
+    refused = f"{other}: sealed or stopped. Nothing was restarted; start {other} there and unseal the server first"
     assert (done.status, refused in done.text) == (2, True), done.text
+    assert not any(cluster.calls(host) for host in cluster.hosts)
     cluster.systemctl("start", other)
     assert cluster.play("unseal").status == 0
 
