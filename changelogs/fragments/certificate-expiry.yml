@@ -19,4 +19,4 @@ minor_changes:
 bugfixes:
   - build and renew_certificates - renew an expired CA with its key. The earlier advice led to a second refusal.
   - build - accept another CA of your own if the one on the hosts has expired.
-  - holdfast_node - reload the server if only an intermediate CA in its certificate file has changed.
+  - holdfast_node - reload the server if only an intermediate CA, or the CA for client certificates, has changed.

@@ -198,7 +198,7 @@ def warn_of_client_files(module: AnsibleModule, result: t.Mapping[str, t.Any]) -
         previous = change["before"]
         is_renewed = pki_certificate.EXPIRES_SOON in result["issued"][os.path.basename(path)]
         if is_renewed and previous["usage"] != "server":
-            module.warn(f"{path} was renewed. The validity of the clients' old copy ends at {previous['not_after']}")
+            module.warn(f"{path} was renewed, so clients need the new file (the old expiry: {previous['not_after']})")
 
 
 def run(module: AnsibleModule) -> dict[str, object]:

@@ -21,10 +21,11 @@ from .._base.secret_files import plaintext_path
 PARTIAL_CHAIN = getattr(ssl, "VERIFY_X509_PARTIAL_CHAIN", 0x80000)  # OpenSSL's flag, which has a name since Python 3.10
 # the file names from `openssl rehash`; OpenSSL ignores others in a CA directory
 HASHED = re.compile(r"[0-9a-f]{8}\.\d+")
-# OpenSSL's words for a server's certificate or CA, and for the alert with which a server rejects the client's.
+# OpenSSL's words for a server's certificate or CA, and for the alerts with which a server rejects the client's.
 EXPIRED = "certificate has expired"
 NOT_YET_VALID = "certificate is not yet valid"
 CLIENT_EXPIRED = "alert certificate expired"
+CLIENT_UNKNOWN = "alert unknown ca"  # Go sends this for an expired CA too.
 
 
 def check_files(**files: str | None) -> None:

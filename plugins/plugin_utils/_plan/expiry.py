@@ -8,19 +8,19 @@ from __future__ import annotations
 
 import os
 
-from ...module_utils._http.tls import CLIENT_EXPIRED, EXPIRED
+from ...module_utils._http.tls import CLIENT_EXPIRED, CLIENT_UNKNOWN, EXPIRED
 from .command_line import for_this_inventory
 from .inventory.values import RunVariables
 from .plan import Plan
 
 SERVER_CAUSE = "Unless this controller's clock is wrong, the server's certificate or its CA has expired"
-CLIENT_CAUSE = "The controller's client certificate has expired, or the CA with which the server verifies it"
+CLIENT_CAUSE = "The server rejects this controller's client certificate. That or the server's CA for it may be old"
 
 
 def is_cause_of(error: str) -> bool:
-    """Return whether an error comes from any expired certificate, and has no remedy yet."""
+    """Return whether an error may come from any expired certificate, and has no remedy yet."""
     has_remedy = SERVER_CAUSE in error or CLIENT_CAUSE in error
-    return (EXPIRED in error or CLIENT_EXPIRED in error) and not has_remedy
+    return any(phrase in error for phrase in (EXPIRED, CLIENT_EXPIRED, CLIENT_UNKNOWN)) and not has_remedy
 
 
 def with_renewal(error: str, plan: Plan, variables: RunVariables) -> str:

@@ -145,6 +145,13 @@ class RunInputs:
                     hosts.append(host)
         return hosts
 
+    def listener_setting(self, name: str) -> t.Any:
+        """Return a value of holdfast_node_listener_settings, or None."""
+        with contextlib.suppress(AnsibleError):  # The settings may need a variable that this playbook lacks.
+            listener = self.variables.value("holdfast_node_listener_settings")
+            return listener.get(name) if isinstance(listener, t.Mapping) else None
+        return None
+
     @functools.cached_property
     def removed(self) -> list[str]:
         """Return the hosts named in holdfast_remove."""

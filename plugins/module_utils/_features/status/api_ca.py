@@ -28,7 +28,10 @@ def api_ca_expired(evidence: Evidence) -> t.Iterator[Diagnosis]:
         cause = f"{_name(evidence, ca)} expired on {utc_time(ca['end'])}, so clients reject {_names(servers)}"
         if _is_ours(evidence, ca):
             remedy = "Renew it on a controller that has its key, and give the new file to every client"
-            yield Diagnosis("", cause, remedy, remedies.renew_expired(evidence))
+            restarted = servers if evidence.controller.requires_client_certificates else []
+            if restarted:
+                remedy += ". Restart the servers too, which may verify their clients with the old CA"
+            yield Diagnosis("", cause, remedy, remedies.renew_expired(evidence, restarted))
         else:
             yield Diagnosis("", cause, *_replacement(ca, servers))
 

@@ -14,12 +14,13 @@ from ..._base.products import KINDS
 from ..._base.text import utc_time
 from ..._host.log import EXIT_LINES, MAX_QUOTE, SETUP_FAILED
 from ..._http.proxy import connect
-from ..._http.tls import CLIENT_EXPIRED, NOT_YET_VALID
+from ..._http.tls import CLIENT_EXPIRED, CLIENT_UNKNOWN, NOT_YET_VALID
 from . import remedies
 from .evidence import Evidence, ServerFacts
 from .finding import Diagnosis, on_host, only_if, playbook
 
 MIN_FREE_BYTES = 16 << 20  # OpenBao and Vault grow their files in steps of this size.
+OLD_CLIENT_CA = "If the CA in its tls_client_ca_file was renewed or replaced, restart the server"
 SPARE_DESCRIPTORS = 8
 ENOUGH_DESCRIPTORS = 65536
 NO_QUORUM = (
@@ -136,17 +137,20 @@ def certificate_rejected(evidence: Evidence, server: ServerFacts) -> Diagnosis |
         command = remedies.systemctl(server, "reload") if server.service else playbook("build", restart="false")
         return Diagnosis(server.name, cause, remedy, only_if("this controller's clock is right", [command]))
     # These come from the server.
+    restart = only_if("it has an old CA, and rejects all clients", remedies.restart_together(evidence, [server]))
     if CLIENT_EXPIRED in error:
         cause = f"{server.label} rejects this controller's client certificate or its CA as expired ({error})"
-        remedy = "Renew the certificate in BAO_CLIENT_CERT, and any expired CA in tls_client_ca_file"
+        remedy = f"Renew the certificate in BAO_CLIENT_CERT. {OLD_CLIENT_CA}"
         commands = [playbook("renew_certificates")] if evidence.controller.own_ca else []
-        return Diagnosis(server.name, cause, remedy, commands)
+        return Diagnosis(server.name, cause, remedy, [*commands, *restart])
     if re.search("certificate required|bad certificate|unknown ca", error.lower().replace("_", " ")):
         remedy = (
             "Name a client certificate that it accepts, and its key, in the environment variables BAO_CLIENT_CERT and "
-            "BAO_CLIENT_KEY. If the CA in its tls_client_ca_file has changed or was renewed, restart the server on its "
-            "host, and unseal it"
+            "BAO_CLIENT_KEY"
         )
+        if CLIENT_UNKNOWN in error:
+            cause = f"{server.label} does not trust this controller's client certificate ({error})"
+            return Diagnosis(server.name, cause, f"{remedy}. {OLD_CLIENT_CA}", restart)
         return Diagnosis(server.name, f"{server.label} demands a client certificate ({error})", remedy)
     if "mismatch" in error.lower() or "doesn't match" in error:
         names = ", ".join(server.probe.certificate_names) or "another name"

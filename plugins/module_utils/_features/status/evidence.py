@@ -208,6 +208,7 @@ class Controller:
 
     - `issues_certificates`: the playbooks have the CA's key.
     - `own_ca`: the file of the CA, if the playbooks renew it. `ca_stage`: the next stage of its rotation.
+    - `requires_client_certificates`: the inventory lets the listeners reject clients without a certificate.
     - `key_holders`: people unseal the servers, and the playbooks do not.
     - `has_keys`: unseal keys or recovery keys are stored here, so the cluster has existed.
     - `in_database`: the data is in PostgreSQL, and Raft only elects the leader.
@@ -230,6 +231,7 @@ class Controller:
     issues_certificates: bool = False
     own_ca: str = ""
     ca_stage: str = "begin"
+    requires_client_certificates: bool = False
     key_holders: bool = False
     has_keys: bool = False
     in_database: bool = False

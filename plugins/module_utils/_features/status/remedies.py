@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import shlex
 import time
+import typing as t
 
 from ..._base import overrides
 from .evidence import Evidence, ServerFacts
@@ -157,12 +158,21 @@ def _move_data_aside(evidence: Evidence, server: ServerFacts) -> Command:
     return on_host(server.name, f"(cd {shlex.quote(server.report.data_dir or 'DATA_DIR')} && mkdir {name} && {move})")
 
 
-def renew_expired(evidence: Evidence) -> list[Command]:
+def renew_expired(evidence: Evidence, restarted: t.Sequence[ServerFacts] = ()) -> list[Command]:
     """Return the commands that bring the API back after the playbooks' own certificates have expired.
 
     The renewal comes first, because build needs the API for a pending restart or join.
     """
-    return [playbook(_limited(evidence, "renew_certificates")), build(evidence)]
+    renewal = playbook(_limited(evidence, "renew_certificates"))
+    return [renewal, *(restart_together(evidence, restarted) or [build(evidence)])]
+
+
+def restart_together(evidence: Evidence, servers: t.Sequence[ServerFacts]) -> list[Command]:
+    """Return the commands that restart servers which reject every client. A rolling restart would need their API."""
+    commands = [systemctl(server, "stop") for server in servers]
+    for server in servers:
+        commands += start(evidence, server)
+    return commands
 
 
 def renew_certificate(evidence: Evidence, server: ServerFacts) -> tuple[str, list[Command]]:

@@ -88,8 +88,9 @@ RULES = (
     Rule("port_blocked", "problem", _each(startup.port_blocked)),
     Rule("out_of_memory", "problem", _each(availability.out_of_memory), ("port_blocked",)),
     Rule("out_of_descriptors", "problem", _each(availability.out_of_descriptors)),
+    Rule("api_ca_expired", "problem", api_ca.api_ca_expired),
     Rule("cannot_start", "problem", _each(startup.cannot_start), ("port_blocked",)),
-    Rule("restart_would_fail", "problem", _each(startup.restart_would_fail)),
+    Rule("restart_would_fail", "problem", _each(startup.restart_would_fail), ("api_ca_expired",)),
     Rule("damaged_files", "problem", _each(damage.damaged_files)),
     Rule("certificate_lacks_address", "problem", _each(certificate_names.certificate_lacks_address)),
     Rule(
@@ -98,7 +99,6 @@ RULES = (
         _each(risks.certificate_not_loaded),
         ("cannot_start", "restart_would_fail", "certificate_lacks_address"),
     ),
-    Rule("api_ca_expired", "problem", api_ca.api_ca_expired),
     Rule(
         "certificate_rejected",
         "problem",

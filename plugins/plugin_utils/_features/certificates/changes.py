@@ -36,4 +36,4 @@ def of_renewal(inputs: RunInputs, plan: BuildPlan) -> t.Iterator[Change]:
 
 def _got_only_the_ca(inputs: RunInputs, host: str) -> bool:
     steps = inputs.registered(host).inspection.get("done", ())
-    return [os.path.basename(step) for step in steps] == [CA]
+    return [os.path.basename(step) for step in steps if step != "reload"] == [CA]

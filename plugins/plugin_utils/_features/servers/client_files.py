@@ -12,6 +12,7 @@ import typing as t
 
 from ....module_utils._base import secret_files
 from ....module_utils._base.errors import KeyStoreError
+from ....module_utils._base.products import HOLDFAST
 from ....module_utils._base.text import utc_time
 from ....module_utils._host.pki import certificate, chain, rotation, x509
 from ....module_utils._host.pki.chain import readable_certificates
@@ -19,7 +20,7 @@ from ..._plan import addresses, command_line
 from ..._plan.plan import Plan
 from ..._plan.playbook import Change
 from ..._plan.run_inputs import RunInputs
-from .options import ca_name
+from .options import ca_name, server_versions
 
 CA = "ca.pem"
 AT_ONCE = 0.0
@@ -46,7 +47,8 @@ def _changed_ca(inputs: RunInputs, hosts: t.Iterable[str], issued: t.Collection[
     certificates = inputs.paths.certificates
     current_pem = read_pem(certificates.ca)
     is_issued = CA in issued and certificates.own_ca and inputs.rotation != "ca_switch"
-    if is_issued and not current_pem and os.path.isfile(inputs.paths.keys.shares_file):
+    has_had_clients = os.path.isfile(inputs.paths.keys.shares_file) or inputs.variables.has("_hf_replaced")
+    if is_issued and not current_pem and has_had_clients:
         return {certificates.ca: _deadline(AT_ONCE)}
 
     ends = []
@@ -98,8 +100,8 @@ def _changed_client_certificates(inputs: RunInputs, issued: t.Iterable[str]) -> 
         previous = readable_certificates(read_pem(path)) if name.startswith("client-") else []
         if not previous:
             continue
-        is_trusted = chain.issuers(previous, readable_certificates(ca))
-        end = chain.common_period(previous).end if is_trusted else AT_ONCE
+        issuers = chain.issuers(previous, readable_certificates(ca))
+        end = chain.common_period([*previous, *issuers]).end if issuers else AT_ONCE
         deadlines[path] = _deadline(end, "ca_finish" if inputs.rotation == "ca_switch" else "")
     return deadlines
 
@@ -115,21 +117,26 @@ def _deadline(end: float, next_stage: str = "") -> str:
 def of_client_files(inputs: RunInputs, plan: Plan, has_updated_jobs: bool = False) -> t.Iterator[Change]:
     """Yield a warning for each changed file that clients need, and the commands for the CA's other users."""
     verb = "would change" if inputs.check_mode else "has changed"
-    for path, deadline in plan.get("client_files", {}).items():
+    deadlines = plan.get("client_files", {})
+    if inputs.variables.flag("_hf_rebuilt"):
+        deadlines = {**deadlines, **(inputs.variables.value("_hf_first_client_files") or {})}
+    for path, deadline in deadlines.items():
         if path == plan["ca"]:
             warning = f"{path} {verb}. Give it to every client {deadline}"
-            yield Change("", warning=warning, next_steps=_ca_commands(inputs, has_updated_jobs))
+            yield Change("", warning=warning, next_steps=_ca_commands(inputs, plan, has_updated_jobs))
         else:
             yield Change("", warning=f"{path} {verb}. Give it and its key to that client {deadline}")
 
 
-def _ca_commands(inputs: RunInputs, has_updated_jobs: bool) -> list[str]:
+def _ca_commands(inputs: RunInputs, plan: Plan, has_updated_jobs: bool) -> list[str]:
     purposes = {}
     if inputs.schedule_state == "present" and not has_updated_jobs:
         purposes["snapshot_schedule"] = "gives the snapshot job the new CA"
-    listener = inputs.variables.value("holdfast_node_listener_settings")
-    if inputs.release and isinstance(listener, t.Mapping) and listener.get("tls_client_ca_file"):
-        purposes["rolling_restart"] = "the servers read tls_client_ca_file only when they start"
+    if inputs.listener_setting("tls_client_ca_file") and server_versions(inputs) != [HOLDFAST.name]:
+        if plan["before"]["leaders"]:
+            purposes["rolling_restart"] = "the servers read tls_client_ca_file only when they start"
+        else:  # They may reject the controller already, and a rolling restart needs their API.
+            purposes["status"] = "names the servers that need a restart to read tls_client_ca_file"
     commands = []
     for name, purpose in purposes.items():
         if name != inputs.playbook.name:

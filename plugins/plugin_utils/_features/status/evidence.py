@@ -15,6 +15,7 @@ import typing as t
 from ansible.errors import AnsibleError
 
 from ....module_utils._base.errors import RaftError
+from ....module_utils._base.hcl import means_true
 from ....module_utils._base.results import ClusterInfo, HostInfo, NextStart
 from ....module_utils._cluster import audit
 from ....module_utils._cluster.models import Node
@@ -68,6 +69,7 @@ def gather(
         issues_certificates=inputs.paths.certificates.issued_by_us,
         own_ca=inputs.paths.certificates.ca if inputs.paths.certificates.own_ca else "",
         ca_stage=rotation.next_stage(inputs.paths.certificates.directory),
+        requires_client_certificates=means_true(inputs.listener_setting("tls_require_and_verify_client_cert")),
         key_holders=inputs.leave_sealed,
         has_keys=os.path.isfile(inputs.paths.keys.shares_file),
         in_database=inputs.in_database,

@@ -149,3 +149,11 @@ def test_a_new_certificate_from_the_future_waits_for_the_check_of_the_clocks(hos
     assert "needs_clock_check" not in host.run(**old)
     assert host.run(**new)["needs_clock_check"]
     assert has(host, old)
+
+
+def test_a_server_that_verifies_its_clients_loads_a_changed_ca(host):
+    options = {**tls(host, OLD), "listener_settings": {"tls_client_ca_file": str(host.root / "pki/ca.pem")}}
+    host.run(**options)
+    options["tls_ca_content"] += Issued("next").pem
+    assert host.run("renewed", **options)["done"][-1] == "reload"
+    assert host.run("renewed", **options)["done"] == []

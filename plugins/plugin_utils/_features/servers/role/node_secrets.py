@@ -99,9 +99,10 @@ def check_certificate(options: Values, contents: dict[str, str]) -> None:
         contents["tls_cert"].encode(), contents["tls_key"].encode(), contents["tls_ca"].encode(), now
     )
     if errors:
+        ca_source = options["tls_ca_src"] or "tls_ca_content"
         raise RaftError(
             f"the certificate {options['tls_cert_src'] or 'of tls_cert_content'} was not copied: {'; '.join(errors)}. "
-            "Correct it (or the controller's clock), and run again"
+            f"Correct it, the CA in {ca_source} or the controller's clock, and run again"
         )
 
 

@@ -721,7 +721,30 @@ CASES = {
     "the client certificate has expired": (
         {"controller": OWN_CA, "n3": untrusted("sslv3 alert certificate expired")},
         ["certificate_rejected n3"],
-        ["renew_certificates"],
+        ["renew_certificates", "systemctl stop holdfast   # on n3, only if", "build"],
+    ),
+    "the server has an old CA for its clients": (
+        {"n3": untrusted("tlsv1 alert unknown ca")},
+        ["certificate_rejected n3"],
+        ["systemctl stop holdfast   # on n3, only if", "build"],
+    ),
+    "the CA for client certificates has expired": (
+        with_ca(-1, requires_client_certificates=True),
+        ["api_ca_expired "],
+        ["renew_certificates", *["systemctl stop"] * 3, "build"],
+    ),
+    "an expired CA spoils the next start too": (
+        {
+            "n3": {
+                **with_ca(-1)["n3"],
+                "report": {
+                    "pid": 7,
+                    "obstacles": [{"kind": "installed", "cause": "expired", "remedy": "", "commands": []}],
+                },
+            }
+        },
+        ["api_ca_expired "],
+        ["build -e holdfast_restart=false   # only if"],
     ),
     "the seal fails": (
         {"n3": {"node": {"seal_warning": "403"}}},

@@ -83,7 +83,7 @@ class Cluster:
             **inputs.described(),
             **find_step(inputs.playbook, "plan").function(inputs, servers, {}),
             "closing": inputs.play_hosts,
-            "before": {"unsealed": list(HOSTS)},
+            "before": {"unsealed": list(HOSTS), "leaders": ["n1"]},
         }
         changes = [change for change in inputs.playbook.changes(inputs, plan) if change.warning]
         return "\n".join(line for change in changes for line in (change.warning, *change.next_steps))
@@ -154,10 +154,9 @@ def test_a_supplied_certificate_counts_with_its_own_start(cluster, playbook):
 def test_each_stage_of_a_rotation_names_its_files(cluster, monkeypatch):
     monkeypatch.setattr(store.ca_checks, "check_switched", lambda *_arguments: None)  # It would ask the servers.
     ca_end = cluster.age("ca", 200)
-    client_end = cluster.age("client-app", 100)
     stages = {
         "ca_begin": f"/ca.pem has changed.* before holdfast_rotate=ca_switch, and at the latest by {ca_end}",
-        "ca_switch": f"/client-app.pem has changed.* before holdfast_rotate=ca_finish, .* by {client_end}",
+        "ca_switch": f"/client-app.pem has changed.* before holdfast_rotate=ca_finish, .* by {ca_end}",
     }
     for stage, expected in stages.items():
         with pytest.raises(RaftError, match=REFUSAL):
@@ -209,6 +208,19 @@ def test_a_snapshot_job_that_keeps_the_old_ca_gets_a_command(cluster, playbook, 
     cluster.age("ca", 5)
     report = cluster.plan(playbook, limit=limit, holdfast_snapshot_schedule={"to": "/backups"})
     assert ("snapshot_schedule" in report) == has_command
+
+
+@pytest.mark.parametrize(("server", "has_command"), [("holdfast", False), ("OpenBao 2.6.2", True)])
+def test_a_server_that_verifies_clients_with_the_old_ca_gets_a_restart(cluster, server, has_command):
+    cluster.age("ca", 5)
+    for inspection in cluster.installed.values():
+        inspection["server"] = server
+    report = cluster.plan("renew_certificates", holdfast_node_listener_settings={"tls_client_ca_file": "ca.pem"})
+    assert ("rolling_restart" in report) == has_command
+
+
+def test_a_rebuild_reports_the_files_of_its_first_build(cluster):
+    assert "every client now" in cluster.plan(_hf_rebuilt=True, _hf_first_client_files={f"{cluster.pki}/ca.pem": "now"})
 
 
 def test_only_the_playbooks_renew_an_expired_ca(cluster):
