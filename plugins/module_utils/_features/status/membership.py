@@ -11,6 +11,7 @@ import typing as t
 from ..._base.address import endpoint
 from ..._base.products import HOLDFAST, OPENBAO
 from ..._cluster.models import ClusterView, Server
+from ..._cluster.raft.mixed_versions import follows_without_heartbeats
 from ..._host.log import UNKNOWN_KEY, names_address
 from . import connections, remedies
 from .evidence import Evidence, ServerFacts
@@ -149,6 +150,13 @@ def locked_out(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
     return Diagnosis(server.name, cause, remedy, [stop, *later_commands])
 
 
+def _lacks_only_heartbeats(evidence: Evidence, server: ServerFacts) -> bool:
+    """Return whether a member gets the log, and is unhealthy only because the leader has another version."""
+    if server.member is None or server.member.behind:
+        return False
+    return any(follows_without_heartbeats(server.node, node) for node in evidence.nodes if node.is_leader)
+
+
 def old_address(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
     """Find a failing member that the leader looks for at an address that it no longer has."""
     member = server.member
@@ -158,7 +166,7 @@ def old_address(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
     is_same = endpoint(member.address) == endpoint(expected.cluster_addr)
     # The inventory need not give an unmanaged server's cluster address. A member that advertises another one has no API
     # address here.
-    if is_same or (server.service and member.api_address):
+    if is_same or (server.service and member.api_address) or _lacks_only_heartbeats(evidence, server):
         return None
     cause = f"{server.label} has moved: the cluster still knows it at {member.address}"
     if evidence.product == HOLDFAST.name and not server.service:
@@ -188,7 +196,7 @@ def no_log(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
 
 def unhealthy(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
     """Find a member that autopilot calls unhealthy for no reason that is visible here."""
-    if server.member is None or not _is_failing(server):
+    if server.member is None or not _is_failing(server) or _lacks_only_heartbeats(evidence, server):
         return None
     return Diagnosis(
         server.name,

@@ -59,6 +59,7 @@ OWN_CA = {"issues_certificates": True, "own_ca": "pki/ca.pem"}
 ROTATE = "rotate_certificates -e holdfast_rotate=ca_"
 TUNNEL = "https://127.0.0.1:8230"
 MOVED = {"member": {**DEAD, "address": "10.9.9.9:8201"}}
+UPGRADED = {"node": {"version": "2.6.2", "applied_index": 9}}
 LEAVE, MOVE = "shrink -e holdfast_remove=n3 -e holdfast_wipe=false", "(cd DATA_DIR && mkdir before-rejoin-"
 REJOIN = [LEAVE, "systemctl stop holdfast", MOVE, "build"]
 SEAL_TEST = "[WARN] core.autoseal: failed to decrypt seal health test value"
@@ -524,6 +525,11 @@ CASES = {
     "no log": ({"n3": BEHIND}, ["no_log n3"], []),
     "unhealthy": ({"n3": {"member": {"healthy": False}}}, ["unhealthy n3"], []),
     "moved": ({"n3": MOVED}, ["old_address n3"], ["build"]),
+    "not moved, but upgraded to a version without heartbeats": (
+        {**BAO, "service": "openbao", "n1": {"node": {"applied_index": 9}}, "n3": MOVED | UPGRADED},
+        ["mixed_versions "],
+        ["rolling_restart"],
+    ),
     "moved, on OpenBao": (
         {"product": "OpenBao", "n3": MOVED},
         ["old_address n3"],
