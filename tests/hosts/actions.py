@@ -22,9 +22,11 @@ import typing as t
 
 import requests
 from framework import layouts, secret_search, used_vault
+from framework.ageing import expire_token
 from framework.oracle import Listing, Model, Oracle
 from framework.release_mirror import Mirror
 from framework.secret_search import Secret
+from framework.single_server import Api
 from framework.takeover import counted_voters, each_voter_leads
 from framework.waiting import until
 from health.cases import of_seed
@@ -321,6 +323,19 @@ class Actions:
         # A restore of the newest one must bring back the writes before its beginning.
         began = self._bucket.times()[-1] - time.time() + time.monotonic()
         self._saved["latest"] = Saved(Span(began, math.inf), self._oracle.model)
+
+    def expire_job_tokens(self, cluster: str) -> None:
+        """Stop each member's snapshot job, which would renew its token, until that token has expired."""
+        lab = self._lab
+        root_token = json.loads(lab.keys.read_text())["root_token"]
+        leader = Api(lab.url(self._leader(lab.members[0])), root_token, lab.ca)
+        unit = f"holdfast-snapshot-{cluster}"
+        for name in lab.members:
+            machine = lab.machines[name]
+            machine.shell(f"systemctl stop {unit}.timer {unit}.service")
+            token = machine.shell(f"cat /etc/holdfast-snapshot/{cluster}/token").stdout.strip()
+            expire_token(leader, token)
+            machine.shell(f"systemctl start {unit}.timer")
 
     def histories(self, count: int, old_side_stores: int = 0) -> None:
         """Check that the target has snapshots of `count` histories.

@@ -63,6 +63,11 @@ steps:
   - schedule: 30
     keep: 2
   - play: snapshot_schedule
+  - expire_job_tokens: production
+  - shell: sleep 61
+  - play: status
+    fails: no snapshot has been stored.*holdfast.raft.snapshot_schedule
+  - play: snapshot_schedule
   - snapshots: 1
     kept: 2
   - play: status
