@@ -97,6 +97,7 @@ NAVIGATION = {
         "docs/operate/seal",
         "docs/operate/keys-in-git",
         "docs/operate/rekey",
+        "docs/operate/expiry",
         "docs/operate/tls-certificates",
         "docs/operate/client-certificates",
         "docs/operate/tokens-and-policies",
