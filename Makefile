@@ -23,6 +23,8 @@ PAIRS ?= 7
 SECONDS ?= 900
 # The platforms that `make dist` packs wheels for: Python version, architecture and C library.
 TARGETS ?= $(foreach p,311 312 313 314,$(foreach m,x86_64 aarch64,cp$(p)-$(m)-glibc2.28))
+# `make gates` accepts this option of earlier releases, and says that it is ignored.
+CHANGED ?=
 
 # The optional dependencies that `make dist` includes, such as "aws postgresql"; see the extras in node/pyproject.toml.
 EXTRAS ?=
@@ -45,19 +47,20 @@ export RUFF_CACHE_DIR := $(CURDIR)/.state/ruff
 export MYPY_CACHE_DIR := $(CURDIR)/.state/mypy
 export PYTEST_ADDOPTS := -p no:cacheprovider
 
-LOCAL_TARGETS := $(PLAYBOOK_TARGETS) stop demo clean distclean
-BUILD_TARGETS := collection dist docs help
-CHANGE_TARGETS := quick test lint check generate tables lock bench release
-DESCRIBED_TARGETS = $(sort $(shell awk -F: '/^[a-z-]+:.*\043\043 /{print $$1}' Makefile))
-describe = echo "$(1)"; for target in $(2); do \
-  awk -F':.*\043\043 ' -v target=$$target '$$1 == target {printf "  make %-15s %s\n", $$1, $$2}' Makefile; done
+USER_TARGETS := $(PLAYBOOK_TARGETS) stop demo clean distclean collection dist
+CONTRIBUTOR_TARGETS := quick test check generate docs
+describe = for target in $(1); do sed -n "s/^\($$target\):.*\#\# /  make \1\t/p" Makefile; done | expand -t 23
 
+# Scripts read the complete list from `make -s help`, as the check of the released interfaces does.
 .PHONY: help
-help: ## Show the targets
-	@$(call describe,Try a cluster on this machine:,$(LOCAL_TARGETS)); echo
-	@$(call describe,Build the collection and its manual:,$(BUILD_TARGETS)); echo
-	@$(call describe,Make a change:,$(CHANGE_TARGETS)); echo
-	@$(call describe,Run further tests:,$(filter-out $(LOCAL_TARGETS) $(BUILD_TARGETS) $(CHANGE_TARGETS),$(DESCRIBED_TARGETS)))
+help: ## Show the everyday targets, or with -s all of them
+ifeq ($(findstring s,$(firstword -$(MAKEFLAGS))),)
+	@echo "Try a cluster on this machine, or build the collection:"; $(call describe,$(USER_TARGETS)); echo
+	@echo "Make a change:"; $(call describe,$(CONTRIBUTOR_TARGETS)); echo
+	@echo "docs/develop/testing.md has the other targets, and make -s help lists them all."
+else
+	@$(call describe,'[a-z-]*')
+endif
 
 # Install only the packages that the playbooks need. The development tools are installed separately.
 $(BIN)/.plays: requirements/dev.txt
@@ -115,25 +118,14 @@ shrink: plays ## Shrink the local cluster from five servers to three
 snapshot: plays ## Save a snapshot of the local cluster in snapshots/
 	@$(RUN_PLAYBOOK)
 
-# A file that is named in the wrong way must not mean the newest snapshot. Make would notice a stray goal only afterwards.
+# Check the arguments before any goal runs. Make would notice a stray one only after the restore.
 ifneq ($(filter restore,$(MAKECMDGOALS)),)
-ALL_TARGETS := $(shell sed -n 's/^\.PHONY://p' Makefile)
-UNCLEAR_ARGUMENTS := $(filter-out $(ALL_TARGETS),$(MAKECMDGOALS))
-ifeq ($(origin FILE),undefined)
-ARGUMENT_NAMES := $(foreach name,$(.VARIABLES),$(if $(filter command,$(origin $(name))),$(name)))
-OTHER_SETTINGS := INVENTORY SHELL PATH HOME TMPDIR RELEASED PYTHON% ANSIBLE_% HOLDFAST_% BAO_% VAULT_% PIP_% SSL_% %_CA_BUNDLE
-NAMES_LIKE_FILE := FIL% Fil% fil% %_file FIEL FLIE F f SNAP% snap% FROM from %_from
-is_snapshot = $(filter %.snap %.dump,$(value $(1)))
-# A calling make passes its own variables on, and they may name any file.
-is_typed_path = $(and $(filter 0,$(MAKELEVEL)),$(realpath $(value $(1))))
-is_like_file = $(and $(filter-out $(OTHER_SETTINGS),$(1)),$(filter $(NAMES_LIKE_FILE),$(1))$(call is_typed_path,$(1)))
-UNCLEAR_ARGUMENTS += $(foreach name,$(ARGUMENT_NAMES),$(if $(call is_snapshot,$(name))$(call is_like_file,$(name)),$(name)=$(value $(name))))
-else ifeq ($(strip $(value FILE)),)
-UNCLEAR_ARGUMENTS += FILE=
-endif
-ifneq ($(strip $(UNCLEAR_ARGUMENTS)),)
-$(error make restore does not understand "$(strip $(UNCLEAR_ARGUMENTS))". Nothing was restored. Give FILE=path, or no argument for the newest snapshot)
-endif
+quoted = '$(subst ','\'',$(1))'
+GIVEN_NAMES := $(filter FILE,$(.VARIABLES)) $(foreach _name,$(.VARIABLES),$(if $(filter command,$(origin $(_name))),$(_name)))
+RESTORE_ERROR := $(shell "$(or $(wildcard $(BIN)/python),$(PYTHON))" -I tools/restore_arguments.py $(MAKELEVEL) \
+  $(foreach goal,$(MAKECMDGOALS),$(call quoted,$(goal))) $(foreach _name,$(GIVEN_NAMES),$(call quoted,$(_name)=$(value $(_name)))) \
+  || echo "The arguments cannot be checked, so nothing was restored. Run make cluster first")
+$(if $(RESTORE_ERROR),$(error $(RESTORE_ERROR)))
 endif
 
 # A `$` in the file's name is not a variable.
@@ -347,7 +339,7 @@ health: venv ## Change real clusters at random, and check what `status` says (ne
 	cd tests && ../$(BIN)/python -m health $(CASES)
 
 .PHONY: gates
-gates: venv ## Run or continue the release checks; GATE=hosts selects any others, LIST=1 shows them; CHANGED=<commit> is ignored
+gates: venv ## Run or continue the release checks; GATE=hosts selects any others, LIST=1 shows them
 	@$(if $(CHANGED),echo "gates: CHANGED is ignored. Select parts with GATE")
 	@$(BIN)/python -m tools.gates $(if $(filter-out 0,$(STRICT)),--strict) $(if $(filter-out 0,$(AGAIN)),--again) \
 	  $(if $(filter-out 0,$(LIST)),--list) $(if $(MINUTES),--minutes='$(MINUTES)') $(GATE)

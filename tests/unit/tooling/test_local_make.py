@@ -156,6 +156,8 @@ def dry_run(arguments: str) -> subprocess.CompletedProcess[str]:
         "FILE=my older.snap",
         "file=older",
         "FIEL=",
+        "name=older.snap",
+        "\"file=it's; exit\"",
         "BACKUP=README.md",
         "HOLDFAST_SNAPSHOT_FILE=older.snap",
         "FILE=",

@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests that `make clean` never deletes the data of a running server, and of the suites that `make quick` runs."""
+"""Tests of `make help` and `make quick`, and that `make clean` never deletes the data of a running server."""
 
 from __future__ import annotations
 
 import os
 import pathlib
+import re
 import shutil
 import subprocess
 
@@ -98,3 +99,18 @@ def test_quick_tests_the_side_that_has_changed(tmp_path: pathlib.Path, change: s
     """
     environment = {"PATH": os.environ["PATH"]}
     assert subprocess.check_output(["sh", "-ec", script], cwd=tmp_path, env=environment, text=True).strip() == output
+
+
+def listed_targets(*options: str) -> set[str]:
+    command = ["make", *options, "help"]
+    output = subprocess.check_output(command, cwd=MAKEFILE.parent, env={"PATH": os.environ["PATH"]}, text=True)
+    return set(re.findall(r"(?m)^  make ([\w-]+)", output))
+
+
+def test_the_testing_page_has_each_target_that_the_help_leaves_out() -> None:
+    everyday_targets = listed_targets()
+    other_targets = listed_targets("-s") - everyday_targets
+    assert {"cluster", "restore", "test"} <= everyday_targets
+    assert {"gates", "sim"} <= other_targets
+    page = (MAKEFILE.parent / "docs/develop/testing.md").read_text()
+    assert [target for target in other_targets if not re.search(f"`(make )?{target}`", page)] == []
