@@ -86,7 +86,9 @@ def reconnecting(cluster: ProgramCluster, authority: Path, visit: Visit, seconds
     return total / elapsed, used / total * 1e6
 
 
-def vault_benchmark(program: str, cluster: ProgramCluster, authority: Path, workload: str, seconds: int) -> float:
+def vault_benchmark(
+    program: str, cluster: ProgramCluster, authority: Path, workload: str, seconds: int, keeps_connections: bool
+) -> float:
     """Return the requests per second of one workload at the leader. Raise RuntimeError if a request fails."""
     kind = workload.split()[0]
     config = _SETTINGS.get(workload, "")
@@ -96,6 +98,8 @@ def vault_benchmark(program: str, cluster: ProgramCluster, authority: Path, work
         "VAULT_TOKEN": cluster.token,
         "VAULT_CACERT": str(authority),
     }
+    if keeps_connections:  # Vault's client keeps one idle connection more than this, and there are ten workers.
+        environment["GOMAXPROCS"] = "10"
     if kind == "cert_auth" and cluster.tls:  # By default, it invents a CA, which no listener can trust beforehand.
         certificate, key = cluster.tls
         config = f"certificate = {json.dumps(authority.read_text())}"

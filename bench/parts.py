@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import contextlib
+import itertools
 import os
 import shutil
 import socket
@@ -17,7 +18,7 @@ from bench import clients, snapshots
 from bench.bench import KEYS, Server, accepted, certificate, load, memory, processor_time, secret, wait_for
 from bench.outages import outage
 from bench.programs import ProgramCluster
-from bench.results import AUDITED, LEASED, LOAD, OURS, VAULT_BENCHMARK, Part, Workload
+from bench.results import AUDITED, KEPT_CONNECTIONS, LEASED, LOAD, OURS, VAULT_BENCHMARK, Part, Workload
 
 _KV1, _KV2 = "kv1/", "secret/data/"
 
@@ -188,14 +189,17 @@ def vault_benchmark(run: Run, part: Part, workloads: Sequence[str] = VAULT_BENCH
         return
     for workload in workloads:
         with _clusters_for(run, workload) as clusters:
-            for side in run.turns():
+            for keeps_connections, side in itertools.product((False, True), run.turns()):
+                name = f"{workload}, {KEPT_CONNECTIONS}" if keeps_connections else workload
                 _settle(list(clusters.values()))
                 try:
-                    rate = clients.vault_benchmark(program, clusters[side], run.authority, workload, run.seconds)
+                    rate = clients.vault_benchmark(
+                        program, clusters[side], run.authority, workload, run.seconds, keeps_connections
+                    )
                 except RuntimeError as error:
-                    part.errors.append(f"one round of {workload} is left out for {side}: {error}")
+                    part.errors.append(f"one round of {name} is left out for {side}: {error}")
                     continue
-                part.add(workload, side, rate)
+                part.add(name, side, rate)
     run.close()  # Its mounts and tokens would slow the later parts.
 
 

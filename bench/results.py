@@ -52,6 +52,7 @@ AUDITED = tuple(dataclasses.replace(work, condition=", audited") for work in (LO
 LEASED = dataclasses.replace(LOAD[0], condition=", `lease_reads`")
 NEW_CONNECTION = "Connect, read one secret"
 LOGIN_AND_READ = "Connect, log in with AppRole, read one secret"
+KEPT_CONNECTIONS = "with kept connections"
 VAULT_BENCHMARK = (
     "kvv2_read",
     "kvv1_read",
