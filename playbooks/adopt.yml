@@ -3,6 +3,9 @@
 # Takes over OpenBao or Vault servers that another tool has installed. With holdfast_service, it only writes their new
 # inventory to holdfast_export_file. With that inventory, it proves that no setting changes, and replaces the units one
 # at a time. The data stays where it is. holdfast_undo_adoption=true restores the old units.
+#
+# Decisions: plugins/plugin_utils/_features/adopt/, starting with playbooks.py
+# Keys of holdfast_plan: plan.py there, and the types that it extends
 - name: Read the servers
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true)) }}"
   strategy: linear

@@ -9,6 +9,9 @@
 # The plan selects the hosts of each play, so most plays have none when there is nothing to do.
 # After an unreachable host, any_errors_fatal fails only the hosts of that play or batch, and Ansible goes on with the
 # others. max_fail_percentage ends the run there. A lower value would also skip the rescue of a failed task.
+#
+# Decisions: plugins/plugin_utils/_features/servers/, starting with playbooks.py
+# Keys of holdfast_plan: plan.py there, and the types that it extends
 - name: Plan and check the build
   ansible.builtin.import_playbook: steps/plan.yml
   vars:
@@ -78,7 +81,7 @@
       block:
         - name: Let a failure reach the rescue on all hosts
           block:
-            - name: Initialise the first server, unless the cluster exists
+            - name: Initialize the first server, unless the cluster exists
               holdfast.raft.raft_bootstrap:
                 url: "{{ holdfast_plan.first }}"
                 peers: "{{ holdfast_plan.api.url | difference([holdfast_plan.first]) }}"
@@ -218,11 +221,15 @@
   tasks:
     - name: Check the differences between the versions
       ansible.builtin.include_tasks: tasks/check_differences.yml
-      when: holdfast_plan.differing_version is defined
+      when: _hf_version_behaves_differently
+      vars:
+        _hf_version_behaves_differently: "{{ holdfast_plan.differing_version is defined }}"
 
     - name: Check the types of the mounts and the seal
       ansible.builtin.include_tasks: tasks/check_types.yml
-      when: holdfast_plan.checking_after_unseal is defined
+      when: _hf_types_are_unchecked
+      vars:
+        _hf_types_are_unchecked: "{{ holdfast_plan.checking_after_unseal is defined }}"
 
 - name: Save a snapshot for a rollback
   hosts: >-

@@ -4,6 +4,9 @@
 # be undone, so holdfast_clean must be the cluster's name; an inventory of test clusters may set it. Another group may
 # use the same directories on the controller, so keys and certificates there are deleted only if they are known to
 # belong to this cluster.
+#
+# Decisions: plugins/plugin_utils/_features/clean/, starting with playbooks.py
+# Keys of holdfast_plan: plan.py there, and the types that it extends
 - name: Check the cluster's name
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true)) }}"
   strategy: linear
@@ -22,6 +25,8 @@
   gather_facts: false
   any_errors_fatal: true
   vars_files: [vars/plan.yml]
+  vars:
+    _hf_keys_must_stay: "{{ _hf_controller_files.kept is defined }}"
   tasks:
     - name: Find out which cluster the stored keys belong to
       holdfast.raft.cluster_plan:
@@ -78,10 +83,10 @@
       ansible.builtin.debug:
         msg: "WARNING: {{ _hf_controller_files.kept }}"
       run_once: true
-      when: _hf_controller_files.kept is defined
+      when: _hf_keys_must_stay
 
     - name: Remove the cluster's files from the controller
-      when: _hf_controller_files.kept is not defined
+      when: not _hf_keys_must_stay
       run_once: true
       block:
         - name: Save the keys that may still be needed

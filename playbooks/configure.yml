@@ -2,6 +2,9 @@
 ---
 # Makes the cluster's mounts, policies, roles and other API objects match holdfast_config. It uses only the API. build
 # does the same at its end.
+#
+# Decisions: plugins/plugin_utils/_features/configure/, starting with playbooks.py
+# Keys of holdfast_plan: plugins/plugin_utils/_plan/plan.py
 - name: Configure the cluster
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true)) }}"
   strategy: linear

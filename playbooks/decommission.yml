@@ -3,6 +3,9 @@
 # Removes a cluster permanently. It saves a last snapshot (unless holdfast_backup=false), and that snapshot's keys in
 # holdfast_old_keys_dir. Then it removes servers, data, installed versions and accounts from all hosts, and keys and
 # certificates from the controller. holdfast_confirm must be the cluster's name.
+#
+# Decisions: plugins/plugin_utils/_features/clean/, starting with playbooks.py
+# Keys of holdfast_plan: plan.py there, and the types that it extends
 - name: Check the confirmation
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true)) }}"
   strategy: linear
@@ -43,13 +46,15 @@
 
     - name: Stop if the stored keys do not open the last snapshot
       ansible.builtin.assert:
-        that: _hf_key_trial.msg is not defined
+        that: not _hf_key_trial_failed
         fail_msg: >-
           The last snapshot could not be opened: {{ _hf_key_trial.msg | default('') }}. Nothing was removed. Run it from
           the controller that has this cluster's unseal keys, or name them
           (holdfast_shares_file, holdfast_shares_command). To end the cluster without a last snapshot, set
           holdfast_backup=false
         quiet: true
+      vars:
+        _hf_key_trial_failed: "{{ _hf_key_trial.msg is defined }}"
       run_once: true
       when: _hf_key_trial is not skipped
 

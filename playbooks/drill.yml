@@ -6,6 +6,9 @@
 #
 # The snapshot is holdfast_snapshot_file, or else the newest at the target of holdfast_snapshot_schedule, or else the
 # newest in holdfast_snapshot_dir.
+#
+# Decisions: plugins/plugin_utils/_features/drill/, starting with playbooks.py
+# Keys of holdfast_plan: plan.py there, and the types that it extends
 - name: Prove that a snapshot can be restored
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true)) }}"
   strategy: linear
@@ -68,7 +71,9 @@
             timeout: "{{ _hf_restore_timeout }}"
           register: _hf_drill
           become: "{{ _hf_become }}"
-          failed_when: _hf_drill is failed and _hf_drill.report is undefined
+          failed_when: _hf_drill is failed and not _hf_has_report
+          vars:
+            _hf_has_report: "{{ _hf_drill.report is defined }}"
 
         - name: Pass the report to the workflow
           ansible.builtin.set_stats:

@@ -2,6 +2,9 @@
 ---
 # Writes the cluster's mounts, policies, roles and groups as holdfast_config into holdfast_export_file. It exports no
 # secret, lists what it has left out, and changes nothing in the cluster.
+#
+# Decisions: plugins/plugin_utils/_features/export_config/, starting with playbooks.py
+# Keys of holdfast_plan: plugins/plugin_utils/_plan/plan.py
 - name: Export the configuration
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true)) }}"
   strategy: linear

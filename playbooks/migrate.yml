@@ -5,6 +5,9 @@
 # finds a difference, the old cluster is put back in service. holdfast_back=true does that on request.
 #
 # With --check, it only reports what moves. An interrupted run can be repeated: each step acts only when it is due.
+#
+# Decisions: plugins/plugin_utils/_features/migrate/, starting with playbooks.py
+# Keys of holdfast_plan: plan.py there, and the types that it extends
 - name: Check the migration
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true)) }}"
   strategy: linear
@@ -212,7 +215,8 @@
       run_once: false
       vars:
         _hf_error: "{{ holdfast_plan.fault }}"
-      when: holdfast_plan.fault is defined
+        _hf_move_failed: "{{ holdfast_plan.fault is defined }}"
+      when: _hf_move_failed
 
 - name: Check the new cluster
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='moved') }}"

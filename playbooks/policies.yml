@@ -3,6 +3,9 @@
 # Writes an ACL policy for each job: holdfast-status, -snapshot, -restore, -members, -upgrade, -certificates, -seal,
 # -rekey and -root-token. Each grants only the permissions that its playbooks need. With holdfast-root-token and the
 # unseal keys, you can generate a new root token, so the first one can be revoked. holdfast-metrics is for Prometheus.
+#
+# Decisions: plugins/plugin_utils/_features/configure/, starting with playbooks.py
+# Keys of holdfast_plan: plugins/plugin_utils/_plan/plan.py
 - name: Write the policies
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true)) }}"
   strategy: linear

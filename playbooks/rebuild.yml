@@ -3,6 +3,9 @@
 # Rebuilds a lost cluster on empty hosts, from its saved keys and a snapshot: holdfast_snapshot_file, or else the newest
 # at the target of holdfast_snapshot_schedule, or else the newest in holdfast_snapshot_dir. With --check, it only
 # chooses the snapshot and tries the keys on it. An interrupted run can be repeated.
+#
+# Decisions: plugins/plugin_utils/_features/rebuild/, starting with playbooks.py
+# Keys of holdfast_plan: plan.py there, and the types that it extends
 - name: Check the rebuild
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true)) }}"
   strategy: linear

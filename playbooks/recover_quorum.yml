@@ -7,6 +7,9 @@
 # When lost hosts return, another run stops their servers, moves their data aside and joins them.
 #
 # With --check, it only shows each server's log and which one it would keep. An interrupted run can be repeated.
+#
+# Decisions: plugins/plugin_utils/_features/recover_quorum/, starting with playbooks.py
+# Keys of holdfast_plan: plan.py there, and the types that it extends
 - name: Check the recovery
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true)) }}"
   strategy: linear

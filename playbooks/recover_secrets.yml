@@ -5,6 +5,9 @@
 # holdfast_items_overwrite=true.
 #
 # It finds snapshots and keys as the playbook drill does, and takes the newest snapshot that has the item.
+#
+# Decisions: plugins/plugin_utils/_features/recover_secrets/, starting with playbooks.py
+# Keys of holdfast_plan: plugins/plugin_utils/_features/drill/plan.py, and the types that it extends
 - name: Recover secrets from a snapshot
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true)) }}"
   strategy: linear

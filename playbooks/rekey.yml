@@ -6,6 +6,9 @@
 # On OpenBao and Vault, it names the members that are sealed or away, because they will need one more restart.
 #
 # No server restarts, unless holdfast_rotate_seal_key=true asks for a new static seal key first.
+#
+# Decisions: plugins/plugin_utils/_features/rekey/, starting with playbooks.py
+# Keys of holdfast_plan: plan.py there, and the types that it extends
 - name: Plan and check the rekey
   ansible.builtin.import_playbook: steps/plan.yml
   vars:

@@ -2,6 +2,9 @@
 ---
 # Renews the API certificates that expire soon. It restarts no server and applies no other change of the inventory, so
 # it can run on a schedule. It needs neither a token nor the unseal keys.
+#
+# Decisions: plugins/plugin_utils/_features/certificates/, starting with playbooks.py
+# Keys of holdfast_plan: plugins/plugin_utils/_features/servers/plan.py, and the types that it extends
 - name: Plan and check the renewal
   ansible.builtin.import_playbook: steps/plan.yml
   vars:

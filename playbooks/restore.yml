@@ -25,6 +25,9 @@
 # With holdfast_storage=postgresql, the file is a dump of both tables. The current state is always saved first, and
 # every server is sealed while the tables are replaced. Another cluster's dump can only go into an empty database; build
 # the servers afterwards.
+#
+# Decisions: plugins/plugin_utils/_features/restore/, starting with playbooks.py
+# Keys of holdfast_plan: plan.py there, and the types that it extends
 - name: Check the restore
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true)) }}"
   strategy: linear
@@ -44,6 +47,10 @@
   any_errors_fatal: true
   run_once: true
   vars_files: [vars/plan.yml]
+  vars:
+    _hf_restore_failed: "{{ _hf_restored.msg is defined }}"
+    # It has failed after a server accepted the snapshot's keys. Only those are valid now, so they must be stored.
+    _hf_failed_with_new_keys: "{{ _hf_restored.opened is defined }}"
   tasks:
     - name: Find a token that the cluster accepts
       holdfast.raft.cluster_plan:
@@ -103,7 +110,7 @@
             backup_dir: "{{ holdfast_plan.snapshots }}"
             backup_name: "{{ _hf_begun.backup_name }}"
             first_backup: "{{ _hf_begun.first_backup }}"
-            keys_were_stored: "{{ _hf_replaced is defined }}"
+            keys_were_stored: "{{ _hf_in_rebuild }}"
             allow_ephemeral: "{{ _hf_allow_ephemeral }}"
             shares_file: "{{ holdfast_plan.other_shares }}"
             seal_key_file: "{{ holdfast_plan.stored_seal_key or omit }}"
@@ -120,7 +127,7 @@
           when:
             - not holdfast_plan.in_database
             - not ansible_check_mode
-            - _hf_replaced is undefined  # The empty cluster of a rebuild has nothing to lose.
+            - not _hf_in_rebuild  # The empty cluster of a rebuild has nothing to lose.
 
         - name: Restore
           holdfast.raft.raft_snapshot: *restore
@@ -135,8 +142,8 @@
           vars:
             _hf_error: "{{ _hf_restored.msg }}"
           when:
-            - _hf_restored.msg is defined
-            - _hf_restored.opened is undefined
+            - _hf_restore_failed
+            - not _hf_failed_with_new_keys
 
         - name: Warn of what the restore of the tables will undo
           holdfast.raft.raft_dump: &restore_tables
@@ -197,7 +204,7 @@
       # If imported, its skipped result would replace the plan.
       ansible.builtin.include_tasks: tasks/restore/plan_repair.yml
       run_once: false
-      when: _hf_restored.opened is defined
+      when: _hf_failed_with_new_keys
 
 - name: Repair the followers that were left behind
   ansible.builtin.import_playbook: steps/rejoin.yml
@@ -255,7 +262,9 @@
         msg: >-
           WARNING: the snapshot may have other non-voters than this cluster. Run the playbook status, because the roles
           were not set: {{ _hf_roles.msg }}
-      when: _hf_roles.msg is defined
+      when: _hf_roles_failed
+      vars:
+        _hf_roles_failed: "{{ _hf_roles.msg is defined }}"
 
 - name: Load the restored data on the standbys
   ansible.builtin.import_playbook: steps/reload_standbys.yml

@@ -8,6 +8,9 @@
 # or to drain a load balancer. With holdfast_leave_sealed=true, the run waits after each restart until the key holders
 # have unsealed the server. With holdfast_service, it restarts that service of an unmanaged OpenBao or Vault server and
 # changes nothing else.
+#
+# Decisions: plugins/plugin_utils/_features/servers/, starting with playbooks.py
+# Keys of holdfast_plan: plan.py there, and the types that it extends
 - name: Plan and check the restarts
   ansible.builtin.import_playbook: steps/plan.yml
   vars:

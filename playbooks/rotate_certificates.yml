@@ -9,6 +9,9 @@
 # old CA.
 #
 # The cluster port has its own CA, which the servers replace themselves when certificates are rotated.
+#
+# Decisions: plugins/plugin_utils/_features/certificates/, starting with playbooks.py
+# Keys of holdfast_plan: plugins/plugin_utils/_features/servers/plan.py, and the types that it extends
 - name: Check the rotation
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true)) }}"
   strategy: linear
@@ -28,7 +31,9 @@
       check_mode: true
       register: _hf_permission
       changed_when: false
-      failed_when: _hf_permission.status | default(0) == 403 or _hf_permission.missing is defined
+      failed_when: _hf_permission.status | default(0) == 403 or _hf_token_is_missing
+      vars:
+        _hf_token_is_missing: "{{ _hf_permission.missing is defined }}"
       when: _hf_rotates_certificates
       run_once: true
 

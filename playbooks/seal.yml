@@ -8,6 +8,9 @@
 # without a leader. Restart those to remove the keys from their memory.
 #
 # Without --limit, the run fails unless the cluster cannot serve. A server that does not respond counts as unsealed.
+#
+# Decisions: plugins/plugin_utils/_features/seal/, starting with playbooks.py
+# Keys of holdfast_plan: plugins/plugin_utils/_plan/plan.py
 - name: Seal the servers
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true)) }}"
   strategy: linear

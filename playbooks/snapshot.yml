@@ -2,6 +2,9 @@
 ---
 # Saves a snapshot on the controller, as holdfast_snapshot_file or as a new file in holdfast_snapshot_dir. With
 # holdfast_storage=postgresql, the file is a dump of both tables, made with the controller's pg_dump.
+#
+# Decisions: plugins/plugin_utils/_features/snapshot/, starting with playbooks.py
+# Keys of holdfast_plan: plan.py there, and the types that it extends
 - name: Save a snapshot
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true)) }}"
   strategy: linear

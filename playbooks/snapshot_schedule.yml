@@ -2,6 +2,9 @@
 ---
 # Installs the timer of holdfast_snapshot_schedule on every host, or removes it if that variable is false. It replaces a
 # job's token that no longer works. build does the same at its end.
+#
+# Decisions: plugins/plugin_utils/_features/snapshot/, starting with playbooks.py
+# Keys of holdfast_plan: plan.py there, and the types that it extends
 - name: Schedule snapshots
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true)) }}"
   strategy: linear

@@ -4,6 +4,9 @@
 # fault, and fails if one of them is a problem. With holdfast_status_fail=false, it only reports them. It needs no
 # access to the hosts, but finds more with it. A cluster that was never built (no keys or CA on this controller, and no
 # initialized server) is not a failure.
+#
+# Decisions: plugins/plugin_utils/_features/status/, starting with playbooks.py
+# Keys of holdfast_plan: plan.py there, and the types that it extends
 - name: Show the cluster
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true)) }}"
   strategy: linear

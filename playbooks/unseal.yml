@@ -8,6 +8,9 @@
 #
 # If each key holder has one key, each runs this with that key in holdfast_shares_file and with holdfast_partial=true.
 # Their controllers need only the cluster's CA certificate. The servers unseal when the threshold is reached.
+#
+# Decisions: plugins/plugin_utils/_features/seal/, starting with playbooks.py
+# Keys of holdfast_plan: plugins/plugin_utils/_plan/plan.py
 - name: Unseal the servers
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true)) }}"
   strategy: linear

@@ -7,6 +7,9 @@
 # The previous version stays installed, so running this playbook with the old archive is a rollback. That ends when
 # holdfast_finish_upgrade=true lets the new version write data that the old one cannot read. OpenBao and Vault
 # (holdfast_release) can be rolled back only until a server of the new version becomes leader.
+#
+# Decisions: plugins/plugin_utils/_features/upgrade/, starting with playbooks.py
+# Keys of holdfast_plan: plugins/plugin_utils/_features/servers/plan.py, and the types that it extends
 - name: Check the upgrade
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true)) }}"
   strategy: linear
@@ -31,7 +34,9 @@
       check_mode: true
       register: _hf_permission
       changed_when: false
-      failed_when: _hf_permission.status | default(0) == 403 or _hf_permission.missing is defined
+      failed_when: _hf_permission.status | default(0) == 403 or _hf_token_is_missing
+      vars:
+        _hf_token_is_missing: "{{ _hf_permission.missing is defined }}"
       when: _hf_finish_upgrade
       run_once: true
 
@@ -65,7 +70,9 @@
     - name: Show the policies that gain rights
       ansible.builtin.debug:
         msg: "{{ _hf_finished.report }}"
-      when: _hf_finished.report is defined
+      when: _hf_policies_gain_rights
+      vars:
+        _hf_policies_gain_rights: "{{ _hf_finished.report is defined }}"
       run_once: true
 
     - name: Report that the upgrade is finished

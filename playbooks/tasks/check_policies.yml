@@ -13,11 +13,15 @@
 - name: Say that the policies were not checked
   ansible.builtin.debug:
     msg: "the policies that would gain rights were not checked: {{ _hf_unfinished.msg }}"
-  when: _hf_unfinished.msg is defined
+  when: _hf_check_failed
+  vars:
+    _hf_check_failed: "{{ _hf_unfinished.msg is defined }}"
   run_once: true
 
 - name: Show the policies that would gain rights
   ansible.builtin.debug:
     msg: "{{ _hf_unfinished.report }}"
-  when: _hf_unfinished.report is defined
+  when: _hf_policies_gain_rights
+  vars:
+    _hf_policies_gain_rights: "{{ _hf_unfinished.report is defined }}"
   run_once: true

@@ -10,7 +10,9 @@
     - name: Check that it serves every mount
       holdfast.raft.cluster_plan:
         step: check_mounts
-      when: holdfast_plan.dead_mounts is defined
+      when: _hf_mounts_were_tried
+      vars:
+        _hf_mounts_were_tried: "{{ holdfast_plan.dead_mounts is defined }}"
   rescue:
     - name: Find out whether the new configuration has failed
       holdfast.raft.cluster_plan:

@@ -19,8 +19,11 @@
       ansible.builtin.include_tasks: load_data_key.yml
       when:
         - inventory_hostname in holdfast_plan.returning | default([])
-        - _hf_data_key is undefined
-        - _hf_previous is undefined
+        - not _hf_data_key_was_checked
+        - not _hf_was_rolled_back
+      vars:
+        _hf_data_key_was_checked: "{{ _hf_data_key is defined }}"
+        _hf_was_rolled_back: "{{ _hf_previous is defined }}"
 
     - name: Wait until it serves again, under the address that it is configured with
       holdfast.raft.raft_gate:

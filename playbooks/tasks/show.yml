@@ -31,7 +31,7 @@
   run_once: true
   vars:
     _hf_directories: ["{{ _hf_summary.shell_file | dirname }}"]
-  when: _hf_summary.shell | length > 0 and _hf_replaced is undefined
+  when: _hf_summary.shell | length > 0 and not _hf_in_rebuild
 
 - name: Write the shell variables for clients on the controller
   holdfast.raft.on_controller:
@@ -39,14 +39,14 @@
       content: "{{ _hf_summary.shell | string }}"
       dest: "{{ _hf_summary.shell_file }}"
   run_once: true
-  when: _hf_summary.shell | length > 0 and _hf_replaced is undefined
+  when: _hf_summary.shell | length > 0 and not _hf_in_rebuild
 
 - name: Show the cluster, and what to do next
   ansible.builtin.debug:
     msg: "{{ _hf_summary.said }}"
   run_once: true
   when:
-    - _hf_replaced is undefined  # During a rebuild, it would name the temporary keys.
+    - not _hf_in_rebuild  # During a rebuild, it would name the temporary keys.
     - _hf_summary.ends_run
 
 - name: Fail when the stored keys are not the cluster's

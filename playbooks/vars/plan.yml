@@ -15,6 +15,8 @@ holdfast_node_tls_key_src: >-
      else holdfast_tls_key | default(holdfast_plan.certificate_dir ~ '/' ~ inventory_hostname ~ '.key', true) }}
 holdfast_node_seal_key_src: "{{ holdfast_plan.seal_key }}"
 holdfast_node_previous_seal_key_src: "{{ holdfast_plan.previous_seal_key }}"
+# The playbook rebuild has imported this one, and replaces some variables for its temporary, empty cluster.
+_hf_in_rebuild: "{{ _hf_replaced is defined }}"
 # The operator's name, which other runs see while this one holds the restart lock.
 _hf_user: "{{ lookup('ansible.builtin.env', 'USER') }}"
 # This host's server, and the settings that may differ between hosts.

@@ -17,7 +17,7 @@ POINTS: list[tuple[str, str]] = [
     ("Manage the CA and the certificates", "changed: [n"),
     ("Install, configure and start the server", ""),
     ("Install, configure and start the server", "changed: [n"),
-    ("Initialise the first server", "changed: [n1"),
+    ("Initialize the first server", "changed: [n1"),
     ("Let every server join", "changed: [n2"),
     ("Wait until all of them vote", ""),
 ]

@@ -46,6 +46,8 @@
       To roll back, give this file as holdfast_restore_shares_file. Keep it as long as you keep any snapshot that needs
       those keys
   when:
-    - holdfast_plan.old_plan is undefined  # A migration replaces the keys of an empty cluster.
-    - _hf_replaced is undefined  # So does a rebuild.
+    - not _hf_in_migration  # A migration replaces the keys of an empty cluster.
+    - not _hf_in_rebuild  # So does a rebuild.
     - holdfast_plan.replaces_keys or _hf_keys_saved is not skipped
+  vars:
+    _hf_in_migration: "{{ holdfast_plan.old_plan is defined }}"

@@ -16,25 +16,25 @@ PlanT = t.TypeVar("PlanT", bound="Plan")
 
 
 class MemberEntry(t.TypedDict):
-    """One server. It has the fields of `Member`, its host's restart lock file, and whether tasks there use `become`."""
+    """One server."""
 
-    host: str
-    node_id: str
-    url: str
-    cluster_addr: str
-    non_voter: bool
-    names: list[str]
-    turn_file: str
-    become: bool
+    host: str  # its name in the inventory
+    node_id: str  # its name in Raft
+    url: str  # its API address
+    cluster_addr: str  # the address of its cluster port
+    non_voter: bool  # The inventory gives it no vote.
+    names: list[str]  # the names for its certificate, as `DNS:` and `IP:` entries
+    turn_file: str  # the file of the restart lock on its host
+    become: bool  # Tasks on its host use `become`.
 
 
 class StateBefore(t.TypedDict):
     """The wanted hosts by the status of their servers before a run's first change."""
 
-    leaders: list[str]
-    sealed: list[str]
-    unsealed: list[str]
-    serving: list[str]
+    leaders: list[str]  # the servers that lead; several of them mean a split cluster
+    sealed: list[str]  # the initialized servers that wait for their keys
+    unsealed: list[str]  # the unsealed servers, even if they know no leader
+    serving: list[str]  # the unsealed servers that can serve clients
     seal_type: str  # empty unless all initialized servers report the same one
 
 
@@ -44,45 +44,45 @@ class Plan(t.TypedDict, total=False):
     In all these types, lists of strings name inventory hosts, unless a comment differs.
     """
 
-    made: float
-    playbook: str
-    builds: bool
+    made: float  # the Unix time of the plan; if hosts have different plans, the newest counts
+    playbook: str  # the name of the playbook that has made it
+    builds: bool  # The playbook runs the plays of build.yml.
     policies: list[str]  # those that the playbook's token needs
     overridable: list[str]  # the names of the playbook's own checks
-    name: str
-    group: str
-    home: str
-    ca: str
-    certificate_dir: str
+    name: str  # the cluster's name
+    group: str  # the cluster's inventory group
+    home: str  # the cluster's directory on the controller
+    ca: str  # the controller's CA file that the hosts get, or empty
+    certificate_dir: str  # the controller's directory of certificates and their keys
     has_own_ca: bool  # The playbooks create and renew the CA.
     own_certificates: list[str]  # the hosts that get no certificate from the controller
-    seal_key: str
+    seal_key: str  # the file of the static seal key, or empty if the playbooks manage none
     stored_seal_key: str  # the same path if the file exists, or else empty
-    previous_seal_key: str
+    previous_seal_key: str  # the file of the seal key from before a rotation; it may not exist
     leaves_a_seal: bool  # A seal migration is configured.
-    old_keys: str
-    service: str
-    wanted: list[str]
+    old_keys: str  # the controller's directory for the keys that a run replaces
+    service: str  # the systemd unit of unmanaged servers, or empty for managed ones
+    wanted: list[str]  # the hosts that should be members: the group without holdfast_remove
     managed_hosts: list[str]  # the wanted hosts, if this collection manages their servers
     unmanaged_hosts: list[str]  # the wanted hosts, if their servers are unmanaged
     play_urls: list[str]  # the API addresses of the hosts in the play
-    members: dict[str, MemberEntry]  # by host
-    url_of: dict[str, str]  # by node ID
-    host_of: dict[str, str]  # by node ID
-    api: Options
-    leave_sealed: bool
+    members: dict[str, MemberEntry]  # the server of each wanted host
+    url_of: dict[str, str]  # the API address of each node ID
+    host_of: dict[str, str]  # the host of each node ID
+    api: Options  # the value of holdfast_api: the addresses, the CA, and the sources of the keys and the token
+    leave_sealed: bool  # The key holders unseal the servers, and the run does not.
     overrides: list[str]  # The names of the checks that the run may override.
-    in_database: bool
-    has_systemd: bool
+    in_database: bool  # The data is in PostgreSQL, and Raft only elects the leader.
+    has_systemd: bool  # The hosts use systemd, and not the supervisor of local clusters.
     scheduled: list[str]  # the wanted hosts, if they should have a snapshot job
     schedule: str  # the state for snapshot_job, or empty to leave the jobs as they are
-    all_hosts: list[str]
+    all_hosts: list[str]  # the hosts that the playbook visits, with those that leave or belong to the old cluster
     warnings: list[str]  # Ansible shows them.
     summary: list[str]  # the lines to show
     # The runner checks where these new keys are stored.
-    pki: Options
-    certificates_due: bool
-    seal_key_due: bool
+    pki: Options  # the options of holdfast_pki, or nothing if the run issues no certificates
+    certificates_due: bool  # holdfast_pki would change a file.
+    seal_key_due: bool  # The run must generate the static seal key.
     client_files: dict[str, str]  # the clients' deadline for each of their files that the run changes, by path
     # The check of the possible successors, if the run moves the leadership
     successor_hosts: list[str]  # the hosts that try what a leader needs, before the first change
@@ -92,27 +92,27 @@ class Plan(t.TypedDict, total=False):
     sealing_namespaces: list[str]  # the paths of the namespaces that the change of leader seals
     # The summary and the closing check read these from any playbook that sets them.
     closing: list[str]  # the hosts of the run
-    before: StateBefore
-    initialized: bool
+    before: StateBefore  # the servers' status before the first change
+    initialized: bool  # The cluster existed before the run.
     settled: bool  # No API work is due, and no host changes.
-    info: ClusterInfo
+    info: ClusterInfo  # the result of raft_info, which the summary reuses if the run is `settled`
     versions: list[str]  # the servers' versions before the run
-    checks_policies: bool
+    checks_policies: bool  # The run names the policies that gain permissions with holdfast's new version.
     installing: list[str]  # the wanted hosts on which something may have to change
-    restarting: list[str]
-    waiting: list[str]
+    restarting: list[str]  # the servers to restart, in order, with the leader last
+    waiting: list[str]  # the outdated servers whose restart is postponed
     returning: list[str]  # the sealed or stopped servers that may have missed a new data key
     new_members: list[str]  # the hosts that are no members yet, and that the run joins
     standby_setting: str  # the value of disable_standby_reads for the servers that have none of their own yet
-    rotating: list[str]
-    leaving: list[str]  # node IDs
+    rotating: list[str]  # the hosts that get a new static seal key
+    leaving: list[str]  # the node IDs of the members to remove
     leaving_hosts: list[str]  # the hosts of those members
     wiped_urls: list[str]  # the API addresses of the servers that the run has wiped
-    removes_leader: bool
-    removal_error: str
-    restored_file: str
+    removes_leader: bool  # The leader is one of those members.
+    removal_error: str  # the reason why a shrink fails at its end, or empty
+    restored_file: str  # the controller's snapshot or dump to restore, or empty if it is fetched
     standby_error: str  # the description of the standbys that keep the old state, or empty
-    lost_token: bool
+    lost_token: bool  # No token on this controller works after the restore.
     old_plan: Options  # the plan for the old cluster's hosts
 
 

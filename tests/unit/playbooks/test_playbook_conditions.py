@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import functools
+import re
 
 import jinja2
 import pytest
@@ -30,11 +31,32 @@ def listed(conditions):
     return conditions if isinstance(conditions, list) else [conditions]
 
 
-def flattened(items, conditions):
+def named_conditions(variables):
+    """Return the expression of each variable that only names a test such as `is defined`."""
+    matches = {name: re.fullmatch(r"\{\{ (\S+ is [\w ]+) \}\}", str(value)) for name, value in variables.items()}
+    return {name: match[1] for name, match in matches.items() if match}
+
+
+SHARED_CONDITIONS = named_conditions(yaml.safe_load((ROOT / "playbooks/vars/plan.yml").read_text()))
+
+
+def expanded(value, names):
+    """Replace the named conditions in a task's values by their expressions."""
+    if isinstance(value, dict):
+        return {key: expanded(item, names) for key, item in value.items()}
+    if isinstance(value, list):
+        return [expanded(item, names) for item in value]
+    if isinstance(value, str):
+        return re.sub(rf"\b({'|'.join(names)})\b", lambda name: f"({names[name[0]]})", value)
+    return value
+
+
+def flattened(items, conditions, outer_names=SHARED_CONDITIONS):
     for item in items:
+        names = {**outer_names, **named_conditions(item.get("vars", {}))}
         own = [*conditions, *listed(item.get("when", []))]
         inner = item.get("tasks") or item.get("block")
-        yield from flattened(inner, own) if inner else [{**item, "when": own}]
+        yield from flattened(inner, own, names) if inner else [expanded({**item, "when": own}, names)]
 
 
 @functools.cache

@@ -11,6 +11,6 @@ from ..servers.plan import NetworkPlan
 
 class CleanPlan(NetworkPlan, total=False):
     key_user_urls: list[str]  # the API addresses of the servers that may need the stored keys
-    shares_file: str
+    shares_file: str  # the controller's key file, or empty if there is none
     keeps: bool  # The stored keys may belong to another cluster.
     owners: list[str]  # the API addresses that are recorded beside the key file

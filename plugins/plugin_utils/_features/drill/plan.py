@@ -10,7 +10,7 @@ from ..._plan.plan import Options, Plan
 
 
 class DrillPlan(Plan, total=False):
-    inspecting: list[str]
+    inspecting: list[str]  # the hosts among which one is chosen for the drill
     no_drill: str  # the reason why a workflow goes on without a drill
-    drilling: str
+    drilling: str  # the host that opens the snapshot
     drill: Options  # the options of raft_drill that hold no secret

@@ -11,7 +11,7 @@ from ..restore.plan import RestorePlan
 
 
 class MigrationPlan(RestorePlan, total=False):
-    old_home: str
+    old_home: str  # the old cluster's directory on the controller
     audit_devices: Options  # those that the new cluster's hosts must be able to use
     target_types: dict[str, list[str]]  # the new cluster's plugins, by kind
     known_secrets: Options | None  # the number of secrets and the large ones, if the trial has read them
@@ -19,8 +19,8 @@ class MigrationPlan(RestorePlan, total=False):
     refusal: str  # the reasons against the move, or empty
     was_finished: bool  # An earlier run has finished the move, or its rollback.
     keys_due: bool  # The restore has finished, and the stored keys must be replaced.
-    stopping: list[str]
-    starting: list[str]
+    stopping: list[str]  # the hosts whose server steps/stop_and_start.yml stops next
+    starting: list[str]  # the hosts whose server it then starts
     moving: list[str]  # the new cluster's hosts, unless the move is done or the run goes back
     returning: list[str]  # the same hosts, if the run goes back
     moved: list[str]  # the new cluster's hosts, once it is in service

@@ -17,12 +17,12 @@ class Rebuild(t.TypedDict):
 
     phases: list[str]  # of `build`, `restore` and `finish`
     starts_over: bool  # The files of an earlier attempt belong to no server.
-    directory: str
-    saved_keys: str
+    directory: str  # the controller's directory for the temporary files
+    saved_keys: str  # the file with the keys of the lost cluster
     history: str  # the ID of the snapshots' new history
     choice_warnings: list[str]  # for the closing report
     variables: dict[str, Options]  # the replacements for the user's variables, by phase
 
 
 class RebuildPlan(RestorePlan, total=False):
-    rebuild: Rebuild
+    rebuild: Rebuild  # the work that is left, which the playbook keeps as _hf_rebuild

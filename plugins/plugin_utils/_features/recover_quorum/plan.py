@@ -11,14 +11,14 @@ from ..servers.plan import JoinPlan, NetworkPlan
 
 
 class RecoveryPlan(NetworkPlan, JoinPlan, total=False):
-    stage: str  # see Decision in recovery.py
+    stage: str  # `recover`, `continue`, `rejoin` or `finished`; see Decision in recovery.py
     survivor: Options  # its node_id and cluster address, and the node IDs of the absent members
     history: str  # the ID of the snapshots' new history, or empty if the run starts none
     survivors: list[str]  # the lines of the table
-    stopping: list[str]
+    stopping: list[str]  # the hosts whose server is stopped before its data changes
     recovering: list[str]  # the survivor, unless an earlier run has recovered it
-    emptied: list[str]
-    starting: list[str]
+    emptied: list[str]  # the hosts whose data is moved aside, so that they can join again
+    starting: list[str]  # the hosts whose server the run brings back
     former_members: list[str]  # the old members that are back with their data
     fencing: list[str]  # the hosts whose firewall must keep the lost members out before a server starts
-    recovery_warnings: list[str]
+    recovery_warnings: list[str]  # the warnings to show after the recovery

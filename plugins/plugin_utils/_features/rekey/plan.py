@@ -12,4 +12,4 @@ from ..servers.plan import BuildPlan
 class RekeyPlan(BuildPlan, total=False):
     saved: list[dict[str, str]]  # the source and destination of each key file to save
     resumed: bool  # An interrupted run continues.
-    snapshots: str
+    snapshots: str  # the controller's directory of snapshots

@@ -18,17 +18,17 @@ class SnapshotSource(t.TypedDict):
     `snapshot` is empty if the file is on the controller.
     """
 
-    snapshot: str
-    cluster_id: str
-    lineage: str
-    rebuilt: bool
-    host: str
+    snapshot: str  # the value of holdfast_restore_from: a file's name or `latest`
+    cluster_id: str  # the ID of the running cluster
+    lineage: str  # its history of snapshots, with that history's ancestors
+    rebuilt: bool  # The running cluster replaces the one whose snapshot is wanted.
+    host: str  # the host that downloads it
 
 
 class RestorePlan(JoinPlan, total=False):
-    source: SnapshotSource
+    source: SnapshotSource  # the stored snapshot to fetch
     resumed: bool  # An interrupted run continues.
-    snapshots: str
+    snapshots: str  # the controller's directory of snapshots, which gets the backup
     directories: list[str]  # the directories that the run needs on the controller
     can_save: bool  # False in check mode, if the directory for the snapshot does not exist yet.
     checks_standbys: bool  # The cluster is an OpenBao with a leader.
@@ -36,23 +36,23 @@ class RestorePlan(JoinPlan, total=False):
     restore_token: Options  # token_file and token_command
     dump_api: Options  # ca_cert, shares_file and shares_command for raft_dump
     other_shares: str  # the key file that belongs to the snapshot
-    replaces_keys: bool
-    unsealing: bool
-    forced: bool
-    allows_newer_token: bool
-    backup: bool
+    replaces_keys: bool  # The stored key file differs from `other_shares`, and is saved before it is replaced.
+    unsealing: bool  # An interrupted restore may have left the cluster sealed, so the snapshot's keys are tried.
+    forced: bool  # The snapshot may have other keys: they are given, or the check missing_keys is overridden.
+    allows_newer_token: bool  # The snapshot may lack the run's token: its keys are given, or that is overridden.
+    backup: bool  # The current state is saved first.
     dump_backup_dir: str  # empty if the current state cannot be saved
-    has_token: bool
+    has_token: bool  # A token on this controller can read the membership.
     own_token: bool  # The cluster accepts the token that the operator gave.
     kept_token: bool  # The stored root token is used instead.
-    replaced_token: bool
+    replaced_token: bool  # The operator's token worked before the restore, and only the root token does now.
     # steps/rejoin.yml
-    rejoining: list[str]
-    emptied: list[str]
+    rejoining: list[str]  # the followers that the restore has left behind
+    emptied: list[str]  # those of them whose data is moved aside, so that they can join again
     reopened: list[str]  # These keep their data, and are restarted and unsealed.
     # steps/reload_standbys.yml
     reloading: list[str]  # the wanted hosts, if standbys may have the state from before a restore
-    has_stale_standbys: bool
+    has_stale_standbys: bool  # A standby may still have the state from before the restore.
     restarts_all: bool  # A takeover needs a restart of all servers, or of none.
     restarting_standbys: list[str]  # those that cannot be resealed, but restarted
-    standby_remedy: str
+    standby_remedy: str  # the advice for the standbys that keep the old state

@@ -23,7 +23,7 @@ class RestartLock(t.TypedDict):
 class RollbackSnapshot(t.TypedDict):
     """The snapshot that a run saves before it changes the version."""
 
-    path: str
+    path: str  # its file on the controller
     versions: str  # such as `0.3.0 -> 0.4.0`
     obstacle: str  # the reason why it cannot be saved, if that is known in advance
 
@@ -31,19 +31,19 @@ class RollbackSnapshot(t.TypedDict):
 class FirewallPlan(t.TypedDict):
     """The options of firewall_rules. It runs on the hosts in `node_ids`."""
 
-    node_ids: dict[str, str]  # by host
-    ports: dict[str, list[int]]  # by host
-    members: dict[str, list[str]]
-    keep: list[str]
+    node_ids: dict[str, str]  # the node ID of each host that gets rules
+    ports: dict[str, list[int]]  # the ports to open, by host
+    members: dict[str, list[str]]  # the addresses that may use the cluster port, by node ID
+    keep: list[str]  # the node IDs whose existing rules stay
 
 
 class PortCheck(t.TypedDict):
-    """One host's options for port_check, whether a listener stands in for its server, and whether that server joins."""
+    """One host's options for port_check."""
 
-    listen: list[str]
-    targets: list[str]
-    stands_in: bool
-    joins: bool
+    listen: list[str]  # the addresses on which its server listens
+    targets: list[str]  # the addresses that it must reach
+    stands_in: bool  # Its server does not run, so a temporary listener takes the ports.
+    joins: bool  # Its server is not a member yet.
 
 
 class Departure(t.TypedDict):
@@ -51,58 +51,58 @@ class Departure(t.TypedDict):
 
     name: str  # its host, or else its node ID
     url: str  # its API address, or "" if only a shared one is known
-    is_member: bool
+    is_member: bool  # It is a member before the run.
     is_alive: bool  # It is a member whose server ran before the removal.
 
 
 class Departures(t.TypedDict):
     """The servers that leave, and the facts about their cluster before the removal."""
 
-    servers: list[Departure]
-    product: str
-    cluster_id: str
+    servers: list[Departure]  # those that leave or have left
+    product: str  # holdfast, OpenBao or Vault
+    cluster_id: str  # the ID by which a removed server is recognised as this cluster's
     member_urls: list[str]  # the advertised API addresses
 
 
 class NetworkPlan(Plan, total=False):
     """A plan with firewall rules and port checks."""
 
-    firewall: FirewallPlan
-    port_checks: dict[str, PortCheck]  # by host
+    firewall: FirewallPlan  # the rules that the run manages
+    port_checks: dict[str, PortCheck]  # the connections that each host tries
     connecting: list[str]  # the hosts that get rules or try connections
     pruning: list[str]  # the hosts whose outdated rules are removed at the end
-    asked: list[str]  # API addresses
+    asked: list[str]  # the API addresses that respond, or will once their servers are started
 
 
 class JoinPlan(Plan, total=False):
     """A plan in which servers join."""
 
-    first: str
-    joining: list[str]
-    voters: list[str]  # node IDs
-    non_voters: list[str]  # node IDs
+    first: str  # the API address of the server to initialize, or of the leader after a recovery or restore
+    joining: list[str]  # the hosts that join, or whose membership and role are checked
+    voters: list[str]  # the node IDs that should vote at the end
+    non_voters: list[str]  # the node IDs that should be members without a vote
     join_keys: Options  # shares_file and shares_command, which are empty if the key holders unseal
 
 
 class BuildPlan(NetworkPlan, JoinPlan, total=False):
-    """The plan of a build or restart. The documentation of cluster_plan describes some keys."""
+    """The plan of a build or restart."""
 
-    fresh: list[str]
-    unsettled: list[str]
-    predicted: list[str]
-    joins_at_once: bool
+    fresh: list[str]  # the servers that may restart at once, because they have no data or their auto-unseal has failed
+    unsettled: list[str]  # all hosts of the run, if any must be initialized, unsealed, joined, promoted or demoted
+    predicted: list[str]  # in check mode, the servers that do not run yet, and so cannot be contacted
+    joins_at_once: bool  # The servers may join in parallel.
     switchover: str  # the description of the votes that move to the active zone, or empty
     checks_switchover: bool  # The roles can be read only after the servers are unsealed.
     may_lack_quorum: bool  # The cluster has no leader, and the run is limited to fewer voters than a quorum.
     activates_first: bool  # raft_bootstrap unseals the first server, and may wait until it leads.
-    new_cluster: Options
+    new_cluster: Options  # the number of keys, their threshold and their holders, for a new cluster or a rekey
     unseal_ignores: list[str]  # the states of servers that raft_unseal skips
-    audited: bool
+    audited: bool  # The audit devices must still be enabled through the API, as the product cannot declare them.
     serves: bool  # The cluster is unsealed at the end of the run.
-    configures: bool
+    configures: bool  # The run applies holdfast_config.
     configuring: list[str]  # the wanted hosts, if there are audit devices, API objects or snapshot jobs to manage
     # Restarts
-    turn: RestartLock
+    turn: RestartLock  # the settings of the restart lock
     restart_tasks: str  # the task file that restarts one server
     testing_seal: list[str]  # the hosts that try their key service
     seal_errors: dict[str, str]  # the errors that the API has reported, by host
@@ -112,7 +112,7 @@ class BuildPlan(NetworkPlan, JoinPlan, total=False):
     dead_mounts: list[str]  # the paths of the mounts that served nothing before the run
     fault: str  # the reason why the run went back
     # A change of the version
-    rollback_snapshot: RollbackSnapshot
+    rollback_snapshot: RollbackSnapshot  # the snapshot to save before the version changes
     saving_first: list[str]  # one host, if that snapshot is saved before the first change
     checking_types: list[str]  # the hosts that ask the new version for its types
     checking_after_unseal: list[str]  # the same, if the cluster must be unsealed for that
@@ -130,11 +130,11 @@ class BuildPlan(NetworkPlan, JoinPlan, total=False):
 class ShrinkPlan(NetworkPlan, total=False):
     """The plan for removing servers."""
 
-    removed: list[str]
-    wiped: list[str]
+    removed: list[str]  # the hosts in holdfast_remove
+    wiped: list[str]  # the hosts whose server is stopped, and also deleted if it is managed
     left_behind: dict[str, str]  # the warning for each host, in case it is unreachable
-    removal_warnings: list[str]
+    removal_warnings: list[str]  # the report's lines about what the run has left behind
     removal_steps: list[str]  # the commands that stop and wipe what the run has left
-    departures: Departures
-    sealed_leavers: list[str]
+    departures: Departures  # the servers that leave, as they were before the removal
+    sealed_leavers: list[str]  # the removed servers that kept running, and that the run has sealed
     still_listed: str  # the warning about removed hosts that are still in the group

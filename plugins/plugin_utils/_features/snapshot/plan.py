@@ -14,13 +14,13 @@ from ..._plan.plan import Plan
 class Retention(t.TypedDict):
     """The name pattern of this cluster's snapshots, and how many of them to keep. With 0, all are kept."""
 
-    stem: str
-    ending: str
-    keep: int
+    stem: str  # the path of the files up to their time
+    ending: str  # `snap` or `dump`
+    keep: int  # the value of holdfast_snapshot_keep, or 0 if no file may be deleted
 
 
 class SnapshotPlan(Plan, total=False):
-    snapshot_file: str
-    older: Retention
+    snapshot_file: str  # the file to save on the controller
+    older: Retention  # the earlier snapshots that may be deleted
     directories: list[str]  # the directories that the run needs on the controller
     can_save: bool  # False in check mode, if the directory for the snapshot does not exist yet.

@@ -10,9 +10,9 @@ from ..._plan.plan import Plan
 
 
 class StatusPlan(Plan, total=False):
-    inspecting: list[str]
+    inspecting: list[str]  # the hosts that run raft_host_info
     descendants: dict[str, str]  # the histories that descend from the cluster's, with the places of their files
-    history_doubt: str
+    history_doubt: str  # the reason why such a history may be the cluster's own, or empty
     retired_states: dict[str, str]  # of the servers on retired hosts that are no members; see _cluster/raft/removed.py
     retired_leaders: list[str]  # the retired or removed hosts that lead a copy of the cluster
     cluster_urls: list[str]  # the addresses that each of those hosts connects to
