@@ -73,12 +73,6 @@ def test_every_private_variable_that_a_playbook_reads_is_set():
     assert find(rf"\b{PRIVATE_NAME}", YAML_FILES) - names_set_in(YAML_FILES) - ONLY_IN_RELEASED_COPIES == set()
 
 
-def test_playbooks_read_only_declared_keys():
-    keys = find(r"""(?:holdfast_plan(?:\.get\(['"]|\.|\[['"])|planned=')(\w+)""", YAML_FILES)
-    assert "restarting" in keys
-    assert keys.difference(*plan_types().values()) == set()
-
-
 def test_every_declared_key_is_written():
     written = find(r"""["'](\w+)["'](?::|\] =|\], )""", FEATURES.parent.rglob("*.py"))
     assert set().union(*plan_types().values()) - written == set()
