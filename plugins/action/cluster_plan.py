@@ -16,11 +16,12 @@ from ..modules.cluster_plan import SPEC
 from ..plugin_utils._actions.controller import Action, Templated, Values, run_module, use_controller, with_api_defaults
 from ..plugin_utils._actions.proxy.action import uses_proxy
 from ..plugin_utils._ansible import as_written
+from ..plugin_utils._ansible.generated import GeneratedFiles
 from ..plugin_utils._ansible.preloading import preload
 from ..plugin_utils._ansible.versions import warn_unwrapped
 from ..plugin_utils._plan import command_line, installed
-from ..plugin_utils._plan.inventory.generated import GeneratedFiles
 from ..plugin_utils._plan.inventory.local import HostsWithLocalDefaults, WithLocalDefaults, without_role_defaults
+from ..plugin_utils._plan.inventory.paths import DEFAULT_HOMES
 from ..plugin_utils._plan.inventory.values import EvaluatedOnce, RunVariables
 from ..plugin_utils._plan.plan import Plan, with_released_keys
 from ..plugin_utils._plan.policies import with_needed_policies
@@ -68,7 +69,7 @@ class ActionModule(Action):
             unseen_settings=task_variables.unseen_settings,
             warn=warn_unwrapped,
         )
-        self._generated = GeneratedFiles()
+        self._generated = GeneratedFiles(DEFAULT_HOMES)
         try:
             if self.begins_playbooks and is_first_step(playbook, options["step"], plan):
                 task_variables.check(inputs, variables_of_run(inputs))

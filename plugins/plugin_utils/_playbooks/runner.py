@@ -10,11 +10,11 @@ import typing as t
 
 from ...module_utils._base.ephemeral import in_execution_environment, under_runner
 from ...module_utils._base.errors import RaftError
+from .._ansible.generated import GeneratedFiles
 from .._features.restore import standbys
 from .._features.servers import data_key, failure, ports, restarts, rollback, seal_check, version_change
 from .._features.status import closing, leaders, reminders, show, successors
 from .._plan import cluster_settings, expiry, installed, jobs, lock, written_paths
-from .._plan.inventory.generated import GeneratedFiles
 from .._plan.inventory.overrides import FORCE_WARNING
 from .._plan.modules import RunModule
 from .._plan.plan import ModuleResult, Plan

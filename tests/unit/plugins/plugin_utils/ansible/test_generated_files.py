@@ -13,11 +13,11 @@ import pytest
 from ansible.parsing.dataloader import DataLoader
 from ansible.plugins.loader import lookup_loader
 
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.generated import GeneratedFiles
+from ansible_collections.holdfast.raft.plugins.plugin_utils._ansible.generated import GeneratedFiles
 
 
 def generate_files(home):
-    generated = GeneratedFiles()
+    generated = GeneratedFiles("~/.holdfast")
     lookup_loader.get("password", loader=DataLoader(), templar=None).run([f"{home}/new", f"{home}/existing"], {})
     (home / "unrelated").touch()
     (home / ".holdfast" / "new").touch()
