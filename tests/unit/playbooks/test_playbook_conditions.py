@@ -3,90 +3,22 @@
 
 from __future__ import annotations
 
-import functools
-import re
-
-import jinja2
 import pytest
 import yaml
-from ansible.plugins.test.core import TestModule as AnsibleTests
 from framework import ROOT
-from jinja2.nativetypes import NativeEnvironment
 
-from ansible_collections.holdfast.raft.plugins.filter.cluster import FilterModule
 from ansible_collections.holdfast.raft.plugins.module_utils._features.drill.report import VERDICTS, Report
+from ansible_collections.holdfast.raft.tests.unit.playbooks.playbook_tasks import (
+    FILES,
+    JINJA,
+    fails,
+    flattened,
+    holds,
+    planned,
+    task,
+    tasks,
+)
 from ansible_collections.holdfast.raft.tests.unit.plugins.guards import all_checks_except
-
-
-class Undefined(jinja2.ChainableUndefined, jinja2.StrictUndefined):
-    """An undefined value as in Ansible: its attributes are undefined too, and any other use is an error."""
-
-
-JINJA = NativeEnvironment(undefined=Undefined)
-JINJA.tests.update(AnsibleTests().tests())
-JINJA.filters.update({f"holdfast.raft.{name}": function for name, function in FilterModule().filters().items()})
-
-
-def listed(conditions):
-    return conditions if isinstance(conditions, list) else [conditions]
-
-
-def named_conditions(variables):
-    """Return the expression of each variable that only names a test such as `is defined`."""
-    matches = {name: re.fullmatch(r"\{\{ (\S+ is [\w ]+) \}\}", str(value)) for name, value in variables.items()}
-    return {name: match[1] for name, match in matches.items() if match}
-
-
-SHARED_CONDITIONS = named_conditions(yaml.safe_load((ROOT / "playbooks/vars/plan.yml").read_text()))
-
-
-def expanded(value, names):
-    """Replace the named conditions in a task's values by their expressions."""
-    if isinstance(value, dict):
-        return {key: expanded(item, names) for key, item in value.items()}
-    if isinstance(value, list):
-        return [expanded(item, names) for item in value]
-    if isinstance(value, str):
-        return re.sub(rf"\b({'|'.join(names)})\b", lambda name: f"({names[name[0]]})", value)
-    return value
-
-
-def flattened(items, conditions, outer_names=SHARED_CONDITIONS):
-    for item in items:
-        names = {**outer_names, **named_conditions(item.get("vars", {}))}
-        own = [*conditions, *listed(item.get("when", []))]
-        inner = item.get("tasks") or item.get("block")
-        yield from flattened(inner, own, names) if inner else [expanded({**item, "when": own}, names)]
-
-
-@functools.cache
-def tasks(playbook):
-    """Return the tasks of a file in their order, each with the conditions of its blocks."""
-    return list(flattened(yaml.load((ROOT / "playbooks" / f"{playbook}.yml").read_text(), yaml.CSafeLoader), []))
-
-
-def task(playbook, name):
-    (found,) = [one for one in tasks(playbook) if one["name"].startswith(name)]
-    return found
-
-
-def holds(conditions, variables):
-    given = {"inventory_hostname": "n1", "ansible_check_mode": False, **variables}
-    return all(
-        JINJA.compile_expression(str(condition), undefined_to_none=False)(given) for condition in listed(conditions)
-    )
-
-
-def fails(found, variables):
-    """Return whether a task of the module fail or assert ends the run."""
-    assert not {"ignore_errors", "failed_when"} & set(found)
-    if "ansible.builtin.fail" in found or found.get("ansible.builtin.include_tasks") == "tasks/fail.yml":
-        return holds(found["when"], variables)
-    return holds(found["when"], variables) and not holds(found["ansible.builtin.assert"]["that"], variables)
-
-
-def planned(**plan):
-    return {"holdfast_plan": plan}
 
 
 def test_no_task_that_can_be_skipped_replaces_the_plan():
@@ -94,8 +26,7 @@ def test_no_task_that_can_be_skipped_replaces_the_plan():
 
     Later plays would then find no hosts in the plan, and the run would succeed without them.
     """
-    files = [path.relative_to(ROOT / "playbooks").with_suffix("") for path in (ROOT / "playbooks").rglob("*.yml")]
-    every = [one for file in files if "vars" not in file.parts for one in tasks(str(file))]
+    every = [one for file in FILES for one in tasks(file)]
     assert [one["name"] for one in every if one.get("register") == "holdfast_plan" and one["when"]] == []
 
 
@@ -140,6 +71,10 @@ LEAVING = {**planned(service="", removed=["n1"]), "_hf_reached": {}}
             {"_hf_restored": {"msg": "timed out"}},
         ),
         ("tasks/restore/report", "Fail if no token", planned(lost_token=False), planned(lost_token=True)),
+        ("seal", "Fail if", {"_hf_report": {"fault": ""}}, {"_hf_report": {"fault": "n3 serves"}}),
+        ("shrink", "Fail if a server was", planned(removal_error=""), planned(removal_error="n3 runs")),
+        ("steps/check_standbys", "Fail if", planned(standby_error=""), planned(standby_error="n3 is stale")),
+        ("tasks/contended_lock", "Refuse", {"_hf_restart_lock": {"rc": 1}}, {"_hf_restart_lock": {"rc": 75}}),
         ("status", "Fail when", {"_hf_summary": {"fault": ""}}, {"_hf_summary": {"fault": "n3 is sealed"}}),
         (ROTATION, "Keep the old key", {"_hf_new_key": {"failed": False}}, {"_hf_new_key": {"failed": True}}),
         (
@@ -291,6 +226,28 @@ def test_a_task_runs_only_when_it_is_due(playbook, name, runs, skips):
             planned(source={"rebuilt": True}),
             planned(source={"rebuilt": False}),
         ),
+        *(
+            (
+                "tasks/configure",
+                "Apply",
+                "allow_unmount",
+                {"holdfast_confirm": "prod"},
+                {"holdfast_confirm": "prod", **other_purpose},
+            )
+            for other_purpose in ({"_hf_rebuilt": True}, planned(name="prod", switchover="to zone b"))
+        ),
+        ("restore", "Restore", "leave_sealed", {"holdfast_leave_sealed": "true"}, {}),
+        ("restore", "Restore", "convert", {"holdfast_convert": "true"}, {}),
+        *(
+            (playbook, name, option, planned(**{key: True}), planned(**{key: False}))
+            for playbook, name, option, key in (
+                ("restore", "Restore both", "force", "allows_newer_token"),
+                ("tasks/check_differences", "Find the policies", "overridden", "accepts_differences"),
+                ("tasks/check_differences", "Find the policies", "optional", "differences_optional"),
+                ("tasks/check_program", "Find the policies", "overridden", "accepts_differences"),
+                ("tasks/check_types", "List the mounts", "optional", "mounts_optional"),
+            )
+        ),
         ("restore", "Restore", "force", planned(forced=True), planned(forced=False)),
         ("restore", "Restore", "backup", planned(backup=True), planned(backup=False)),
         ("restore", "Restore", "take_over", {"_hf_take_over": True}, {"_hf_take_over": False}),
@@ -308,6 +265,9 @@ def test_a_task_runs_only_when_it_is_due(playbook, name, runs, skips):
                 ("snapshot", "Save the snapshot", "force", "overwrite_file"),
                 ("snapshot", "Save both tables", "force", "overwrite_file"),
                 ("tasks/gate", "Wait until this server can restart", "allow_damage", "damaged_files"),
+                ("rekey", "Run the rekey", "force", "running_rekey"),
+                ("tasks/check_differences", "Find the policies", "accepts_possible", "possible_differences"),
+                ("tasks/check_program", "Find the policies", "accepts_possible", "possible_differences"),
             )
         ),
     ],
@@ -353,6 +313,75 @@ def test_a_dangerous_option_follows_the_operators_choice(playbook, name, option,
         ("recover_quorum", "Stop the old members; Open and check the ports; Keep the lost hosts; Start the managed"),
         ("shrink", "Determine the members; Remove, one safe step; Remove the node"),
         ("snapshot", "Save the snapshot; Save both tables; Read the outcome; Remove the snapshots"),
+        (
+            "build",
+            "Plan and check; Open and check; Manage the CA; Generate the static; Install, configure; Initialize the "
+            "first; Unseal the members; Check whether the votes; Join the servers; Restart the server once; Check the"
+            " differences; Check the types; Save the snapshot; Check the successors; Wait until this; Restart this; "
+            "Try what; Roll back; Prune; Enable the audit; Apply; Schedule; Read the cluster's",
+        ),
+        (
+            "rolling_restart",
+            "Plan and check; Check a program; Check the successors; Check that this; Run the restart check; Let a "
+            "server; Prepare the host; Restart the server; Reboot; Run the tasks; Try what; Roll back; Read the "
+            "cluster's",
+        ),
+        (
+            "steps/plan",
+            "Inspect the hosts; Inspect the service; Plan and check; Try the seal; Refuse a restart; Check that the "
+            "standbys; Check the differences; Check the types; Save the snapshot",
+        ),
+        ("upgrade", "Refuse another; Refuse a token; Save a snapshot; Install the new; Enable the data format"),
+        ("rotate_certificates", "Check that the token; Issue and load; Rotate the cluster"),
+        ("renew_certificates", "Issue; Load"),
+        (
+            "rebuild",
+            "Look for data; Check that the old; Fetch; Try the saved; Remove the files; Keep the snapshot jobs; Load "
+            "the data; Check the standbys; Build an empty; Check that the cluster is; Keep them; Restore the "
+            "snapshot; Prove the saved; Record the new; Remove the temporary; Check the rebuilt",
+        ),
+        (
+            "restore",
+            "Fetch; Prepare; Name the backup; Finish the unsealing; Check that the standbys; Restore; Fail, unless; "
+            "Repair the followers; Keep the history; Give the members; Load the restored; Report the result; Run the "
+            "snapshot job; Check the standbys",
+        ),
+        ("rekey", "Fail if; Run the snapshot job"),
+        (
+            "migrate",
+            "Try the old; Refuse the move; Prepare the controller; Replace the stored; Fail if the run; Find a token;"
+            " Run the snapshot job; Read the cluster's",
+        ),
+        (
+            "recover_quorum",
+            "Install and configure; Keep the snapshot jobs; Make the survivor; Start the unmanaged; Unseal; Check "
+            "that every; Record the new; Save a snapshot; Close the cluster port; Schedule; Read the recovered",
+        ),
+        (
+            "shrink",
+            "Try what; Refuse a successor; Remove, one; Stop the scheduled; Stop and disable; Fail if a removed; "
+            "Close the server's; Keep the error; Seal the removed; Prune; Read the cluster's; Fail if a server was",
+        ),
+        ("clean", "Remove the tables; Stop the scheduled; Stop if a server; Close the server's"),
+        ("steps/check_successors", "Try what; Refuse"),
+        ("steps/rejoin", "Stop; Move its data; Start; Unseal; Remove the members; Join"),
+        ("steps/reload_standbys", "Seal and unseal; Inspect; Choose; Restart; Unseal; Wait"),
+        ("steps/roll_back", "Restart; Find; Unseal; Wait for the key; Wait until; Fail"),
+        ("steps/stop_and_start", "Stop; Start"),
+        ("tasks/before_host", "Run the tasks; Check a program; Repeat"),
+        ("tasks/check_types", "List; Ask"),
+        ("tasks/fail", "Find; Read; Report"),
+        ("tasks/gate", "Wait until; Take; Check a restart lock"),
+        ("tasks/hand_over", "Run the restart check; Check that; Find out; Leave"),
+        ("tasks/join", "Let every; Try what; Check the successors; Wait until"),
+        ("tasks/load_data_key", "Restart; Unseal; Wait"),
+        ("tasks/open_ports", "Open; Listen; Connect; Stop listening; Check"),
+        (
+            "tasks/restart",
+            "Name the backup; Restart; Remember; Roll back; Find; Bring it back into service after; Fail",
+        ),
+        ("tasks/serve", "Unseal; Let a server; Wait"),
+        ("tasks/yield", "Run the restart check; Move; Take"),
     ],
 )
 def test_checks_and_copies_come_before_the_steps_that_need_them(playbook, names):
@@ -424,3 +453,13 @@ def test_a_build_loads_the_data_key_before_it_can_move_the_leadership():
     keys = [play.get("hosts", "").partition("planned='")[2].partition("'")[0] for play in plays]
     assert keys.index("unsettled") < keys.index("returning") < keys.index("restarting")
     assert plays[keys.index("returning")]["serial"] == 1
+
+
+@pytest.mark.parametrize(
+    ("lock", "checks"),
+    [({"rc": 0, "stdout": ""}, 1), ({"rc": 0, "stdout": "waited\r\n"}, 2), ({"unreachable": True}, 2)],
+)
+def test_the_restart_check_is_repeated_if_the_lock_took_time(lock, checks):
+    """Another controller may have stopped a server meanwhile."""
+    events = restart_events(tasks("tasks/gate"), ROOT / "playbooks/tasks", {"_hf_restart_lock": lock})
+    assert list(events) == ["dispensable"] * checks
