@@ -28,6 +28,7 @@ class Undefined(jinja2.ChainableUndefined, jinja2.StrictUndefined):
 
 JINJA = NativeEnvironment(undefined=Undefined)
 JINJA.tests.update(AnsibleTests().tests(), directory=os.path.isdir)
+JINJA.filters["dirname"] = os.path.dirname
 JINJA.filters.update({f"holdfast.raft.{name}": function for name, function in FilterModule().filters().items()})
 
 

@@ -30,8 +30,16 @@ FOLLOWER = {"_hf_member.node_id": "n1", "_hf_gate.leader": "n2", "_hf_restart_lo
 
 # A name without a prefix is a key of the plan. A value that is no pair is the same in all cases.
 DUE = {
-    "adopt": [("Switch the units", {"holdfast_service": EMPTY})],
+    "adopt": [
+        ("Look for", {"adoption": ("", "undo")}),
+        ("Write the inventory", {"service": SOME}),
+        ("Switch the units", {"holdfast_service": EMPTY}),
+    ],
     "build": [
+        ("List the next steps", {"leave_sealed": YES, "initialized": NO, **REAL_RUN}),
+        ("Leave out", {"initialized": True, "may_lack_quorum": YES}),
+        ("Put those first", {"initialized": True, "returning": (["n1", "n2"], ["n1"])}),
+        ("Let a server", {"handing_over": HERE}),
         ("Manage the CA", {"certificates_due": YES}),
         ("Generate the static", {"seal_key_due": YES}),
         ("Initialize the first", {"predicted": ELSEWHERE}),
@@ -49,6 +57,8 @@ DUE = {
     ],
     "migrate": [("Try the old", {"audit_devices": SOME}), ("Run the snapshot job", {"scheduled": HERE})],
     "rebuild": [
+        ("Read the saved keys", {"api.shares_command": SOME, **RESTORING}),
+        ("Keep them", {"_hf_saved_keys.skipped": NO, **RESTORING}),
         ("Fetch", {"source.snapshot": SOME}),
         ("Remove the files", {"rebuild.starts_over": YES}),
         ("Build an empty", {"_hf_rebuild.phases": (["build", "restore", "finish"], ["restore", "finish"])}),
@@ -59,6 +69,9 @@ DUE = {
         ),
     ],
     "recover_quorum": [
+        ("Inspect", {"managed_hosts": HERE, "_hf_data.unreachable": NO}),
+        ("Keep the CA", {"starting": SOME, "certificates_due": YES}),
+        ("Read the node IDs", {"service": SOME}),
         ("Stop the old", {"former_members": HERE}),
         ("Keep the lost", {"fencing": HERE}),
         ("Install and configure", {"managed_hosts": HERE, "stopping": HERE}),
@@ -103,6 +116,7 @@ DUE = {
         ("Close the server's", {"_holdfast_node_seen.unreachable": NO, **REACHED}),
     ],
     "snapshot_schedule": [("Install", {"wanted": HERE})],
+    "status": [("Inspect", {"inspecting": HERE}), ("Fail when", {"holdfast_status_fail": (UNDEFINED, "false")})],
     "upgrade": [(name, {"_hf_finish_upgrade": YES}) for name in ("Refuse a token", "Enable the data format")],
     "steps/check_result": [("Wait until", {"_hf_nested": UNSET})],
     "steps/rejoin": [
@@ -131,6 +145,7 @@ DUE = {
     "tasks/close_ports": [("Remove", {"firewall.node_ids": HERE, "_holdfast_node_seen.kept": EMPTY})],
     "tasks/fork_history": [("Tell", {"has_systemd": YES, **REAL_RUN})],
     "tasks/gate": [
+        ("Wait until", REAL_RUN),
         ("Take", {"_hf_gate.leader": "n1", "host_of": HERE, **SEVERAL, **REAL_RUN}),
         ("Check a restart lock", {"_hf_restart_lock.rc": (75, 0)}),
     ],
@@ -141,12 +156,20 @@ DUE = {
         ("Check the successors", {"_hf_non_voter": YES}),
         ("Wait until", {"voters": (["n1"], []), "non_voters": [], **REAL_RUN}),
     ],
+    "tasks/load_data_key": [("Restart", {"_hf_data_key.restarts": YES, **REAL_RUN})],
     "tasks/open_ports": [
         ("Open", {"firewall.node_ids": HERE}),
         ("Connect", {"port_checks": HERE}),
         ("Check", {"connecting": SOME}),
     ],
     "tasks/reboot": [("Reinstall", {"_holdfast_node_seen.storage": SOME})],
+    "tasks/restore/check_standbys": [
+        ("Find", {"restarts_all": NO}),
+        *(
+            ("Inspect", {"restarts_all": False, "other_shares": "", "_hf_standbys.stale": [], **reason})
+            for reason in ({"restarts_all": YES}, {"other_shares": SOME}, {"_hf_standbys.stale": SOME})
+        ),
+    ],
     "tasks/restore/prepare": [("Read the keys", {"other_shares": SOME, "api.shares_command": SOME})],
     "tasks/restore/replace_keys": [
         ("Save the command's", {"other_shares": "/keys", "_hf_read_keys.skipped": NO, "_hf_read_keys.stdout": SOME}),
@@ -155,6 +178,7 @@ DUE = {
         ("Keep the keys that are valid from now on, with", {"api.shares_command": SOME}),
     ],
     "tasks/rollback_snapshot": [
+        ("Create", {"rollback_snapshot.path": (f"{__file__}/old.snap", __file__), **CAN_SAVE}),
         ("Save a snapshot", {"in_database": NO, **CAN_SAVE}),
         ("Save a dump", {"in_database": YES, **CAN_SAVE}),
     ],
@@ -163,7 +187,12 @@ DUE = {
         ("Unseal", {"_hf_leave_sealed": NO, **REAL_RUN}),
         ("Let a server", {"returning": HERE, "_hf_data_key": UNSET, "_hf_previous": UNSET}),
     ],
-    "tasks/show": [("Write the shell", {"_hf_summary.shell": SOME, "_hf_replaced": UNSET})],
+    "tasks/show": [
+        ("Add what", {"_hf_summary.log_hosts": [], "_hf_summary.successor_hosts": (["n1"], [])}),
+        ("Check the policies", {"checks_policies": YES}),
+        ("Write the shell", {"_hf_summary.shell": SOME, "_hf_replaced": UNSET}),
+    ],
+    "tasks/show_with_logs": [("Try what", {"_hf_summary.successor_hosts": HERE})],
     "tasks/try_successor": [("Try what", {"holdfast_status_hosts": (UNDEFINED, "false")})],
     "tasks/unschedule": [("Remove", {"has_systemd": YES})],
     "tasks/yield": [

@@ -38,7 +38,7 @@ def test_controller_tasks_never_become_another_user() -> None:
 
 
 def test_a_lost_host_ends_a_build_in_every_play_that_has_only_some_hosts() -> None:
-    for name in ("build", "upgrade", "rolling_restart", "steps/plan"):
+    for name in ("build", "upgrade", "rolling_restart", "steps/plan", "steps/check_successors"):
         for play in yaml.load((ROOT / f"playbooks/{name}.yml").read_text(), yaml.CSafeLoader):
             has_some_hosts = re.search(r"planned='(?!wanted|(un)?managed_hosts)", play.get("hosts", ""))
             if has_some_hosts and play.get("any_errors_fatal"):

@@ -12,6 +12,7 @@ import pytest
 from ansible_collections.holdfast.raft.tests.unit.playbooks.playbook_tasks import (
     FILES,
     JINJA,
+    flattened,
     holds,
     inherited,
     load,
@@ -106,6 +107,37 @@ def test_hosts_never_work_on_the_whole_cluster_or_the_controller_in_parallel():
             assert entry.get("run_once") or has_one_host or takes_turns, entry["name"]
         elif is_for_one_server:
             assert not entry.get("run_once"), entry["name"]
+
+
+def check_reaches_all_hosts(entries, directory):
+    """Check the tasks of a play that runs once, and return whether any of them inspects the hosts."""
+    inspects_any = False
+    for entry in entries:
+        name, options = module(entry)
+        inspects = name == "raft_host_info"
+        if name.endswith("_tasks"):
+            path = posixpath.normpath(posixpath.join(directory, options))
+            inspects = check_reaches_all_hosts(tasks(path.removesuffix(".yml")), posixpath.dirname(path))
+        if inspects and name != "import_tasks":
+            assert entry.get("run_once") is False, entry["name"]
+        inspects_any |= inspects
+    return inspects_any
+
+
+@pytest.mark.parametrize("file", ["restore", "migrate"])
+def test_a_play_that_runs_once_still_inspects_every_host(file):
+    """The task and each include above it must switch run_once off."""
+    assert check_reaches_all_hosts(flattened([play for play in load(file) if play.get("run_once")], []), "")
+
+
+@pytest.mark.parametrize("option", ["state", "restart", "remove_only", "way_back", "backup_id", "non_voter"])
+def test_the_role_passes_on_what_the_playbooks_ask_for(option):
+    (entry,) = tasks(NODE_ROLE)
+    assert f"holdfast_node_{option}" in module(entry)[1][option]
+
+
+def test_the_key_of_the_ca_stays_on_the_controller():
+    assert task(PKI_ROLE, "Manage")["delegate_to"] == "localhost"
 
 
 def test_servers_join_one_at_a_time_unless_the_plan_allows_more():
@@ -213,6 +245,7 @@ STATES = {
         "steps/stop_and_start: Stop",
     ],
     "started": ["recover_quorum: Start the unmanaged", "steps/rejoin: Start", "steps/stop_and_start: Start"],
+    "serving": ["steps/roll_back: Wait for the key", "steps/roll_back: Wait until"],
     "moved": ["steps/rejoin: Move"],
     "forked": ["tasks/fork_history: Tell"],
     "pruned": ["tasks/prune_rules: Remove"],
@@ -253,6 +286,8 @@ def test_a_task_asks_for_the_state_that_its_name_promises(state, place):
         ("rekey", "Run the snapshot job", "_hf_snapshot_now"),
         ("migrate", "Run the snapshot job", "_hf_snapshot_now"),
         ("recover_quorum", "Schedule", "_hf_history"),
+        ("tasks/schedule", "Schedule", "state snapshot_now history"),
+        ("tasks/restore/fetch", "Fetch", "cluster_id lineage delegate_to"),
         # Without these, a member would be locked out, get a vote, or be rolled back to data that it cannot use.
         ("tasks/open_ports", "Open", "keep"),
         ("tasks/prune_rules", "Remove", "keep"),
@@ -299,6 +334,7 @@ def test_a_restore_seals_no_standby_before_the_keys_are_stored():
         # The run may be a repair of a cluster without a leader.
         ("steps/roll_back", "Wait for the key", {}, False),
         ("tasks/rollback_snapshot", "Save a snapshot", {}, False),
+        ("tasks/rollback_snapshot", "Create", {}, False),
         ("tasks/check_policies", "Ask", {"status": 403}, False),
         *(
             (file, name, details, stops)
