@@ -117,8 +117,11 @@ DUE = {
     ],
     "snapshot_schedule": [("Install", {"wanted": HERE})],
     "status": [("Inspect", {"inspecting": HERE}), ("Fail when", {"holdfast_status_fail": (UNDEFINED, "false")})],
-    "upgrade": [(name, {"_hf_finish_upgrade": YES}) for name in ("Refuse a token", "Enable the data format")],
-    "steps/check_result": [("Wait until", {"_hf_nested": UNSET})],
+    "upgrade": [
+        *((name, {"_hf_finish_upgrade": YES}) for name in ("Refuse a token", "Enable the data format")),
+        ("Check the policies", {"_hf_finish_upgrade": NO}),
+    ],
+    "steps/check_result": [(name, {"_hf_nested": UNSET}) for name in ("Wait until", "Show the changes")],
     "steps/rejoin": [
         ("Stop", {"emptied": HERE, "reopened": []}),
         ("Stop", {"emptied": [], "reopened": HERE}),
