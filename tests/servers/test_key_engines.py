@@ -229,7 +229,7 @@ def test_status_warns_of_cas_and_crls_without_failing(server, monkeypatch):
     assert found["ca_expiring"].startswith("the CA pki/issuer/old expired on")
     assert found["crl_expiring"].startswith("the CRL of pki/issuer/root expires on")
     found, (unchecked,) = status(policy("status").replace("sys/mounts", "nothing"))
-    assert not found
+    assert list(found) == ["controller_clock"]  # Only this test's own clock is ahead.
     assert "may not read sys/mounts" in unchecked
 
 
