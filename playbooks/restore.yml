@@ -110,7 +110,7 @@
             backup_dir: "{{ holdfast_plan.snapshots }}"
             backup_name: "{{ _hf_begun.backup_name }}"
             first_backup: "{{ _hf_begun.first_backup }}"
-            keys_were_stored: "{{ _hf_in_rebuild }}"
+            keys_were_stored: "{{ _hf_has_temporary_keys }}"
             allow_ephemeral: "{{ _hf_allow_ephemeral }}"
             shares_file: "{{ holdfast_plan.other_shares }}"
             seal_key_file: "{{ holdfast_plan.stored_seal_key or omit }}"
@@ -127,7 +127,7 @@
           when:
             - not holdfast_plan.in_database
             - not ansible_check_mode
-            - not _hf_in_rebuild  # The empty cluster of a rebuild has nothing to lose.
+            - not _hf_has_temporary_keys  # The empty cluster of a rebuild has nothing to lose.
 
         - name: Restore
           holdfast.raft.raft_snapshot: *restore
@@ -299,7 +299,7 @@
         - name: Fail now, if the closing check belongs to another playbook
           ansible.builtin.fail:
             msg: "{{ ansible_failed_result.msg | default('see the error above') }}"
-          when: _hf_nested is defined
+          when: not _hf_has_closing_check
 
 - name: Check the standbys
   ansible.builtin.import_playbook: steps/check_standbys.yml

@@ -11,7 +11,7 @@
   vars_files: [../vars/plan.yml]
   tasks:
     - name: Confirm that the cluster serves requests
-      when: _hf_nested is undefined
+      when: _hf_has_closing_check
       block:
         - name: Let a failure reach the rescue on all hosts
           block:
@@ -31,7 +31,7 @@
           ansible.builtin.import_tasks: ../tasks/fail.yml
 
     - name: Report the result
-      when: _hf_nested is undefined
+      when: _hf_has_closing_check
       run_once: true
       block:
         - name: Show the changes, the cluster, and what to do next

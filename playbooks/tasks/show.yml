@@ -9,7 +9,7 @@
           holdfast.raft.cluster_plan:
             step: show
             result:
-              check_follows: "{{ _hf_nested is undefined }}"
+              check_follows: "{{ _hf_has_closing_check }}"
           register: _hf_summary
           run_once: true
 
@@ -31,7 +31,7 @@
   run_once: true
   vars:
     _hf_directories: ["{{ _hf_summary.shell_file | dirname }}"]
-  when: _hf_summary.shell | length > 0 and not _hf_in_rebuild
+  when: _hf_summary.shell | length > 0 and not _hf_has_temporary_keys
 
 - name: Write the shell variables for clients on the controller
   holdfast.raft.on_controller:
@@ -39,14 +39,14 @@
       content: "{{ _hf_summary.shell | string }}"
       dest: "{{ _hf_summary.shell_file }}"
   run_once: true
-  when: _hf_summary.shell | length > 0 and not _hf_in_rebuild
+  when: _hf_summary.shell | length > 0 and not _hf_has_temporary_keys
 
 - name: Show the cluster, and what to do next
   ansible.builtin.debug:
     msg: "{{ _hf_summary.said }}"
   run_once: true
   when:
-    - not _hf_in_rebuild  # During a rebuild, it would name the temporary keys.
+    - not _hf_has_temporary_keys  # During a rebuild, it would name the temporary keys.
     - _hf_summary.ends_run
 
 - name: Fail when the stored keys are not the cluster's

@@ -21,7 +21,7 @@
   holdfast.raft.cluster_plan:
     step: show
     result:
-      check_follows: "{{ _hf_nested is undefined }}"
+      check_follows: "{{ _hf_has_closing_check }}"
       has_logs: "{{ _hf_summary.log_hosts | length > 0 }}"
       tried_hosts: "{{ _hf_summary.successor_hosts }}"
   register: _hf_summary

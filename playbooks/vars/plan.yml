@@ -16,7 +16,9 @@ holdfast_node_tls_key_src: >-
 holdfast_node_seal_key_src: "{{ holdfast_plan.seal_key }}"
 holdfast_node_previous_seal_key_src: "{{ holdfast_plan.previous_seal_key }}"
 # The playbook rebuild has imported this one, and replaces some variables for its temporary, empty cluster.
-_hf_in_rebuild: "{{ _hf_replaced is defined }}"
+_hf_has_temporary_keys: "{{ _hf_replaced is defined }}"
+# This playbook checks the result itself. Otherwise another one has imported it, and goes on afterwards.
+_hf_has_closing_check: "{{ _hf_nested is undefined }}"
 # The operator's name, which other runs see while this one holds the restart lock.
 _hf_user: "{{ lookup('ansible.builtin.env', 'USER') }}"
 # This host's server, and the settings that may differ between hosts.

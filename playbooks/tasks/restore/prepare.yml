@@ -26,4 +26,4 @@
       root token that is stored with the unseal keys is used
   when:
     - holdfast_plan.kept_token
-    - not _hf_in_rebuild  # The empty cluster of a rebuild cannot know the token.
+    - not _hf_has_temporary_keys  # The empty cluster of a rebuild cannot know the token.

@@ -47,7 +47,7 @@
       those keys
   when:
     - not _hf_in_migration  # A migration replaces the keys of an empty cluster.
-    - not _hf_in_rebuild  # So does a rebuild.
+    - not _hf_has_temporary_keys  # So does a rebuild.
     - holdfast_plan.replaces_keys or _hf_keys_saved is not skipped
   vars:
     _hf_in_migration: "{{ holdfast_plan.old_plan is defined }}"

@@ -73,7 +73,7 @@ class Plan(t.TypedDict, total=False):
     leave_sealed: bool  # The key holders unseal the servers, and the run does not.
     overrides: list[str]  # The names of the checks that the run may override.
     in_database: bool  # The data is in PostgreSQL, and Raft only elects the leader.
-    has_systemd: bool  # The hosts use systemd, and not the supervisor of local clusters.
+    has_systemd: bool  # The hosts may use systemd, as the inventory does not choose the supervisor of local clusters.
     scheduled: list[str]  # the wanted hosts, if they should have a snapshot job
     schedule: str  # the state for snapshot_job, or empty to leave the jobs as they are
     all_hosts: list[str]  # the hosts that the playbook visits, with those that leave or belong to the old cluster
@@ -112,7 +112,7 @@ class Plan(t.TypedDict, total=False):
     removal_error: str  # the reason why a shrink fails at its end, or empty
     restored_file: str  # the controller's snapshot or dump to restore, or empty if it is fetched
     standby_error: str  # the description of the standbys that keep the old state, or empty
-    lost_token: bool  # No token on this controller works after the restore.
+    lost_token: bool  # A token worked before the restore, and the leader accepts none of this controller's now.
     old_plan: Options  # the plan for the old cluster's hosts
 
 

@@ -157,7 +157,7 @@ def dry_run(arguments: str) -> subprocess.CompletedProcess[str]:
         "file=older",
         "FIEL=",
         "name=older.snap",
-        "\"file=it's; exit\"",
+        '"file=it\'s; exit"',
         "BACKUP=README.md",
         "HOLDFAST_SNAPSHOT_FILE=older.snap",
         "FILE=",

@@ -19,9 +19,9 @@ class SnapshotSource(t.TypedDict):
     """
 
     snapshot: str  # the value of holdfast_restore_from: a file's name or `latest`
-    cluster_id: str  # the ID of the running cluster
+    cluster_id: str  # the ID of the running cluster, or empty if there is none
     lineage: str  # its history of snapshots, with that history's ancestors
-    rebuilt: bool  # The running cluster replaces the one whose snapshot is wanted.
+    rebuilt: bool  # The running cluster rejects the given keys, so `latest` means its predecessor's snapshot.
     host: str  # the host that downloads it
 
 

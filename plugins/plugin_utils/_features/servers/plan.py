@@ -71,16 +71,16 @@ class NetworkPlan(Plan, total=False):
     port_checks: dict[str, PortCheck]  # the connections that each host tries
     connecting: list[str]  # the hosts that get rules or try connections
     pruning: list[str]  # the hosts whose outdated rules are removed at the end
-    asked: list[str]  # the API addresses that respond, or will once their servers are started
+    asked: list[str]  # the API addresses to call; a build leaves out those that respond only after a restart
 
 
 class JoinPlan(Plan, total=False):
     """A plan in which servers join."""
 
-    first: str  # the API address of the server to initialize, or of the leader after a recovery or restore
-    joining: list[str]  # the hosts that join, or whose membership and role are checked
-    voters: list[str]  # the node IDs that should vote at the end
-    non_voters: list[str]  # the node IDs that should be members without a vote
+    first: str  # the API address of the server to initialize or unseal first, or of the leader after a recovery
+    joining: list[str]  # the hosts that join, or whose membership and role are checked; empty without a token
+    voters: list[str]  # the node IDs that the run makes or keeps voters
+    non_voters: list[str]  # the node IDs that the run makes or keeps non-voters
     join_keys: Options  # shares_file and shares_command, which are empty if the key holders unseal
 
 
@@ -88,7 +88,7 @@ class BuildPlan(NetworkPlan, JoinPlan, total=False):
     """The plan of a build or restart."""
 
     fresh: list[str]  # the servers that may restart at once, because they have no data or their auto-unseal has failed
-    unsettled: list[str]  # all hosts of the run, if any must be initialized, unsealed, joined, promoted or demoted
+    unsettled: list[str]  # all hosts of the run, if it must and can initialize, unseal, join, promote or demote any
     predicted: list[str]  # in check mode, the servers that do not run yet, and so cannot be contacted
     joins_at_once: bool  # The servers may join in parallel.
     switchover: str  # the description of the votes that move to the active zone, or empty
