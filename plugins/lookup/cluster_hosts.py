@@ -58,7 +58,6 @@ _raw:
 """
 
 import functools
-import gc
 import pathlib
 import re
 import typing as t
@@ -104,7 +103,6 @@ def _prepare_run() -> None:
     if error := outdated(__version__, yaml_load(RUNTIME.read_text())["requires_ansible"]):
         raise AnsibleLookupError(error)
     use_cache()
-    gc.freeze()  # Those imports would make the garbage collector visit all of Ansible's objects several times.
 
 
 def _planned(hostvars: t.Mapping[str, t.Any], group: t.Sequence[str], key: str, lock: bool | None) -> str:

@@ -4,7 +4,7 @@
 
 """Python's usual cache of compiled code for this collection's libraries.
 
-Ansible's own loader compiles them in every run and task.
+Ansible's own loader compiles them in every run and task. See decision 35.
 """
 
 from __future__ import annotations

@@ -2,12 +2,11 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Work that Ansible's main process does once, because each task's worker would otherwise repeat it."""
+"""Work that Ansible's main process does once, because each task's worker would otherwise repeat it. See decision 35."""
 
 from __future__ import annotations
 
 import contextlib
-import gc
 import importlib
 
 from ansible.errors import AnsibleError
@@ -33,4 +32,3 @@ def preload() -> None:
         test_loader.get("ansible.builtin.changed")
         lookup_loader.get("ansible.builtin.env", class_only=True)
         lookup_loader.get("holdfast.raft.local_defaults", class_only=True)
-    gc.freeze()  # A worker's garbage collector would visit all these objects, and so copy their memory.
