@@ -9,6 +9,7 @@ Ansible's own loader compiles them in every run and task. See decision 35.
 
 from __future__ import annotations
 
+import gc
 import importlib.machinery
 import importlib.util
 import os
@@ -35,3 +36,4 @@ def use_cache() -> None:
     """Load the libraries that are not imported yet through `__pycache__`. It does no harm if that cannot be written."""
     if Finder not in sys.meta_path:
         sys.meta_path.insert(0, Finder)
+    gc.freeze()  # Those imports would make the garbage collector visit all of Ansible's objects several times.
