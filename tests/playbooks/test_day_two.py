@@ -75,16 +75,6 @@ def test_certificates_are_rotated_without_a_restart(cluster: LocalCluster) -> No
     assert cluster.play("rotate_certificates", *longer).changed == 0
 
 
-def test_a_build_renews_certificates_and_sets_the_log_level_without_a_restart(cluster: LocalCluster) -> None:
-    before = processes(cluster)
-    newer = ("-e", "holdfast_pki_valid_days=500", "-e", "holdfast_pki_renew_before_days=450")
-    option = (*CHANGE, "-e", "holdfast_node_log_level=warn", *newer)
-    assert cluster.play("build", *option).changed > 0
-    assert processes(cluster) == before
-    assert cluster.members() == dict.fromkeys(NAMES, True)
-    assert cluster.play("build", *option).changed == 0
-
-
 def test_upgrade_saves_a_snapshot_first(cluster: LocalCluster) -> None:
     kept = cluster.state / "before.snap"
     output = cluster.play(

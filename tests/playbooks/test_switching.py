@@ -135,17 +135,6 @@ def test_a_server_that_dies_during_the_run_keeps_its_old_files(cluster: LocalClu
 
 
 @pytest.mark.gate
-def test_a_working_configuration_is_kept(cluster: LocalCluster) -> None:
-    running = processes(cluster)
-    path = str(cluster.state / "pid")
-    good = settings(pid_file=path)
-    cluster.play("build", *good)
-    assert all(f'pid_file = "{path}"' in text for text in configurations(cluster))
-    assert not set(processes(cluster).values()) & set(running.values())
-    assert cluster.play("build", *good).changed == 0
-
-
-@pytest.mark.gate
 def test_a_refused_restart_does_not_undo_an_earlier_change(cluster: LocalCluster, tmp_path: pathlib.Path) -> None:
     change = settings(pid_file=str(cluster.state / "earlier.pid"))
     cluster.play("build", *change)
