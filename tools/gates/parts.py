@@ -25,6 +25,18 @@ SEQUENCES = "tests/playbooks/test_sequences.py"
 # A file is one part, because its tests may depend on each other. These files are too long for that, and their tests are
 # independent.
 CASES_PER_PART = {"test_migrate": 3, "test_sequences": 1, "test_drill": 20}
+# These parts run only when they are named.
+ON_REQUEST = {
+    "hosts/bastion_speed",  # A benchmark.
+    "hosts/leaks_previous",  # It tests version 0.5.0.
+    "hosts/awx_members@vault",  # The jobs are the same on OpenBao, and live/migrate moves holdfast to Vault.
+    "hosts/firewalls@vault",  # The rules are the same on OpenBao, and hosts/old_hosts has Vault behind a firewall.
+    "live/audit_move@vault",  # It needs OpenBao.
+    "live/failing_leader@vault",  # It needs OpenBao.
+    "node/chaos_clocks",  # faults/clocks runs the same tests for longer.
+    "node/chaos_network",  # faults/network runs the same tests for longer.
+    "node/fuzz_floods",  # attack/floods runs the same tests for longer.
+}
 SIMULATED_SEEDS, SEEDS_PER_PART = range(1, 501), 250
 FUZZ_SECONDS = 180
 CORES = sorted(checks.CORES, key=checks.number)
@@ -68,6 +80,7 @@ class Part:
     locks: tuple[str, ...] = ()  # Parts with a common lock never run at the same time.
     lacks: str = ""  # The reason why it cannot run on this machine.
     may_skip: tuple[str, ...] = ()  # The reasons for skipping tests that another gate runs.
+    repeats_ci: bool = False  # CI runs all its tests on the same product, so it runs only when it is named.
 
     @property
     def gate(self) -> str:
@@ -75,9 +88,11 @@ class Part:
 
     @functools.cached_property
     def names(self) -> set[str]:
-        """Return the names that select it: its gate's and its own, with or without the number and the product."""
+        """Return the names that select it, with or without the number and the product."""
         name, separator, product = self.name.partition("@")
-        stems = {self.gate, name, re.sub(r"-\d+$", "", name)}
+        stems = {name, re.sub(r"-\d+$", "", name)}
+        if not self.repeats_ci and self.name not in ON_REQUEST:
+            stems.add(self.gate)
         return stems | {f"{stem}{separator}{product}" for stem in stems}
 
 
@@ -200,9 +215,16 @@ def plays() -> list[Part]:
 
 
 def live() -> list[Part]:
+    """Return the tests marked `live`. CI runs those without the marker `gate` on one version of Vault."""
+
     def parts_for(program: str) -> list[Part]:
         files = collect("-m", "live", f"--ignore={SEQUENCES}", *TESTS, BAO_BIN=program)
-        return concurrent("live/", files, program)
+        parts = concurrent("live/", files, program)
+        if version_of(program) != f"Vault v{live_server.VERSION}":
+            return parts
+        gate_files = collect("-m", "live and gate", *files, BAO_BIN=program)
+        gate_cases = {case for cases in gate_files.values() for case in cases}
+        return [dataclasses.replace(part, repeats_ci=gate_cases.isdisjoint(part.command)) for part in parts]
 
     return on_both_products("live", parts_for)
 
@@ -359,7 +381,7 @@ GATES: Gates = {
 
 
 def select(names: t.Sequence[str], known: Gates) -> list[Part]:
-    """Return the parts of the named gates, and the parts that are named themselves. Without names, return all parts."""
+    """Return the parts of the named gates, and the parts that are named themselves. Without names, take all gates."""
     names = ["sanity/checkout" if name == "sanity-checkout" else name for name in names] or list(known)
     gates = dict.fromkeys(gate_of(name) for name in names)
     if unknown := [gate for gate in gates if gate not in known]:

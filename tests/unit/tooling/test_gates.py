@@ -237,6 +237,39 @@ def test_a_name_may_leave_out_the_number_and_the_product(name, is_named):
     assert (name in Part("live/drill-2@vault").names) == is_named
 
 
+@pytest.mark.parametrize(
+    ("names", "expected"),
+    [
+        (["sim"], ["one"]),
+        (["sim/two"], ["two"]),
+        (["sim", "sim/two"], ["one", "two"]),
+    ],
+)
+def test_a_part_on_request_runs_only_when_it_is_named(clone, monkeypatch, names, expected):
+    monkeypatch.setattr(parts, "ON_REQUEST", {"sim/two"})
+    assert clone.run(*names) == expected
+
+
+@pytest.mark.parametrize(
+    ("version", "name", "expected"),
+    [
+        (parts.live_server.VERSION, "live@vault", ["live/mixed@vault"]),
+        (parts.live_server.VERSION, "live@openbao", ["live/main@openbao", "live/mixed@openbao"]),
+        (parts.live_server.VERSION, "live/main@vault", ["live/main@vault"]),
+        (parts.live_server.OLDER, "live@vault", ["live/main@vault", "live/mixed@vault"]),
+    ],
+)
+def test_the_gate_live_leaves_out_the_parts_that_repeat_ci(monkeypatch, version, name, expected):
+    files_by_markers = {
+        "live": {"test_main.py": ["main case"], "test_mixed.py": ["preparation", "variant"]},
+        "live and gate": {"test_mixed.py": ["variant"]},
+    }
+    monkeypatch.setattr(parts, "collect", lambda _option, markers, *_paths, **_settings: files_by_markers[markers])
+    monkeypatch.setattr(parts, "program_of", {"openbao": "OpenBao", "vault": f"Vault v{version}"}.get)
+    monkeypatch.setattr(parts, "version_of", str)
+    assert [part.name for part in parts.select([name], parts.GATES)] == expected
+
+
 def test_long_files_are_divided_without_losing_a_case():
     files = {"a/test_migrate.py": list("abcdefg"), "a/test_other.py": list("abcdefg")}
     assert [(name, "".join(cases)) for name, _file, cases in parts.divide("live/", files)] == [
