@@ -53,12 +53,74 @@ PLATFORMS = (f"core/{parts.CORES[0]}", f"core/{parts.CORES[-1]}", "units", "inte
 MANUAL = ("demo/raft", "demo/ha_storage", "plays/documented_commands", "plays/behaviour")
 FAULTS = ("plays/interrupted", "hosts/surroundings", "sim/1-250")
 SECRETS = ("hosts/leaks",)
+# The parts whose subject is raft_bootstrap, raft_join, raft_peer or raft_snapshot, unless they repeat CI.
+MAIN_MODULES = (
+    "plays/joining",
+    "plays/stored_keys",
+    "plays/users_playbook",
+    "live/foreign_snapshots@openbao",
+    "live/foreign_snapshots@vault",
+    "live/members@openbao",
+    "live/members@vault",
+    "live/module_examples@openbao",
+    "live/module_examples@vault",
+    "live/modules@openbao",
+    "live/readme@openbao",
+    "live/readme@vault",
+    "live/restore_warnings@openbao",
+    "live/restored_standbys@openbao",
+    "live/restored_standbys@vault",
+    "live/running_original@openbao",
+    "live/running_original@vault",
+    "live/shared_storage@openbao",
+    "live/stored_keys@openbao",
+    "live/stored_keys@vault",
+    "hosts/own_playbook_vault@openbao",
+    "hosts/own_playbook_vault@vault",
+)
+# The parts whose subject is build, grow, shrink or restore.
+MAIN_PLAYBOOKS = (
+    "plays/day_two",
+    "plays/end_to_end",
+    "plays/failing_leader",
+    "plays/first_cluster",
+    "plays/local_clusters",
+    "plays/missing_hosts",
+    "plays/operators_mistakes",
+    "plays/postgresql_storage",
+    "plays/restore_play",
+    "plays/second_controller",
+    "plays/server_ownership",
+    "plays/size",
+    "plays/static_seal",
+    "plays/stored_snapshots",
+    "plays/switching",
+    "plays/tour",
+    "plays/two_clusters",
+    "plays/two_controllers",
+    "plays/version_snapshot",
+    "live/failing_leader@openbao",
+    "live/missed_restore@openbao",
+    "live/missed_restore@vault",
+    "live/new_cluster@openbao",
+    "live/new_cluster@vault",
+    "live/slow_follower@openbao",
+    "live/slow_follower@vault",
+    "live/stored_snapshots@openbao",
+    "live/stored_snapshots@vault",
+    "hosts/own_repository",
+    "hosts/own_repository_vault@openbao",
+    "hosts/own_repository_vault@vault",
+    "hosts/second_controller",
+    "hosts/upgrade",
+)
 
 
 def release_names() -> list[str]:
     """Return the names of the parts that a release needs."""
     cells = [name for row in PLAYBOOKS.values() for name in row if name]
-    return list(dict.fromkeys([*PACKAGING, *LINTERS, *PLATFORMS, *MANUAL, *FAULTS, *SECRETS, *cells]))
+    names = [*PACKAGING, *LINTERS, *PLATFORMS, *MANUAL, *FAULTS, *SECRETS, *MAIN_MODULES, *MAIN_PLAYBOOKS, *cells]
+    return list(dict.fromkeys(names))
 
 
 def of_turn(turn: int) -> list[Part]:

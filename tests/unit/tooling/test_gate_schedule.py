@@ -120,13 +120,18 @@ def test_each_cell_runs_its_playbook_on_its_product():
     assert uncovered == [("adopt", "holdfast")]
 
 
-def test_a_release_needs_about_forty_parts_that_exist(gates):
+def test_a_release_needs_about_ninety_parts_that_exist(gates):
     release = parts.select(schedule.release_names(), gates)
     assert {part.name for part in release} == set(schedule.release_names())
-    assert len(release) <= 42
+    assert len(release) <= 95
     files = [part.command[-1].partition("::")[0] for part in release if part.gate == "plays"]
     marked = {os.path.basename(file) for file in files if "mark.gate" in (ROOT / file).read_text()}
     assert marked == set(map(os.path.basename, files))
+
+
+def test_the_parts_on_request_exist_and_no_release_needs_them(gates):
+    assert {part.name for part in parts.select(sorted(parts.ON_REQUEST), gates)} == parts.ON_REQUEST
+    assert parts.ON_REQUEST.isdisjoint(schedule.release_names())
 
 
 def test_each_part_runs_for_a_release_or_once_a_week(gates, monkeypatch):
