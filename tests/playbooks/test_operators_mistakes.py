@@ -169,7 +169,7 @@ def test_shrink_of_a_host_that_cannot_be_reached(cluster: LocalCluster, tmp_path
     option = ("-i", str(dead), "-e", "holdfast_remove=n3")
     told = " ".join(cluster.play("shrink", *option).output.split())
     assert cluster.members() == {"n1": True, "n2": True}
-    assert "WARNING: n3 is no longer a member of the cluster local, but it cannot be reached" in told
+    assert "WARNING: n3 is no longer a member of the cluster local, but the login has failed" in told
     data = cluster.state / "cluster" / "lib" / "n3"
     assert str(data) in told.replace(" ", "")
     assert data.exists()
