@@ -20,6 +20,7 @@ steps:
         AmbientCapabilities: CAP_IPC_LOCK
         CapabilityBoundingSet: CAP_IPC_LOCK
       holdfast_accept_differences: unit
+      holdfast_override: takeover  # The check of successors would stop the run before the handover.
       holdfast_wait_timeout: 40
     fails: rolled back
     outage: 150
