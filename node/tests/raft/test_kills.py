@@ -1,8 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The Raft layer on real processes.
-
-Nothing acknowledged is lost to kill -9, and the check itself would notice a loss.
-"""
+"""A test that the check of kills.py, which `make faults` runs, would notice a lost write."""
 
 from __future__ import annotations
 
@@ -10,18 +7,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.modes import SEED
 from tests.raft.cluster import Cluster
-from tests.raft.kills import run
 
 pytestmark = [pytest.mark.slow, pytest.mark.gate]
-
-
-def test_acknowledged_writes_survive_kills(tmp_path: Path) -> None:
-    found = run(tmp_path, 30_000, SEED, writers=64)
-    assert found.lost == [], f"python -m tests.raft.kills 30000 {SEED}"
-    assert found.acknowledged >= 30_000
-    assert found.kills + found.pauses >= 5
 
 
 def test_the_check_notices_a_loss(tmp_path: Path) -> None:
