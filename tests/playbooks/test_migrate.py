@@ -98,11 +98,9 @@ def test_pki_ssh_and_transit_move(clusters: Clusters, old: str, new: str) -> Non
         check(api(pair.new))
 
 
-@pytest.mark.live
 @pytest.mark.gate
-@pytest.mark.parametrize(("old", "new", "servers"), [("holdfast", "vault", 3), ("bao", "vault", 1)])
-def test_a_move_to_servers_that_need_a_restart(clusters: Clusters, old: str, new: str, servers: int) -> None:
-    pair = clusters(old, new, servers, **ONE_KEY)
+def test_a_move_to_servers_that_need_a_restart(clusters: Clusters) -> None:
+    pair = clusters("holdfast", "vault", servers=3, **ONE_KEY)
     pair.build()
     pair.run(*MOVE)
     pair.assert_serving(pair.new)
@@ -114,7 +112,7 @@ def test_a_move_to_servers_that_need_a_restart(clusters: Clusters, old: str, new
 @pytest.mark.gate
 @needs_bwrap
 def test_a_move_with_a_transit_seal_is_tried_on_a_copy(clusters: Clusters, tmp_path: pathlib.Path) -> None:
-    with transit_seal(program("live"), tmp_path / "service") as seal:
+    with transit_seal(program("bao"), tmp_path / "service") as seal:
         pair = clusters("vault", "bao", holdfast_seal={"transit": seal})
         pair.new.variables["holdfast_seal"] = {"transit": seal}
         pair.build()
@@ -201,6 +199,32 @@ def test_a_move_to_openbao_keeps_a_behaviour_or_asks(clusters: Clusters, tmp_pat
 
 @pytest.mark.live
 @pytest.mark.gate
+@pytest.mark.parametrize(("old", "new", "servers"), [("bao", "holdfast", 1), ("vault", "bao", 3)])
+def test_a_killed_run_goes_on(clusters: Clusters, old: str, new: str, servers: int) -> None:
+    pair = clusters(old, new, servers, **ONE_KEY)
+    pair.build()
+    pair.kill("Stop servers", *MOVE)
+    pair.old.call("POST", "app/data/late", data={"v": "late"})
+    for at in (
+        "Fill the new cluster",
+        "Prove the move",
+        "Compare the two clusters",
+        *(["Start the server"] * (servers > 1)),
+        "End the migration",
+    ):
+        pair.kill(at, *MOVE)
+    pair.run(*MOVE)
+    pair.assert_serving(pair.new)
+    assert pair.new.local.members() == dict.fromkeys(pair.new.hosts, True)
+    assert pair.new.call("GET", "app/data/late")["data"]["data"] == {"v": "late"}
+    for at in ("Choose the cluster that serves", "End the migration"):
+        pair.kill(at, *BACK)
+    pair.run(*BACK)
+    pair.assert_serving(pair.old)
+
+
+@pytest.mark.live
+@pytest.mark.gate
 @needs_bwrap
 def test_a_used_vault_moves_only_with_consent(
     clusters: Clusters, monkeypatch: pytest.MonkeyPatch, tmp_path: pathlib.Path
@@ -260,37 +284,11 @@ def test_a_used_vault_moves_only_with_consent(
 
 
 @pytest.mark.live
-@pytest.mark.gate
-@pytest.mark.parametrize(("old", "new", "servers"), [("live", "holdfast", 1), ("vault", "bao", 3)])
-def test_a_killed_run_goes_on(clusters: Clusters, old: str, new: str, servers: int) -> None:
-    pair = clusters(old, new, servers, **ONE_KEY)
-    pair.build()
-    pair.kill("Stop servers", *MOVE)
-    pair.old.call("POST", "app/data/late", data={"v": "late"})
-    for at in (
-        "Fill the new cluster",
-        "Prove the move",
-        "Compare the two clusters",
-        *(["Start the server"] * (servers > 1)),
-        "End the migration",
-    ):
-        pair.kill(at, *MOVE)
-    pair.run(*MOVE)
-    pair.assert_serving(pair.new)
-    assert pair.new.local.members() == dict.fromkeys(pair.new.hosts, True)
-    assert pair.new.call("GET", "app/data/late")["data"]["data"] == {"v": "late"}
-    for at in ("Choose the cluster that serves", "End the migration"):
-        pair.kill(at, *BACK)
-    pair.run(*BACK)
-    pair.assert_serving(pair.old)
-
-
-@pytest.mark.live
 @pytest.mark.parametrize(
     ("old", "new"),
     [
         pytest.param("holdfast", "live", marks=pytest.mark.promise("a failed move goes back")),
-        pytest.param("live", "holdfast", marks=pytest.mark.gate),
+        pytest.param("bao", "holdfast", marks=pytest.mark.gate),
         pytest.param("vault", "bao", marks=pytest.mark.gate),
     ],
 )
@@ -317,9 +315,8 @@ def release_0_2(tmp_path_factory: pytest.TempPathFactory) -> str:
     return release_0_2_archive(tmp_path_factory.mktemp("release"))
 
 
-@pytest.mark.live
 @pytest.mark.gate
-@pytest.mark.parametrize("new", ["holdfast", "live"])
+@pytest.mark.parametrize("new", ["holdfast", pytest.param("live", marks=pytest.mark.live)])
 def test_holdfast_0_2_moves(clusters: Clusters, release_0_2: str, new: str) -> None:
     pair = clusters("holdfast", new, holdfast_node_archive=release_0_2, **ONE_KEY)
     pair.build()

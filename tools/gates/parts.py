@@ -29,7 +29,7 @@ CASES_PER_PART = {"test_migrate": 3, "test_sequences": 1, "test_drill": 20}
 ON_REQUEST = {
     "hosts/bastion_speed",  # A benchmark.
     "hosts/leaks_previous",  # It tests version 0.5.0.
-    "hosts/awx_members@vault",  # The jobs are the same on OpenBao, and live/migrate moves holdfast to Vault.
+    "hosts/awx_members@vault",  # The jobs are the same on OpenBao, and plays/migrate moves holdfast to Vault.
     "hosts/firewalls@vault",  # The rules are the same on OpenBao, and hosts/old_hosts has Vault behind a firewall.
     "live/audit_move@vault",  # It needs OpenBao.
     "live/failing_leader@vault",  # It needs OpenBao.
