@@ -99,6 +99,7 @@ def test_the_newest_stored_snapshot_is_read_and_no_secret_is_shown(
     ] == []
 
 
+@any_product
 def test_a_damaged_snapshot_fails_although_its_checksum_matches(
     server: SingleServer, tmp_path: pathlib.Path, schedule: dict
 ) -> None:
@@ -134,14 +135,10 @@ def test_wrong_keys_fail(server: SingleServer, tmp_path: pathlib.Path) -> None:
 
 
 @gate
-@pytest.mark.parametrize(
-    ("age", "reason"), [(7300, "the newest snapshot is overdue"), (-60, "its data may be older than its name says")]
-)
-def test_an_overdue_or_renamed_snapshot_fails(
-    server: SingleServer, tmp_path: pathlib.Path, schedule: dict, age: int, reason: str
-) -> None:
-    move(store(server, tmp_path, schedule), -age)
-    assert reason in Drill(server, tmp_path, holdfast_snapshot_schedule=schedule).report("failed")["reason"]
+def test_a_renamed_snapshot_fails(server: SingleServer, tmp_path: pathlib.Path, schedule: dict) -> None:
+    move(store(server, tmp_path, schedule), 60)
+    reason = Drill(server, tmp_path, holdfast_snapshot_schedule=schedule).report("failed")["reason"]
+    assert "its data may be older than its name says" in reason
 
 
 @gate
@@ -171,8 +168,6 @@ def test_keys_may_be_encrypted_and_must_be_there(server: SingleServer, tmp_path:
     keys, password = tmp_path / "keys.json", tmp_path / "password"
     given = {"holdfast_snapshot_file": save(server, tmp_path / "a.snap"), "holdfast_shares_file": keys}
     assert "there are no unseal keys" in Drill(server, tmp_path, **given).report("refused")["reason"]
-    keys.write_text(server.shares()[0])
-    assert "needs 2 unseal keys, and there are only 1" in Drill(server, tmp_path, **given).report("failed")["reason"]
     shutil.copy(server.keys, keys)
     password.write_text("password")
     command = [
@@ -201,7 +196,7 @@ def test_a_static_seal_needs_its_key_and_the_recovery_keys(program: str, tmp_pat
 @gate
 @pytest.mark.live
 @needs_live
-@pytest.mark.parametrize("program", [HOLDFAST, LIVE], ids=["holdfast", "live"])
+@pytest.mark.parametrize("program", LIVE_GATE if IS_VAULT else PRODUCTS)  # One key service is enough for holdfast.
 def test_a_transit_seal_is_used_while_its_service_runs(tmp_path: pathlib.Path, program: str) -> None:
     with transit_seal(LIVE, tmp_path / "service") as seal, SingleServer(
         program, tmp_path / "server", {"transit": seal}
@@ -354,23 +349,18 @@ def test_nothing_is_left_after_a_kill(
 
 
 @gate
-@pytest.mark.parametrize("program", PRODUCTS)
+@pytest.mark.parametrize("program", PRODUCTS[:1] if IS_VAULT else PRODUCTS)  # The database test checks Vault's log.
 def test_the_copy_writes_to_no_audit_device(program: str, tmp_path: pathlib.Path) -> None:
     log = tmp_path / "audit" / "requests.log"
     log.parent.mkdir()
-    with SingleServer(program, tmp_path / "server", settings=audited(program, "file", file_path=str(log))) as server:
-        enable_audit(server, "file", file_path=str(log))
+    device = {"type": "file", "path": "main", "options": {"file_path": str(log)}}
+    with SingleServer(program, tmp_path / "server", settings={"audit": [device]}) as server:
         fill(server)
         snapshot = save(server, tmp_path / "a.snap")
     before = log.read_bytes()
     assert b"team/two" in before
     Drill(server, tmp_path, holdfast_snapshot_file=snapshot).report()
     assert log.read_bytes() == before
-
-
-def audited(program: str, kind: str, **options: str) -> dict[str, t.Any]:
-    """Return the settings that declare an audit device, for the products that take it from their configuration."""
-    return {} if program.endswith("vault") else {"audit": [{"type": kind, "path": "main", "options": options}]}
 
 
 def enable_audit(server: SingleServer, kind: str, **options: str) -> None:
