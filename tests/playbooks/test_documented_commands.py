@@ -281,9 +281,7 @@ def test_the_command_for_an_emergency_succeeds(operator: Reader, page: str, comm
 @pytest.mark.parametrize(
     "arguments",
     [
-        "snapshot",
         "restore -e holdfast_snapshot_file=a.snap",
-        "rolling_restart --limit vault3",
         "upgrade",
         "rotate_certificates -e holdfast_override=young_certificates",
         "shrink -e holdfast_remove=vault3",
@@ -291,6 +289,7 @@ def test_the_command_for_an_emergency_succeeds(operator: Reader, page: str, comm
     ],
 )
 def test_a_playbook_needs_only_its_policies(operator: Reader, arguments: str) -> None:
+    """Run the playbooks that the pages for emergencies leave out."""
     playbook = arguments.partition(" ")[0]
     token = operator.token_with(policies_for(playbook))
     if playbook == "restore":

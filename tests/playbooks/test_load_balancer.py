@@ -122,6 +122,7 @@ def built(
         yield cluster
 
 
+@pytest.mark.parametrize("built", PRODUCTS[:1], indirect=True)  # HAProxy makes this check, whatever the product.
 @pytest.mark.parametrize("fault", ["name", "ca"])
 def test_a_server_with_a_wrong_certificate_is_not_used(built: LocalCluster, tmp_path: pathlib.Path, fault: str) -> None:
     other_ca = "openssl req -x509 -newkey ed25519 -nodes -subj /CN=other -keyout other.key -out other.pem"
