@@ -30,6 +30,8 @@ ON_REQUEST = {
     "hosts/bastion_speed",  # A benchmark.
     "hosts/leaks_previous",  # It tests version 0.5.0.
     "hosts/awx_members@vault",  # The jobs are the same on OpenBao, and plays/migrate moves holdfast to Vault.
+    "hosts/bastion_vault@vault",  # The bastion is the same on OpenBao, and hosts/old_hosts has Vault's mirror.
+    "hosts/old_hosts@openbao",  # The old Python is the same on Vault, and hosts/firewalls has OpenBao on such a host.
     "hosts/firewalls@vault",  # The rules are the same on OpenBao, and hosts/old_hosts has Vault behind a firewall.
     "live/audit_move@vault",  # It needs OpenBao.
     "live/failing_leader@vault",  # It needs OpenBao.
