@@ -116,7 +116,7 @@ def test_a_snapshot_of_three_fits_five_and_the_printed_command_undoes_it(termina
 
 def test_a_killed_shrink_is_finished_and_a_snapshot_of_five_fits_three(terminal: Terminal) -> None:
     terminal.type("make snapshot")
-    terminal.kill_at("shrink", "Try to reach the host")
+    terminal.kill_at("shrink", "Warn about removed servers")
     assert "run: make shrink" in terminal.type("make status", fails=True)
     terminal.type("make shrink")
     assert "has three servers" in terminal.type("make shrink", fails=True)
