@@ -18,11 +18,12 @@ minor_changes:
     module has the new option ``members``, and returns ``absent_members``.
   - >-
     raft_unseal - add the option ``old_keys_dir``, for a server that has missed a rekey.
-  - >-
-    status, raft_info - the new problem ``data_key_missing`` names a server whose responses or log show that it has
-    missed a data key. It does not count towards the failure tolerance. Each entry of ``nodes`` has ``lacks_data_key``.
+  - raft_info - each entry of ``nodes`` has ``lacks_data_key``.
 breaking_changes:
   - >-
     build, grow, upgrade, rolling_restart - on OpenBao and Vault, a server that the run finds sealed or stopped may be
     restarted once more, after the restart check. With ``holdfast_restart=false``, ``build`` only prints the command. If
     you have ever replaced the data key while a server was away, run ``rolling_restart`` once.
+  - >-
+    status, raft_info - the new problem ``data_key_missing`` names a server whose responses or log show that it has
+    missed a data key. That server no longer counts towards the failure tolerance, and ``status`` fails.
