@@ -14,6 +14,7 @@ import msgpack
 import pytest
 
 from holdfast.consensus.transport.transport import TransportError
+from holdfast.consensus.types import VoteReply
 from holdfast.consensus.wal import writer
 from holdfast.state.records import encode_entry
 from holdfast.storage.member import BackendContext
@@ -277,6 +278,25 @@ async def _ask(storage: RaftStorage, peer: str, body: bytes) -> list[object]:
     await eventually(lambda: storage._life.replica and storage._life.replica.transport.connected(peer))
     answer: list[object] = msgpack.unpackb(await storage._life.replica.transport.request(peer, body))
     return answer
+
+
+@pytest.mark.slow
+@pytest.mark.real_clock
+async def test_a_leader_that_steps_down_does_not_campaign_if_its_successor_loses(
+    group: Group, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    leader = await group.first(performance_multiplier=1)
+    for node_id in ("n2", "n3"):
+        follower = await group.join(node_id, leader)
+        # It gets no vote in time, as when the voters' disks are slow.
+        monkeypatch.setitem(follower._life.need().raft._handlers, VoteReply, lambda *_message: None)
+    await eventually(lambda: leader.high_availability.is_leader() and followers_answered(leader))
+    term = leader.high_availability.term
+
+    await leader.high_availability.step_down()
+
+    assert leader.high_availability.term > term
+    assert not leader._life.need().is_elected
 
 
 async def test_a_removed_server_is_rejected(group: Group) -> None:

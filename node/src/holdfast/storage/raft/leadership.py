@@ -91,13 +91,13 @@ class Leadership:
         running = self._life.need()
         if not running.is_elected:
             return
-        others = len(running.configuration.voters) > 1
+        hold_off_s = _HOLD_OFF_S if len(running.configuration.voters) > 1 else 0.0
+        running.hold_off(hold_off_s)  # The successor may lose its election while the transfer waits for it.
         try:
             await running.transfer(None, 5.0)
         except t.ConsensusError:
             running.resign()
-        if others:
-            running.hold_off(_HOLD_OFF_S)
+        running.hold_off(hold_off_s)
 
     async def stop(self) -> None:
         """Cancel a leadership transfer that is in progress."""
