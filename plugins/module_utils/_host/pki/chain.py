@@ -9,6 +9,7 @@ from __future__ import annotations
 import contextlib
 import re
 import typing as t
+import warnings
 
 from . import x509 as pki_x509
 from .x509 import issued_by, not_after, not_before
@@ -33,7 +34,10 @@ def readable_certificates(pem: str) -> list[x509.Certificate]:
     for block in re.findall(r"-----BEGIN CERTIFICATE-----.+?-----END CERTIFICATE-----", pem, re.DOTALL):
         pki_x509.require_library()
         try:
-            certificates.append(x509.load_pem_x509_certificate(block.encode()))
+            with warnings.catch_warnings():
+                # A system's CA bundle has old roots with the serial number 0, which the operator cannot change.
+                warnings.filterwarnings("ignore", message="Parsed a .*serial number")
+                certificates.append(x509.load_pem_x509_certificate(block.encode()))
         except ValueError:
             continue
     return certificates

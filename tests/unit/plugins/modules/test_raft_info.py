@@ -291,6 +291,7 @@ def test_an_empty_timeout_in_the_environment_counts_as_unset(
     ],
     ids=lambda value: value.rpartition("/")[2],
 )
+@pytest.mark.filterwarnings("error::cryptography.utils.CryptographyDeprecationWarning")
 def test_an_error_names_the_environment_variables_that_cause_it(
     lab: Lab, monkeypatch: pytest.MonkeyPatch, option: str, suffix: str, value: str
 ) -> None:
