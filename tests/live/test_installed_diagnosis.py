@@ -76,6 +76,7 @@ def test_a_member_at_a_new_address_joins_again(cluster: Installed, operator: Ope
     path = cluster.place / "units" / host / "server.json"
     port = json.loads(path.read_text())["cluster_addr"].rpartition(":")[2]
     path.write_text(path.read_text().replace(f"127.0.0.1:{port}", f"127.0.0.2:{port}"))
+    cluster.group["hosts"][host]["holdfast_node_cluster_addr"] = f"https://127.0.0.2:{port}"
     cluster.systemctl("restart", host)
     assert cluster.play("unseal").status == 0
     cluster.ask("POST", "sys/policies/acl/new", {"policy": 'path "a" { capabilities = ["read"] }'}).raise_for_status()
