@@ -81,7 +81,10 @@ class Installed:
         self.group = {"hosts": inventory, "vars": self.variables}
 
     def systemctl(self, verb: str, host: str) -> None:
-        subprocess.run([self.place / "bin" / "systemctl", verb, host], check=True, capture_output=True)
+        done = subprocess.run(
+            [self.place / "bin" / "systemctl", verb, host], capture_output=True, text=True, check=False
+        )
+        assert done.returncode == 0, done.stderr + self._servers[host].end_of_log()
 
     def begin(self) -> None:
         """Start the servers and form a cluster with the collection's modules."""
