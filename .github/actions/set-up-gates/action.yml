@@ -1,14 +1,14 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
 name: Set up the gates
-description: Adds npm, libfaketime, Python 3.10 and 3.13, and two releases of OpenBao to the slow tests' programs.
+description: Adds the programs that only the gates need, among them two more Pythons and two releases of OpenBao.
 runs:
   using: composite
   steps:
-    - name: Install npm, libfaketime and Python
+    - name: Install npm, libfaketime, logrotate and Python
       shell: bash
       run: |
-        apt-get install -y -qq --no-install-recommends npm libfaketime
+        apt-get install -y -qq --no-install-recommends npm libfaketime logrotate
         micromamba create --yes --quiet --override-channels -c conda-forge -p /opt/python python=3.13
         ln -s /opt/python/bin/python3.13 /usr/local/bin/
         micromamba create --yes --quiet --override-channels -c conda-forge -p /opt/python3.10 python=3.10
