@@ -43,7 +43,7 @@ def test_a_follower_that_is_left_behind_is_repaired(tmp_path):
                 os.kill(cluster.pid(slow), signal.SIGCONT)
             output = process.communicate()[0]
         assert process.returncode == 0, output
-        assert "TASK [Start the server]" in output
+        assert "TASK [Start the server]" in output, output
         assert json.loads(cluster.shares_file.read_text())["root_token"] == other.token
         assert cluster.members() == {"vault1": True, "vault2": True, "vault3": True}
         repaired = Api(cluster.url(f"n{slow[-1]}"), other.token, cluster.ca_cert)

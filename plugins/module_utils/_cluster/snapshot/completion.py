@@ -24,6 +24,8 @@ from .restore import Restore
 # Seconds for OpenBao and Vault to seal after a restore. They first wait 5 s for the followers.
 RESTORE_START_TIMEOUT_S = 8.0
 KEY_RELOAD_TIMEOUT_S = 5.0  # seconds for a leader to load the keys of the state that it has just restored
+# The error with which an unsealed OpenBao refuses its seal status if its keys do not open its data.
+CANNOT_DECRYPT = "message authentication failed"
 
 
 @dataclasses.dataclass
@@ -79,7 +81,7 @@ class Completion:
             if self.job.sealing and not self.job.holdfast:
                 goal = f"{url} to receive the snapshot"
                 node = self.job.waiter.until(
-                    lambda: try_node(self._client(url)), is_decided, goal, describe=_describe_outage
+                    lambda: self._read_follower(url), is_decided, goal, describe=_describe_outage
                 )
                 if not node.sealed and not self._has_other_id(node):
                     return node
@@ -88,6 +90,13 @@ class Completion:
 
         if nodes := [node for node in for_each(urls, left_behind) if node]:
             raise stalls.followers_left_behind(nodes, leader)
+
+    def _read_follower(self, url: str) -> Node:
+        """Return a follower's status. One that has the snapshot, but still uses its old keys, has no cluster ID."""
+        node = try_node(self._client(url))
+        if CANNOT_DECRYPT in node.error:
+            return Node(url=url, initialized=True, sealed=False)
+        return node
 
     def _gives_up_on(self, node: Node) -> bool:
         """Note a server's status, and return whether it has failed for so long that the restore goes on without it."""

@@ -279,16 +279,27 @@ def reporting(monkeypatch: pytest.MonkeyPatch, change: t.Callable[[Node], Node])
 
 
 @pytest.mark.parametrize(
-    ("has_snapshot", "key", "advice"), [(True, "restart", "restart the server"), (False, "rejoin", "let it join again")]
+    ("state", "key", "advice"),
+    [
+        ("no cluster ID", "restart", "restart the server"),
+        ("no status", "restart", "restart the server"),
+        ("old data", "rejoin", "let it join again"),
+    ],
 )
 def test_a_follower_that_the_restore_has_not_reached_is_named(
-    lab, cluster, foreign, path, monkeypatch, has_snapshot, key, advice
+    lab, cluster, foreign, path, monkeypatch, state, key, advice
 ):
     slow, own = lab.nodes["n2"].url, cluster.cluster_id
+    error_of_openbao = (
+        f"{slow}/v1/sys/seal-status answered 500: decryption failed: cipher: message authentication failed"
+    )
 
     def change(node: Node) -> Node:
-        is_behind = node.url == slow and cluster.cluster_id != own
-        return dataclasses.replace(node, sealed=False, cluster_id="" if has_snapshot else own) if is_behind else node
+        if node.url != slow or cluster.cluster_id == own:
+            return node
+        if state == "no status":
+            return Node(url=slow, error=error_of_openbao)
+        return dataclasses.replace(node, sealed=False, cluster_id=own if state == "old data" else "")
 
     reporting(monkeypatch, change)
     monkeypatch.setattr(completion.stalls, "FOLLOWER_WAIT_S", 0.1)
