@@ -32,6 +32,8 @@ HEAD_START = 1.0
 SEAL_MIGRATION_ERROR = "barrier seal type of"
 NO_ACTIVE = "active cluster node not found"  # A standby of OpenBao or Vault knows no leader to forward to.
 NO_DATA_KEY = "no decryption key available for term"  # A server of OpenBao or Vault has missed a new data key.
+# The error with which an unsealed OpenBao refuses its seal status if its keys do not open its data.
+CANNOT_DECRYPT = "message authentication failed"
 ELECTION_TIMEOUT_S = 45.0  # seconds to wait for a leader; OpenBao needs 15 to 30 after all servers were sealed
 POLL_INTERVAL_S = 0.25
 T = t.TypeVar("T")

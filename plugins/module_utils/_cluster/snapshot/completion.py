@@ -16,7 +16,7 @@ from ..._base.waiter import Waiter
 from ..._http.client import Client
 from ..models import Node, is_port_closed
 from ..seal.unseal import unseal
-from ..session import read_nodes, routes, try_node
+from ..session import CANNOT_DECRYPT, read_nodes, routes, try_node
 from ..workers import for_each, within
 from . import stalls
 from .restore import Restore
@@ -24,8 +24,6 @@ from .restore import Restore
 # Seconds for OpenBao and Vault to seal after a restore. They first wait 5 s for the followers.
 RESTORE_START_TIMEOUT_S = 8.0
 KEY_RELOAD_TIMEOUT_S = 5.0  # seconds for a leader to load the keys of the state that it has just restored
-# The error with which an unsealed OpenBao refuses its seal status if its keys do not open its data.
-CANNOT_DECRYPT = "message authentication failed"
 
 
 @dataclasses.dataclass

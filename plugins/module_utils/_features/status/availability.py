@@ -12,6 +12,7 @@ import typing as t
 
 from ..._base.products import KINDS
 from ..._base.text import utc_time
+from ..._cluster.session import CANNOT_DECRYPT
 from ..._host.log import EXIT_LINES, MAX_QUOTE, SETUP_FAILED
 from ..._http.proxy import connect
 from ..._http.tls import CLIENT_EXPIRED, CLIENT_UNKNOWN, NOT_YET_VALID
@@ -376,6 +377,9 @@ def not_responding(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
     if server.node.reachable:
         return None
     error, timed_out, _effect = server.node.error.partition("; the request may")  # Reading a status has no effect.
+    if CANNOT_DECRYPT in error:
+        cause = f"{server.label} cannot read its data, probably because it has its keys from before a restore ({error})"
+        return Diagnosis(server.name, cause, RELOAD_DATA, remedies.restart(evidence, server))
     if not timed_out:
         remedy = (
             "Check the scheme and the port in holdfast_node_api_addr, any client certificate, and any proxy or load "

@@ -306,6 +306,11 @@ CASES = {
         ["systemctl stop holdfast   # on n3, only if it hangs", "build"],
     ),
     "slow, while the leader hears from it": ({"n3": {**HANGING, "member": {}}}, ["not_responding n3"], []),
+    "old keys after a restore": (
+        {"n3": {**HANGING, "node": {**DOWN, "error": "500: decryption failed: cipher: message authentication failed"}}},
+        ["not_responding n3"],
+        ["systemctl stop holdfast   # on n3", "build"],
+    ),
     "the wrong scheme": (
         {**{name: {"node": {**DOWN, "error": "400"}} for name in URL}, "observed": NO_LEADER},
         ["not_responding n1", "not_responding n2", "not_responding n3"],
