@@ -151,7 +151,12 @@ def check_ports(launch: Launch) -> t.Iterator[Obstacle]:
 
 
 def _is_the_server(launch: Launch, holder: str) -> bool:
-    """Return whether a port's holder is this server, which may have been started by hand or a moment ago."""
+    """Return whether a port's holder is this server, which may have been started by hand or a moment ago.
+
+    Raises NotPossible if this account cannot tell.
+    """
     pid = "".join(re.findall(r"\(PID (\d+)\)$", holder))
+    if not pid and launch.server.service.pid != launch.pid:
+        raise NotPossible("the server has just started, and this account may not see its sockets")
     command = text_of(f"/proc/{pid or 0}/cmdline")
     return any(file in command for file in launch.settings.files)

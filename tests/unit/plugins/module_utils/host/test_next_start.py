@@ -23,9 +23,11 @@ from cryptography.hazmat.primitives import hashes, serialization
 
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster import audit
 from ansible_collections.holdfast.raft.plugins.module_utils._host import location
+from ansible_collections.holdfast.raft.plugins.module_utils._host.checks import conflicts
 from ansible_collections.holdfast.raft.plugins.module_utils._host.next_start import data, files, permissions
 from ansible_collections.holdfast.raft.plugins.module_utils._host.next_start.trial import Trial
 from ansible_collections.holdfast.raft.plugins.module_utils._host.probing import Probes
+from ansible_collections.holdfast.raft.plugins.module_utils._host.service import managers
 
 UID = os.getuid() or 65534
 CONFIGURATION = """cluster_addr = "https://127.0.0.1:1"
@@ -253,6 +255,21 @@ def test_the_holder_of_a_port_is_named(host: Host) -> None:
     host.unit["MainPID"] = 0
     host.port.listen()
     assert f"(PID {os.getpid()})" in host.trial().obstacles[0]["cause"]
+
+
+@pytest.mark.parametrize(("pid_afterwards", "is_obstacle"), [(0, True), (4711, False)])
+def test_a_hidden_holder_of_a_port_may_be_the_server_that_has_just_started(
+    host: Host, monkeypatch: pytest.MonkeyPatch, pid_afterwards: int, is_obstacle: bool
+) -> None:
+    def find_no_process(_inode: str, _first: int) -> int:
+        monkeypatch.setattr(managers.Systemd, "pid", pid_afterwards)
+        return 0
+
+    host.unit["MainPID"] = 0
+    host.port.listen()
+    monkeypatch.setattr(conflicts, "process_of", find_no_process)
+    obstacles = host.trial(not_checked=0 if is_obstacle else 1).obstacles
+    assert any(fault["kind"] == "port" for fault in obstacles) == is_obstacle
 
 
 def test_the_checksum_follows_the_seal_key_and_not_its_encoding(host: Host) -> None:
