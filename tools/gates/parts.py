@@ -25,6 +25,8 @@ SEQUENCES = "tests/playbooks/test_sequences.py"
 # A file is one part, because its tests may depend on each other. These files are too long for that, and their tests are
 # independent.
 CASES_PER_PART = {"test_migrate": 3, "test_sequences": 1, "test_drill": 20}
+# These cases in tests/live use neither OpenBao nor Vault, and CI runs them.
+ONLY_IN_CI = "test_module_examples.py and [holdfast]"
 # These parts run only when they are named.
 ON_REQUEST = {
     "hosts/bastion_speed",  # A benchmark.
@@ -220,7 +222,7 @@ def live() -> list[Part]:
     """Return the tests marked `live`. CI runs those without the marker `gate` on one version of Vault."""
 
     def parts_for(program: str) -> list[Part]:
-        files = collect("-m", "live", f"--ignore={SEQUENCES}", *TESTS, BAO_BIN=program)
+        files = collect("-m", "live", "-k", f"not ({ONLY_IN_CI})", f"--ignore={SEQUENCES}", *TESTS, BAO_BIN=program)
         parts = concurrent("live/", files, program)
         if version_of(program) != f"Vault v{live_server.VERSION}":
             return parts
