@@ -168,6 +168,8 @@ def divide(
 def concurrent(prefix: str, files: t.Mapping[str, list[str]], program: str = "", **settings: str) -> list[Part]:
     """Return the parts for cases of the collection's tests. `program` becomes BAO_BIN."""
     environment = {"BAO_BIN": program, **settings} if program else settings
+    if program and program != os.environ.get("BAO_BIN"):
+        environment["BAO_BIN_OLDER"] = ""  # It names a release of the other product.
     return [
         Part(
             name,

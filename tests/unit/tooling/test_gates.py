@@ -270,6 +270,16 @@ def test_the_gate_live_leaves_out_the_parts_that_repeat_ci(monkeypatch, version,
     assert [part.name for part in parts.select([name], parts.GATES)] == expected
 
 
+def test_only_the_product_in_bao_bin_gets_the_older_program(monkeypatch):
+    monkeypatch.setenv("BAO_BIN", "OpenBao")
+    monkeypatch.setenv("BAO_BIN_OLDER", "older OpenBao")
+    monkeypatch.setattr(parts, "collect", lambda *_arguments, **_settings: {"test_upgrade.py": ["case"]})
+    monkeypatch.setattr(parts, "program_of", {"openbao": "OpenBao", "vault": "Vault"}.get)
+    monkeypatch.setattr(parts, "version_of", str)
+    older = {part.name: passes.environment(part)["BAO_BIN_OLDER"] for part in parts.live()}
+    assert older == {"live/upgrade@openbao": "older OpenBao", "live/upgrade@vault": ""}
+
+
 def test_long_files_are_divided_without_losing_a_case():
     files = {"a/test_migrate.py": list("abcdefg"), "a/test_other.py": list("abcdefg")}
     assert [(name, "".join(cases)) for name, _file, cases in parts.divide("live/", files)] == [
