@@ -1786,3 +1786,258 @@ releases:
       name: version_check
       namespace: ''
     release_date: '2027-01-02'
+  0.8.0:
+    changes:
+      breaking_changes:
+      - build, grow, rolling_restart, upgrade, drill, migrate - before a change to
+        Vault 1.21 or later, a run now stops for a policy that assigns a key twice
+        at any level, such as in ``allowed_parameters``. Before, it succeeded, and
+        the policy's tokens got status 500.
+      - build, grow, shrink, rolling_restart, upgrade, adopt - a run refuses to restart,
+        remove or demote a serving leader while a possible successor lacks its audit
+        devices or a plugin. ``holdfast_override=takeover`` accepts the risk.
+      - build, grow, upgrade, rolling_restart - on OpenBao and Vault, a server that
+        the run finds sealed or stopped may be restarted once more, after the restart
+        check. With ``holdfast_restart=false``, ``build`` only prints the command.
+        If you have ever replaced the data key while a server was away, run ``rolling_restart``
+        once.
+      - build, holdfast_node and the other playbooks that install certificates - a
+        new certificate is refused if it is not valid by the clock of any server or
+        host. Before, a controller whose clock was ahead locked all clients out in
+        a successful run. ``holdfast_override=controller_clock`` installs it all the
+        same.
+      - node - a conversion to Vault 1.21 or later also refuses a policy that lists
+        a parameter twice.
+      - node - autopilot's ``failure_tolerance``, the metric ``vault_autopilot_failure_tolerance``
+        and the web UI counted sealed servers as possible leaders. Three servers with
+        both standbys sealed showed 1, although the loss of the leader stopped the
+        cluster. The figure is now at most the number of healthy, unsealed voters
+        minus one, as soon as the leader runs this version. So the critical alert
+        ``HoldfastNoFailureTolerance`` now fires for such a cluster, and a script
+        that waits for a tolerance of 1 must first unseal a standby.
+      - playbooks - ``next:`` names the file ``env`` only after a run that has written
+        or changed it. A run that leaves nothing to do has no ``next:``.
+      - raft_seal - the task fails if the servers that were not seen sealed could
+        elect a leader or answer reads. It checks this if ``url`` has all members
+        and the token may read the membership.
+      - raft_snapshot - the renewal of a periodic token changes the cluster's state,
+        so saving an otherwise idle cluster again after a minute reports a change.
+      - raft_step_down - during an upgrade to OpenBao 2.6, an upgraded non-voter with
+        the default cluster address no longer counts in place of a sealed or stopped
+        voter. Bring that voter back first.
+      - restore - a host that cannot be reached for the closing snapshot causes a
+        warning, and ``next:`` has the command that repairs its job. Before, the run
+        failed although the data was restored.
+      - restore, rebuild, raft_snapshot - an OpenBao follower that has received another
+        cluster's snapshot, but still uses its old keys, is no longer taken for a
+        lost server. The playbooks restart and unseal it. The module fails and names
+        those steps, as do the playbooks if they cannot log in to that host. Before,
+        the run succeeded with a warning, and left that server out of service.
+      - restore, snapshot, status - after a discarded failover test, the running cluster
+        keeps its own history. Before, ``latest`` restored the test's data, and ``snapshot``
+        saved under the test's history. If neither the controller nor a snapshot job
+        can tell such a test from a restore, ``latest`` is refused with the command
+        for each history.
+      - seal - without ``--limit``, the run fails if the servers that were not seen
+        sealed could elect a leader or answer reads. It seals the others first, and
+        prints the commands that stop them. Before, it could succeed while a host
+        was off, and the cluster served again once that host was back.
+      - status - a standby whose host cannot use any audit device is now the problem
+        ``audit_unusable``. Like a standby that lacks a plugin, it no longer counts
+        towards the failure tolerance. Before, the cluster was called healthy, and
+        failed its clients once that server led.
+      - status and raft_info - an expired CA is the finding ``api_ca_expired``, instead
+        of ``certificate_rejected`` for each server.
+      - status, raft_info - the new problem ``data_key_missing`` names a server whose
+        responses or log show that it has missed a data key. That server no longer
+        counts towards the failure tolerance, and ``status`` fails.
+      bugfixes:
+      - build - a ``VAULT_TLS_SERVER_NAME`` that the new certificates would lack is
+        refused before anything is installed.
+      - build - accept another CA of your own if the one on the hosts has expired.
+      - build and renew_certificates - renew an expired CA with its key. The earlier
+        advice led to a second refusal.
+      - build, grow - the refusal of an API address that cannot be reached names the
+        variables that set it.
+      - build, grow, shrink, rolling_restart, restore, recover_quorum - the closing
+        report names a host that lacks a mount's plugin or the receiver of an audit
+        device, and does not call the cluster healthy.
+      - build, grow, upgrade, rolling_restart - a server of OpenBao or Vault that
+        was sealed or stopped while the data key was replaced was called healthy,
+        and sealed itself when it was elected. A run that starts or unseals a server
+        now restarts it once more after it has caught up, unless the key was never
+        replaced. If that would cost the quorum, or with ``holdfast_restart=false``
+        or key holders, it prints the command instead. So does ``unseal``.
+      - build, rebuild - a run trusts the CA that it has just created, whatever ``VAULT_CACERT``
+        or ``BAO_CACERT`` says. Before, the first build failed in a shell that had
+        loaded another cluster's ``env``.
+      - build, rolling_restart - with ``holdfast_pki=false`` or unmanaged servers,
+        ``VAULT_CACERT`` sets only what the controller trusts. Before, the run asked
+        for a ``pki/ca.pem`` that had never existed.
+      - build, rolling_restart, unseal - a server of OpenBao or Vault that has missed
+        a rekey refuses the new unseal keys. It now gets the old ones from ``holdfast_old_keys_dir``.
+      - build, shrink - a changed ``env`` keeps its token, also if the run has its
+        own token from that file.
+      - build, status, raft_bootstrap - if no server has data but the keys exist,
+        the advice begins with the mounts.
+      - holdfast_node - reload the server if only an intermediate CA, or the CA for
+        client certificates, has changed.
+      - holdfast_node - the role accepts ``holdfast_release`` and the other variables
+        in its README as role parameters.
+      - holdfast_node, audit_devices, raft_snapshot and the playbooks - ordinary values
+        in ``holdfast_seal``, ``holdfast_audit`` and ``holdfast_environment``, such
+        as ``file`` or ``2``, are no longer masked in unrelated output. With ansible-core
+        2.22, this damaged the printed paths and commands of the whole run.
+      - migrate - a renewal of the run's own periodic token counts neither as a client's
+        nor as a difference.
+      - node - after ``sys/step-down``, the same server could be elected again at
+        once if its successor's election failed, for example on slow disks. It now
+        leaves the election to the others for ten seconds, as documented.
+      - raft_join - the error of a failed join names the proxy as a possible cause.
+        The manual's example of ``NO_PROXY`` also covers DNS names.
+      - rebuild - the plan does not ask for a confirmation of addresses whose servers
+        ``shrink`` has wiped.
+      - restore, rebuild, raft_snapshot - an upload may pause for 60 seconds instead
+        of 10. If the connection breaks before the whole file is sent, the error says
+        that nothing was restored. If it breaks afterwards, the outcome is always
+        reported as unknown.
+      - restore, rebuild, raft_snapshot - when OpenBao or Vault ends an upload after
+        30 seconds, the error says how much was sent in what time, and gives settings
+        that suffice. Before, it reported a TLS error.
+      - rolling_restart - begin with the servers that are sealed or stopped. The run
+        used to time out if another server came first, and the cluster had no quorum
+        without both.
+      - rolling_restart - the report does not list a host as restarted if ``holdfast_before_host``
+        has ended its turn.
+      - rolling_restart, raft_gate - an interrupted upgrade to OpenBao 2.6 can be
+        resumed on unmanaged servers whose node IDs differ from their host names.
+        Before, the upgraded servers were not recognised as members.
+      - shrink - if a member has the address of a retired host, the refusal says to
+        delete the old entry.
+      - snapshot_job, raft_drill - a full disk and other system errors are no longer
+        blamed on missing privileges.
+      - status - during an upgrade to OpenBao 2.6, a server that lacks only heartbeats
+        is no longer reported as moved or unhealthy. The advice was to move its data
+        aside.
+      - status - the advice to set ``disable_standby_reads`` names its price for namespaces
+        that have their own seal.
+      - status - without root, a server that its supervisor restarted during the check
+        could be reported as unable to start, because of its own ports.
+      - status, raft_info - an OpenBao server that still has its keys from before
+        a restore gets the commands for a restart. Before, the advice was to check
+        its address.
+      - upgrade - the check of differences no longer stops for a repeated block, or
+        for a key that is repeated in another spelling. Vault accepts both.
+      - upgrade, drill, migrate - the check of differences takes about a second for
+        a policy with 400 wildcard rules. If thousands of them overlap, it names the
+        policy as not checked.
+      minor_changes:
+      - audit_devices - the result's ``invocation`` is empty, and the arguments are
+        not written to the system log.
+      - brief callback - the progress line names the hosts that a task is waiting
+        for.
+      - build - if the hosts trust an intermediate of your own CA, ``holdfast_ca_cert``
+        may change to its root. The refusal of a certificate from another intermediate
+        says to name the root.
+      - examples, AWX project - they set SSH's keepalive, so that a host that is lost
+        during a task fails within about 30 seconds instead of two hours. For your
+        own project, see "A host that cannot be reached" in the manual.
+      - holdfast_node - the return value ``clock_offset``.
+      - holdfast_pki - the option ``renew_expired_ca``, and a warning when it renews
+        the CA or a client certificate.
+      - make gates - ``hosts/bastion_speed``, ``hosts/leaks_previous`` and the parts
+        that repeat other tests run only when ``GATE`` names them, and no longer with
+        their whole gate.
+      - make gates - the release checks include the slow tests of the four main modules,
+        and of ``build``, ``grow``, ``shrink`` and ``restore``.
+      - make help - shows only the everyday targets. All others still work, and ``make
+        -s help`` lists them.
+      - manual - the page ``docs/operate/expiry.md`` lists everything that expires,
+        with its renewal, its warning and the repair afterwards.
+      - modules - an error names the ``BAO_*`` or ``VAULT_*`` environment variables
+        that have supplied a failing CA, client certificate, server name, timeout
+        or token.
+      - playbooks - ``next:`` has the commands for the work that is left, such as
+        a host that was not wiped, or a server that needs another restart.
+      - playbooks - a run that takes OpenBao from 2.5 or earlier to 2.6 or later warns
+        before it changes a server, if ``cleanup_dead_servers`` is on or cannot be
+        read, or if the run would also add a host.
+      - playbooks - the report names a changed CA file or client certificate, with
+        the date by which the clients need it. An error from an expired certificate
+        has the command that renews it.
+      - raft_info - each entry of ``nodes`` has ``lacks_data_key``.
+      - raft_info, raft_snapshot, raft_dump - a periodic token is renewed in every
+        run, and before a snapshot, a dump or the backup of a restore is saved. Before,
+        it was renewed only after half its period, as it still is in check mode.
+      - raft_seal - the new return values ``forwarding`` and ``may_serve`` name forwarding
+        standbys and servers to stop.
+      - raft_unseal - add the option ``old_keys_dir``, for a server that has missed
+        a rekey.
+      - rebuild - the output names each of the three parts of a rebuild when it begins.
+      - rekey, raft_rekey - on OpenBao and Vault, warn of the members that are sealed
+        or away, also in check mode. The module has the new option ``members``, and
+        returns ``absent_members``.
+      - restore - the error of a step after the restore says that the data is restored,
+        and what to run instead of a second restore.
+      - restore, raft_snapshot, raft_dump - a restore warns if the run's periodic
+        token may have expired in the snapshot, and says how to get a new one. The
+        playbook does so before it changes anything, and in check mode.
+      - restore, rebuild, raft_snapshot, raft_dump - on OpenBao and Vault, a warning
+        names the mounts that can manage credentials in other systems. A restore can
+        drop database users that are in use, and no undo brings them back. ``restore
+        --check`` gives the warning too, and the manual says what to do afterwards.
+      - seal - the first line of the report says whether secrets can still be read.
+      - status - new warnings name OpenBao's namespaces that are sealed, or that a
+        change of leader would seal. A run that moves the leadership names them first,
+        also in check mode.
+      - status - the report says that a sealed server with auto-unseal may have been
+        sealed on purpose.
+      - status - the warning ``audit_device_failing`` names a host that cannot use
+        one of several audit devices.
+      - status and raft_info - the warning ``api_ca_expiring`` names a root or intermediate
+        CA a year before it expires, or in the last tenth of a shorter lifetime. The
+        warning ``controller_clock`` compares the controller with the servers.
+      - upgrade - ``holdfast_override=possible_differences`` accepts only the differences
+        that depend on what clients send, and still stops for a policy that breaks.
+        ``version_differences`` accepts both, as before.
+      release_summary: '**If you have used an earlier version, check three things
+        now.** A server of OpenBao or Vault that was away during a rekey looks healthy,
+        and seals itself when it is elected. On OpenBao with ``disable_standby_reads``,
+        each change of leader seals the namespaces that have their own seal. A standby
+        whose host lacks an audit receiver or a plugin fails its clients once it leads.
+        ``docs/operate/upgrade-notes.md`` says what to do about each. This version
+        counts a standby only if it could take over, and warns before a CA expires.
+        Some runs that used to succeed now fail or are refused, so read the porting
+        guide. holdfast''s data format is the same as in 0.7.0.'
+      security_fixes:
+      - audit_devices and the other modules that call the API - verbose output no
+        longer shows the value of an unknown option, such as a misspelt secret one.
+        A nested list of audit devices is refused without being quoted.
+      - holdfast_node - if a server fails to start and quotes a value of its seal,
+        its audit devices or its environment, the error hides that value.
+    fragments:
+    - 0.8.0.yml
+    - certificate-expiry.yml
+    - expiry-table.yml
+    - gate-parts.yml
+    - last-lines.yml
+    - lost-host.yml
+    - make-help.yml
+    - masking.yml
+    - missed-data-key.yml
+    - openbao-2-6-upgrade.yml
+    - policy-differences.yml
+    - restore-effects.yml
+    - seal-result.yml
+    - sealed-tolerance.yml
+    - slow-follower.yml
+    - status-advice.yml
+    - step-down.yml
+    - takeover.yml
+    - token-and-latest.yml
+    modules:
+    - description: Internal. Private. Check whether returned servers may lack the
+        data key
+      name: data_key_info
+      namespace: ''
+    release_date: '2027-01-04'
