@@ -32,8 +32,8 @@ class Writer:
 
     def policy(self) -> str:
         """Return the text."""
-        items = [self._assignment("name", '"web"') for _ in self._times(0.2)]
-        items += [self._rule() for _ in range(self._chance.choice((1, 1, 2)))]
+        items = [self._assignment("name", '"web"') for _repeat in self._times(0.2)]
+        items += [self._rule() for _repeat in range(self._chance.choice((1, 1, 2)))]
         text = self._joined(items)
         if self._is_json:
             return " {" + text + self._chance.choice(("}", "}", "}\n", ",}", "}}", "} # end", ""))
@@ -75,27 +75,27 @@ class Writer:
         items = []
         for name in PARAMETERS:
             spelling = self._chance.choice((name, name, name.upper()))
-            for _ in self._times(0.5):
+            for _repeat in self._times(0.5):
                 has_values = self._chance.random() < self._value_rate
                 items.append(self._assignment(spelling, self._chance.choice(_VALUES) if has_values else "[]"))
         return items
 
     def _control_group(self) -> str:
         identity = [self._assignment("group_names", '["admins"]')]
-        identity += [self._assignment("approvals", "1") for _ in self._times(1)]
+        identity += [self._assignment("approvals", "1") for _repeat in self._times(1)]
         factor = self._labelled("factor", "admins", [self._object("identity", identity)])
         return self._object("control_group", [factor])
 
     def _rule(self) -> str:
         capabilities = '["deny"]' if self._chance.random() < 0.1 else '["create", "update", "read"]'
         comments = _COMMENTS if self._is_json else _COMMENTS + _HCL_COMMENTS
-        items = [self._assignment("capabilities", capabilities) for _ in self._times(1)]
-        items += [self._assignment("policy", '"write"') for _ in self._times(0.1)]
-        items += [self._assignment("comment", self._chance.choice(comments)) for _ in self._times(0.4)]
-        items += [self._assignment("required_parameters", "[]") for _ in self._times(0.1)]
-        items += [self._object("allowed_parameters", self._parameters()) for _ in self._times(0.5)]
-        items += [self._object("denied_parameters", self._parameters()) for _ in self._times(0.3)]
-        items += [self._control_group() for _ in self._times(0.05)]
+        items = [self._assignment("capabilities", capabilities) for _repeat in self._times(1)]
+        items += [self._assignment("policy", '"write"') for _repeat in self._times(0.1)]
+        items += [self._assignment("comment", self._chance.choice(comments)) for _repeat in self._times(0.4)]
+        items += [self._assignment("required_parameters", "[]") for _repeat in self._times(0.1)]
+        items += [self._object("allowed_parameters", self._parameters()) for _repeat in self._times(0.5)]
+        items += [self._object("denied_parameters", self._parameters()) for _repeat in self._times(0.3)]
+        items += [self._control_group() for _repeat in self._times(0.05)]
         if not self._is_json and self._chance.random() < 0.05:
             items[0] = "min_wrapping_ttl = 0" + items[0]  # Items need no separator.
         return self._labelled("path", self._chance.choice(_PATHS), items)

@@ -42,7 +42,7 @@ READ_TIMEOUT = api_error(URL, 500, ["read tcp 127.0.0.1:8200: i/o timeout"])
 )
 def test_only_a_slow_upload_gets_the_advice(error, attempt, expected, advises):
     explained = explain(error, attempt, URL, has_time_limit=True)
-    assert type(explained) is expected
+    assert explained.__class__ is expected
     assert ("http_read_timeout" in str(explained)) is advises
     assert ("nothing was restored" in str(explained)) is (attempt.sent < attempt.size)
 

@@ -33,7 +33,8 @@ def unmanaged(**program):
     return {"_hf_unit": {"status": status}, "_hf_program": {"is_known": True, **program}}
 
 
-def warnings_of(playbook="upgrade", host=None, preflight=None, autopilot=ON, leader=OLD, **variables):
+def warnings_of(playbook="upgrade", host=None, preflight=None, leader=OLD, **variables):
+    autopilot = variables.pop("autopilot", ON)
     warnings = []
     inputs = run_inputs(playbook, hosts=dict.fromkeys(ALL, host or managed()), **variables)
     cluster = {"product": "OpenBao", "versions": [OLD], "restarting": ALL, "roles": dict.fromkeys(ALL, "voter")}

@@ -40,7 +40,7 @@ def tried(*trials, plugins=("1",), **inspection):
 class Run:
     """A run against three servers, of which n1 leads. n3 has the given results."""
 
-    def __init__(self, playbook, observed, n3, restarting=ALL, facts=None, **variables):
+    def __init__(self, playbook, observed, n3, restarting=tuple(ALL), facts=None, **variables):
         hosts = {"n1": tried(CONNECTED), "n2": tried(CONNECTED), "n3": n3}
         hosts = {name: {"holdfast_node_api_addr": URL[name], **values} for name, values in hosts.items()}
         self.warnings = []
@@ -55,7 +55,7 @@ class Run:
         }
         self.servers = Servers(raft_info=self.info)
         before = {"leaders": ["n1"], "sealed": []}
-        self.plan = {**self.inputs.described(), "before": before, "restarting": restarting}
+        self.plan = {**self.inputs.described(), "before": before, "restarting": list(restarting)}
         self.plan.update(closing=list(hosts), leaving=[], wiped=[], pruning=[])
         self.plan["removes_leader"] = playbook == "shrink"
 
