@@ -110,6 +110,7 @@
       ansible.builtin.systemd_service: {name: vault, enabled: true, daemon_reload: true, state: started}
 
     - name: Initialise the first
+      no_log: true
       run_once: true
       ansible.builtin.command: vault operator init -format=json
       register: made
@@ -118,12 +119,14 @@
       delay: 1
 
     - name: Keep what it printed
+      no_log: true
       delegate_to: localhost
       become: false
       run_once: true
       ansible.builtin.copy: {content: "{{ made.stdout }}", dest: "{{ here }}/init.json", mode: "0600"}
 
     - name: Unseal them, one after another
+      no_log: true
       throttle: 1
       ansible.builtin.command: "vault operator unseal {{ item }}"
       loop: "{{ (made.stdout | from_json).unseal_keys_b64[:3] }}"
@@ -133,6 +136,7 @@
       delay: 1
 
     - name: Wait until all of them vote
+      no_log: true
       run_once: true
       ansible.builtin.command: vault operator raft list-peers -format=json
       environment: {VAULT_TOKEN: "{{ (made.stdout | from_json).root_token }}"}
