@@ -1888,6 +1888,8 @@ releases:
         in ``holdfast_seal``, ``holdfast_audit`` and ``holdfast_environment``, such
         as ``file`` or ``2``, are no longer masked in unrelated output. With ansible-core
         2.22, this damaged the printed paths and commands of the whole run.
+      - migrate - a move from Vault 2 could stop with "permission denied" while clients'
+        tokens were being revoked. It now repeats such a lookup for five seconds.
       - migrate - a renewal of the run's own periodic token counts neither as a client's
         nor as a difference.
       - node - after ``sys/step-down``, the same server could be elected again at

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import contextlib
 import functools
+import time
 import typing as t
 
 from ..._base import kv
@@ -28,16 +29,25 @@ NOT_CONFIGURED = ("haven't been configured", "no default issuer")  # The SSH eng
 ENTERPRISE_ONLY = "enterprise-only feature"  # The community edition of Vault declares such paths too.
 # It has expired since it was listed.
 GONE = ("invalid accessor", "bad token", "token not found", "failed to find accessor entry")
+DENIED_LOOKUP_WAIT_S = 5.0
+DENIED_LOOKUP_PAUSE_S = 0.1
 
 
 def look_up(reader: Source, path: str, body: Json) -> Json | None:
-    """Return the answer about an accessor, or None if its token or secret ID no longer exists."""
-    try:
-        return reader.ask(path, body)
-    except Unreadable as exc:
-        if not exc.says(*GONE):
-            raise
-        return None
+    """Return the answer about an accessor, or None if its token or secret ID no longer exists.
+
+    Vault 2 can deny even a root token the lookup of a token that is being revoked. So a denied lookup is repeated.
+    """
+    deadline = time.monotonic() + DENIED_LOOKUP_WAIT_S
+    while True:
+        try:
+            return reader.ask(path, body)
+        except Unreadable as exc:
+            if exc.says(*GONE):
+                return None
+            if exc.status != 403 or time.monotonic() >= deadline:
+                raise
+        time.sleep(DENIED_LOOKUP_PAUSE_S)
 
 
 def sample_paths(policy: str) -> list[str]:

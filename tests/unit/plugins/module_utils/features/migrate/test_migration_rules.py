@@ -166,6 +166,32 @@ def test_an_error_is_not_an_empty_answer(
     assert surveyed(client)[1] == {path: f"cannot be read (status {status})"}
 
 
+@pytest.mark.parametrize(
+    ("denials", "then", "tokens", "is_unreadable"),
+    [(2, "invalid accessor", 0, False), (2, "", 1, False), (1000, "", 0, True)],
+    ids=["revoked", "readable again", "denied for good"],
+)
+@pytest.mark.usefixtures("clock")
+def test_a_denied_lookup_is_repeated(
+    tls: pathlib.Path, denials: int, then: str, tokens: int, is_unreadable: bool
+) -> None:
+    lookups = []
+
+    def respond(request: Request) -> tuple[int, bytes, dict[str, str]]:
+        if request.path.endswith("lookup-accessor"):
+            lookups.append(request)
+            if len(lookups) <= denials:
+                return 403, b'{"errors": ["permission denied"]}', {}
+            if then:
+                return 400, json.dumps({"errors": [then]}).encode(), {}
+        return Server().respond(request)
+
+    with HttpStub(respond, server_context(tls)) as stub:
+        inventory, unreadable = surveyed(Client(stub.url, Settings(token="t", ca_cert=str(tls / "ca.pem"))))
+    assert len([item for item in inventory.items if item.name == "acc"]) == tokens
+    assert bool(unreadable) is is_unreadable
+
+
 def test_every_digit_of_a_secret_counts(client: Client, monkeypatch: pytest.MonkeyPatch) -> None:
     found = []
     for number in ("0.10000000000000000001", "0.10000000000000000002"):
