@@ -8,12 +8,12 @@ from __future__ import annotations
 
 import contextlib
 import functools
-import time
 import typing as t
 
 from ..._base import kv
 from ..._base.duration import unix_time
 from ..._base.errors import RaftError
+from ..._base.waiter import Waiter
 from ..._cluster.backup.record import PATH as SNAPSHOT_RECORD
 from ..._cluster.behaviour import objects
 from ..._cluster.capabilities import PATHS_PER_REQUEST
@@ -36,18 +36,18 @@ DENIED_LOOKUP_PAUSE_S = 0.1
 def look_up(reader: Source, path: str, body: Json) -> Json | None:
     """Return the answer about an accessor, or None if its token or secret ID no longer exists.
 
-    Vault 2 can deny even a root token the lookup of a token that is being revoked. So a denied lookup is repeated.
+    Vault 2 can deny even a root token a lookup while clients revoke tokens. So a denied lookup is repeated.
     """
-    deadline = time.monotonic() + DENIED_LOOKUP_WAIT_S
-    while True:
+    for _round in Waiter(DENIED_LOOKUP_WAIT_S).rounds(DENIED_LOOKUP_PAUSE_S):
         try:
             return reader.ask(path, body)
         except Unreadable as exc:
             if exc.says(*GONE):
                 return None
-            if exc.status != 403 or time.monotonic() >= deadline:
+            if exc.status != 403:
                 raise
-        time.sleep(DENIED_LOOKUP_PAUSE_S)
+            denial = exc
+    raise denial
 
 
 def sample_paths(policy: str) -> list[str]:
