@@ -33,12 +33,12 @@ DENIED_LOOKUP_WAIT_S = 5.0
 DENIED_LOOKUP_PAUSE_S = 0.1
 
 
-def look_up(reader: Source, path: str, body: Json) -> Json | None:
+def look_up(reader: Source, path: str, body: Json, wait_s: float = DENIED_LOOKUP_WAIT_S) -> Json | None:
     """Return the answer about an accessor, or None if its token or secret ID no longer exists.
 
     Vault 2 can deny even a root token a lookup while clients revoke tokens. So a denied lookup is repeated.
     """
-    for _round in Waiter(DENIED_LOOKUP_WAIT_S).rounds(DENIED_LOOKUP_PAUSE_S):
+    for _round in Waiter(wait_s).rounds(DENIED_LOOKUP_PAUSE_S):
         try:
             return reader.ask(path, body)
         except Unreadable as exc:
@@ -172,6 +172,11 @@ class Survey:
             read(name)
         except Unreadable as exc:
             self.unreadable[exc.path] = exc.reason
+
+    def _look_up(self, path: str, body: Json) -> Json | None:
+        """Look up an accessor. Repeat no request to a path that is already known to be unreadable."""
+        wait_s = 0.0 if path in self.unreadable else DENIED_LOOKUP_WAIT_S
+        return look_up(self._reader, path, body, wait_s)
 
     def _keys(self, folder: str) -> list[str]:
         try:
@@ -362,13 +367,13 @@ class Survey:
 
     def _secret_id(self, name: str) -> None:
         role, _separator, accessor = name.rpartition("/secret-id/")
-        if values := look_up(self._reader, f"{role}/secret-id-accessor/lookup", {"secret_id_accessor": accessor}):
+        if values := self._look_up(f"{role}/secret-id-accessor/lookup", {"secret_id_accessor": accessor}):
             self._add("secret ID", name, values, expires=_expiry(values.get("expiration_time")))
             if values.get("secret_id_num_uses") and role not in self._inventory.limited_roles:
                 self._inventory.limited_roles.append(role)
 
     def _token(self, accessor: str) -> None:
-        values = look_up(self._reader, "auth/token/lookup-accessor", {"accessor": accessor})
+        values = self._look_up("auth/token/lookup-accessor", {"accessor": accessor})
         if not values or values.get("path", "").startswith(f"auth/{tables.CANARY_PREFIX}"):  # The proof's own logins.
             return
         entity = values.get("entity_id", "")
@@ -410,7 +415,7 @@ class Survey:
         capabilities: dict[str, t.Any] = {}
         for first in range(0, len(paths), PATHS_PER_REQUEST):
             body = {"accessor": accessor, "paths": paths[first : first + PATHS_PER_REQUEST]}
-            batch = look_up(self._reader, "sys/capabilities-accessor", body)
+            batch = self._look_up("sys/capabilities-accessor", body)
             if batch is None:
                 return None
             capabilities.update(batch)

@@ -192,6 +192,22 @@ def test_a_denied_lookup_is_repeated(
     assert bool(unreadable) is is_unreadable
 
 
+@pytest.mark.usefixtures("clock")
+def test_no_lookup_is_repeated_after_a_lasting_denial(tls: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setitem(ANSWERS, "auth/token/accessors/", {"keys": [f"acc{number:02}" for number in range(100)]})
+    monkeypatch.setattr(Server, "broken", {"auth/token/lookup-accessor": 403})
+    bodies = []
+
+    def respond(request: Request) -> tuple[int, bytes, dict[str, str]]:
+        bodies.append(request.body)
+        return Server().respond(request)
+
+    with HttpStub(respond, server_context(tls)) as stub:
+        _inventory, unreadable = surveyed(Client(stub.url, Settings(token="t", ca_cert=str(tls / "ca.pem"))))
+    assert list(unreadable) == ["auth/token/lookup-accessor"]
+    assert len([body for body in bodies if b"acc99" in body]) == 1
+
+
 def test_every_digit_of_a_secret_counts(client: Client, monkeypatch: pytest.MonkeyPatch) -> None:
     found = []
     for number in ("0.10000000000000000001", "0.10000000000000000002"):
