@@ -1609,7 +1609,7 @@ releases:
       - build, grow, shrink - if the inventory replaces all hosts at once, say to
         grow first.
       - build, grow, upgrade, rolling_restart - stop at a host that cannot be reached,
-        and print the remedy.
+        and print the remedy. For a host key that SSH does not accept, it names ``known_hosts``.
       - build, status - name a member of OpenBao or Vault that is locked out because
         it missed a restore, and say to stop it first. They advise opening the cluster
         port only if a connection to it has failed.

@@ -19,6 +19,8 @@ from .forecast import is_users_play
 
 # These stop at a lost host, and can be repeated without it.
 PLAYBOOKS = ("build", "grow", "upgrade", "rolling_restart", "rotate_certificates")
+SSH_HOST_KEY_ERROR = "Host key verification failed"
+HOST_KEY_ADVICE = "The host's SSH key is unknown or has changed. Check its fingerprint, and put it into known_hosts"
 
 
 def remedy(host: str, variables: RunVariables) -> str:
@@ -28,6 +30,14 @@ def remedy(host: str, variables: RunVariables) -> str:
         f"Bring {host} back or correct its login, and repeat this run. If it is lost for good, take it out of the "
         f"inventory. Only if it is a lost member, remove it before that: {removal}"
     )
+
+
+def with_remedy(error: str, host: str, variables: RunVariables) -> str:
+    """Return a connection's error, followed by the next steps."""
+    sentences = [error.strip().rstrip(".")]
+    if SSH_HOST_KEY_ERROR in error:
+        sentences.append(HOST_KEY_ADVICE)
+    return ". ".join([*sentences, remedy(host, variables)])
 
 
 def advises_on_lost_host(run: t.Callable[..., Values]) -> t.Callable[..., Values]:
@@ -42,8 +52,7 @@ def advises_on_lost_host(run: t.Callable[..., Values]) -> t.Callable[..., Values
             if playbook not in PLAYBOOKS or action._task.ignore_unreachable or is_users_play(values):
                 raise
             variables = RunVariables(Templated(values, action._templar.template))
-            error = str(exc).strip().rstrip(".")
-            return {"unreachable": True, "msg": f"{error}. {remedy(values['inventory_hostname'], variables)}"}
+            return {"unreachable": True, "msg": with_remedy(str(exc), values["inventory_hostname"], variables)}
 
     return run_with_advice
 

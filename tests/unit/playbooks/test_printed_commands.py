@@ -70,6 +70,19 @@ def test_the_remedies_for_lost_and_replaced_hosts():
     check_command(str(replacement.error(RUN, ["n3"])))
 
 
+@pytest.mark.parametrize(
+    ("error", "names_known_hosts"),
+    [
+        ("Failed to connect to the host via ssh: Host key verification failed.\r\n", True),
+        ("Failed to connect to the host via ssh: ssh: connect to host n3 port 22: Connection refused", False),
+    ],
+)
+def test_only_a_host_key_that_is_not_accepted_has_advice_on_known_hosts(error, names_known_hosts):
+    message = lost_host.with_remedy(error, "n3", RUN.variables)
+    assert ("known_hosts" in message) is names_known_hosts
+    assert check_command(message)["holdfast_remove"] == "n3"
+
+
 def test_no_message_spells_out_a_command_without_an_inventory():
     paths = [*ROOT.glob("plugins/**/*.py"), *ROOT.glob("playbooks/**/*.yml"), *ROOT.glob("roles/*/tasks/*.yml")]
     assert [path.name for path in paths if re.search(r"ansible-playbook\s+holdfast\.", path.read_text())] == []
