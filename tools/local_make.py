@@ -162,6 +162,8 @@ def playbook_command(target: str, inventory: list[str]) -> list[str]:
     if target == "grow" and not is_local:
         print("make grow ignores INVENTORY, and grows the local cluster.")
         is_local = True
+    if target == "snapshot" and os.environ.get("FILE"):
+        print("make snapshot ignores FILE, and names the snapshot itself.")
     if is_local and target not in ("cluster", "status"):
         check_built()
     if is_local and target != "shrink":

@@ -94,6 +94,17 @@ def test_status_names_an_unfinished_shrink(monkeypatch: pytest.MonkeyPatch, caps
     assert capsys.readouterr().out == "n5: removed from the cluster, but still running. To finish, run: make shrink\n"
 
 
+def test_snapshot_warns_that_it_ignores_a_file(
+    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    install(THREE)
+    usual_command = playbook_command("snapshot", [])
+    assert capsys.readouterr().out == ""
+    monkeypatch.setenv("FILE", "mine.snap")
+    assert playbook_command("snapshot", []) == usual_command
+    assert "make snapshot ignores FILE" in capsys.readouterr().out
+
+
 def test_a_shrink_that_has_only_wiped_the_servers_is_repeated() -> None:
     install(THREE)
     path = ".state/local/cluster.json"
