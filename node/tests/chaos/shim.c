@@ -153,7 +153,7 @@ int clock_gettime(clockid_t clock, struct timespec *t) {
     if (is_real(clock)) set(t, nanoseconds(t) + control->offset_ns);
     if (runs(clock)) {
         int64_t passed = nanoseconds(t) - began[clock == CLOCK_BOOTTIME];
-        set(t, nanoseconds(t) + passed / 1000000 * control->rate_ppm);
+        set(t, nanoseconds(t) + (int64_t)((__int128)passed * control->rate_ppm / 1000000));
     }
     return 0;
 }
