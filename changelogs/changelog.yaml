@@ -1892,6 +1892,8 @@ releases:
         tokens were being revoked. It now repeats such a lookup for five seconds.
       - migrate - a renewal of the run's own periodic token counts neither as a client's
         nor as a difference.
+      - node - after the host's monotonic clock had gone back during a request, the
+        server could fail all later requests with the status 500 until a restart.
       - node - after ``sys/step-down``, the same server could be elected again at
         once if its successor's election failed, for example on slow disks. It now
         leaves the election to the others for ten seconds, as documented.

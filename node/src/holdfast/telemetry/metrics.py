@@ -119,8 +119,12 @@ def add(tallies: Iterable[Tally], now: float, *values: float) -> None:
     Without values, record one event.
     """
     values = values or (0.0,)
+    least = min(values)
+    if least < 0:  # A faulty clock has gone back. That must not fail requests.
+        values = tuple(max(value, 0.0) for value in values)
+        least = 0.0
+    most = max(values)
     number, total, squares = interval_at(now), sum(values), sum(map(mul, values, values))
-    least, most = min(values), max(values)
     buckets = [int(value ** (1 / _ROOT) * _SCALE) for value in values]
     for tally in tallies:
         tally.count += len(values)

@@ -43,6 +43,13 @@ def test_quantiles_expire_and_totals_do_not() -> None:
     assert (tally.count, tally.sum) == (2, 900)
 
 
+def test_a_negative_duration_counts_as_zero() -> None:
+    tally = Tally()
+    add([tally], ORIGIN + 1, -0.05, 3)
+    assert (tally.count, tally.sum, tally.last.least) == (2, 3, 0)
+    assert tally.quantiles(ORIGIN + 2) == pytest.approx([0, 3, 3], rel=0.02)
+
+
 def _scrape(monkeypatch: pytest.MonkeyPatch, at: float) -> Scrape:
     tally = Tally()
     for second, value in ((1, 1.0), (2, 2.0), (3, 6.0), (11, 50.0)):
