@@ -174,8 +174,10 @@ class Chaos:
             return
         node.crash()
         disk, rng = node.disk, self.rng
-        replay.recover(disk, 1 << 16, NEWER)  # settles the tail: what is read below is what the next start reads
-        names = [n for n in disk.list() if n.startswith("wal-")]
+        # This settles the tail: what is read below is what the next start reads.
+        log, _ = replay.recover(disk, 1 << 16, NEWER)
+        # No start reads the segments that an interrupted repair has already replaced.
+        names = [n for n in disk.list() if n.startswith("wal-") and n not in log.superseded]
         kind = rng.random()
         repeated = False  # whether the next segment's header repeats the damaged record
         if kind < 0.6:
