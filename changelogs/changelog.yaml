@@ -1894,6 +1894,8 @@ releases:
         nor as a difference.
       - node - after the host's monotonic clock had gone back during a request, the
         server could fail all later requests with the status 500 until a restart.
+      - node - a write-ahead log with a malformed header but a valid checksum is reported
+        as damaged, without a traceback.
       - node - after ``sys/step-down``, the same server could be elected again at
         once if its successor's election failed, for example on slow disks. It now
         leaves the election to the others for ten seconds, as documented.

@@ -268,7 +268,7 @@ def _scan_segment(scan: _Scan, name: str, data: bytes) -> None:
                 )
             else:
                 _apply(scan.result, kind, payload)
-        except (ValueError, TypeError, struct.error, msgpack.UnpackException) as error:
+        except (ValueError, TypeError, LookupError, struct.error, msgpack.UnpackException) as error:
             raise CorruptionError(f"{name}: offset {offset}: {error}") from None
         end = after
     if end == 0:
@@ -304,7 +304,9 @@ def _durable_beyond(sequence: int, data: bytes, end: int) -> int | None:
 
 
 def _on_head(scan: _Scan, name: str, payload: memoryview) -> int:
-    fields: list[Any] = msgpack.unpackb(payload)
+    fields = msgpack.unpackb(payload)
+    if not isinstance(fields, list) or not fields:
+        raise ValueError("the header of the write-ahead log segment has no fields")
     if fields[0] > scan.reads:
         raise NewerFormatError(fields[0], scan.reads)
     if fields[0] < BASE:
