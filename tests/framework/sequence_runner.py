@@ -267,7 +267,13 @@ class Sequence:
 
     def take_over(self) -> None:
         """Require that `status` counts every server, and let each of them lead."""
-        report = self.play("status")
+        try:
+            report = self.play("status")
+        except PlayFailed:
+            # No log says why autopilot calls a server unhealthy.
+            with contextlib.suppress(OSError):
+                print(self.server(self.hosts[0]).request("GET", "sys/storage/raft/autopilot/state").text)
+            raise
         assert "is healthy" in report, report
         assert sorted(counted_voters(report)) == sorted(self.hosts), report
         self.let_counted_voters_lead(report)
