@@ -20,7 +20,9 @@ from .forecast import is_users_play
 # These stop at a lost host, and can be repeated without it.
 PLAYBOOKS = ("build", "grow", "upgrade", "rolling_restart", "rotate_certificates")
 SSH_HOST_KEY_ERROR = "Host key verification failed"
-HOST_KEY_ADVICE = "The host's SSH key is unknown or has changed. Check its fingerprint, and put it into known_hosts"
+HOST_KEY_ADVICE = (
+    "The host's SSH key is unknown or has changed. Check its fingerprint, put it into known_hosts, and repeat this run"
+)
 
 
 def remedy(host: str, variables: RunVariables) -> str:
@@ -34,10 +36,10 @@ def remedy(host: str, variables: RunVariables) -> str:
 
 def with_remedy(error: str, host: str, variables: RunVariables) -> str:
     """Return a connection's error, followed by the next steps."""
-    sentences = [error.strip().rstrip(".")]
-    if SSH_HOST_KEY_ERROR in error:
-        sentences.append(HOST_KEY_ADVICE)
-    return ". ".join([*sentences, remedy(host, variables)])
+    cause = error.strip().rstrip(".")
+    if SSH_HOST_KEY_ERROR in error:  # The host responds, so it is not lost.
+        return f"{cause}. {HOST_KEY_ADVICE}"
+    return f"{cause}. {remedy(host, variables)}"
 
 
 def advises_on_lost_host(run: t.Callable[..., Values]) -> t.Callable[..., Values]:

@@ -70,17 +70,17 @@ def test_the_remedies_for_lost_and_replaced_hosts():
     check_command(str(replacement.error(RUN, ["n3"])))
 
 
-@pytest.mark.parametrize(
-    ("error", "names_known_hosts"),
-    [
-        ("Failed to connect to the host via ssh: Host key verification failed.\r\n", True),
-        ("Failed to connect to the host via ssh: ssh: connect to host n3 port 22: Connection refused", False),
-    ],
-)
-def test_only_a_host_key_that_is_not_accepted_has_advice_on_known_hosts(error, names_known_hosts):
-    message = lost_host.with_remedy(error, "n3", RUN.variables)
-    assert ("known_hosts" in message) is names_known_hosts
+def test_a_host_that_does_not_respond_may_be_removed():
+    message = lost_host.with_remedy("ssh: connect to host n3 port 22: Connection refused", "n3", RUN.variables)
+    assert "known_hosts" not in message
     assert check_command(message)["holdfast_remove"] == "n3"
+
+
+def test_a_host_with_an_unknown_key_is_not_to_be_removed():
+    error = "Failed to connect to the host via ssh: Host key verification failed.\r\n"
+    message = lost_host.with_remedy(error, "n3", RUN.variables)
+    assert "put it into known_hosts, and repeat this run" in message
+    assert "shrink" not in message
 
 
 def test_no_message_spells_out_a_command_without_an_inventory():
