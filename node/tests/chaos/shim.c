@@ -153,7 +153,9 @@ int clock_gettime(clockid_t clock, struct timespec *t) {
     if (is_real(clock)) set(t, nanoseconds(t) + control->offset_ns);
     if (runs(clock)) {
         int64_t passed = nanoseconds(t) - began[clock == CLOCK_BOOTTIME];
-        set(t, nanoseconds(t) + (int64_t)((__int128)passed * control->rate_ppm / 1000000));
+        /* Multiply first. Dividing first makes a slow clock step back once a millisecond. */
+        int64_t drift = (int64_t)((__int128)passed * control->rate_ppm / 1000000);
+        set(t, nanoseconds(t) + drift);
     }
     return 0;
 }

@@ -167,28 +167,28 @@ def test_an_error_is_not_an_empty_answer(
 
 
 @pytest.mark.parametrize(
-    ("denials", "then", "tokens", "is_unreadable"),
+    ("denial_count", "later_error", "token_count", "is_unreadable"),
     [(2, "invalid accessor", 0, False), (2, "", 1, False), (1000, "", 0, True)],
     ids=["revoked", "readable again", "denied for good"],
 )
 @pytest.mark.usefixtures("clock")
 def test_a_denied_lookup_is_repeated(
-    tls: pathlib.Path, denials: int, then: str, tokens: int, is_unreadable: bool
+    tls: pathlib.Path, denial_count: int, later_error: str, token_count: int, is_unreadable: bool
 ) -> None:
     lookups = []
 
     def respond(request: Request) -> tuple[int, bytes, dict[str, str]]:
         if request.path.endswith("lookup-accessor"):
             lookups.append(request)
-            if len(lookups) <= denials:
+            if len(lookups) <= denial_count:
                 return 403, b'{"errors": ["permission denied"]}', {}
-            if then:
-                return 400, json.dumps({"errors": [then]}).encode(), {}
+            if later_error:
+                return 400, json.dumps({"errors": [later_error]}).encode(), {}
         return Server().respond(request)
 
     with HttpStub(respond, server_context(tls)) as stub:
         inventory, unreadable = surveyed(Client(stub.url, Settings(token="t", ca_cert=str(tls / "ca.pem"))))
-    assert len([item for item in inventory.items if item.name == "acc"]) == tokens
+    assert len([item for item in inventory.items if item.name == "acc"]) == token_count
     assert bool(unreadable) is is_unreadable
 
 
