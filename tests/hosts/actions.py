@@ -396,6 +396,14 @@ class Actions:
         self._detector.login(lab.own_keys, lab.ca)
         self._write(host, "auth/token/revoke-orphan", token=keys["root_token"])  # The oracle's tokens stay.
 
+    def replace_root_token(self, _value: bool) -> None:
+        """Put the clients' root token into the key file after `revoke_root_token`, and let later plays use it."""
+        lab = self._lab
+        lab.keys.write_text(lab.client_keys.read_text())
+        lab.own_keys = None
+        del lab.variables["holdfast_token_file"]
+        self._detector.login(lab.keys, lab.ca)
+
     def quiet(self, is_quiet: bool) -> None:
         """Fail a later play that warns, has next steps or reports a restart, unless its step `allows` that line."""
         self._is_quiet = is_quiet

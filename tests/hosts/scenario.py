@@ -2,7 +2,7 @@
 """A loader for the files in scenarios/.
 
 Each file lists its hosts, its outage limit and its steps, which are methods of Actions. The step `include` stands for
-all steps of another scenario.
+all steps of another scenario, or of a file in scenarios/shared/.
 """
 
 from __future__ import annotations
@@ -79,14 +79,23 @@ class Scenario:
 def load(name: str) -> Scenario:
     """Load a scenario by its name or its path. Raise ValueError if a step is unknown or lacks an argument."""
     path = pathlib.Path(name) if name.endswith(".yml") else FOLDER / f"{name}.yml"
-    about = yaml.load(path.read_text(), yaml.CSafeLoader)
-    steps = []
-    for entry in about.pop("steps"):
-        steps += load(entry["include"]).steps if "include" in entry else [step(entry)]
+    settings = _read(path)
     try:
-        return Scenario(path=path, steps=steps, **about)
+        return Scenario(path=path, **settings)
     except TypeError as exc:
         raise ValueError(f"{path.name}: {exc}") from None
+
+
+def _read(path: pathlib.Path) -> dict[str, t.Any]:
+    """Return the settings in a file. Its `steps` are parsed, and contain those of the included files."""
+    settings: dict[str, t.Any] = yaml.load(path.read_text(), yaml.CSafeLoader)
+    steps = []
+    for entry in settings["steps"]:
+        if "include" in entry:
+            steps += _read(FOLDER / f"{entry['include']}.yml")["steps"]
+        else:
+            steps.append(step(entry))
+    return {**settings, "steps": steps}
 
 
 def step(entry: dict[str, t.Any]) -> Step:

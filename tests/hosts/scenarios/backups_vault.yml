@@ -1,14 +1,16 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-about: for Vault (or OpenBao), snapshots arrive in S3 across a failover, a drill proves them, and the cluster comes back
-  from S3
+about: Vault (or OpenBao) lives a quiet month, snapshots arrive in S3 across a failover, a drill proves them, and the
+  cluster comes back from S3
 outage: .inf
 steps:
   - release: live
   - hosts: {vault1: bookworm, vault2: trixie, vault3: bookworm}
+  - include: shared/month
   - schedule: 60
     keep: 2
   - play: build
+  - shell: sleep 61  # The intervals are measured from a snapshot of the new schedule.
   - snapshots: 2
     kept: 2
     failover: true

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-about: a cluster with a late host gets reboots, a library update, new certificates, audit logs, rolling restarts and
+about: a cluster with a late host lives a quiet month, gets a library update, new certificates, audit logs, reboots and
   auto-unseal, and is removed
 outage: 1
 steps:
@@ -20,19 +20,13 @@ steps:
   - shell: rm /etc/systemd/system/holdfast.service.d/late.conf && systemctl daemon-reload
     host: vault2
 
-  # Each host is rebooted, and then all of them at once; the playbook unseal brings them back.
-  - reboot: [vault1]  # which leads, being the first that was built
-  - play: unseal
-  - reboot: [vault2]
-  - play: unseal
-  - reboot: [vault3]
-  - play: unseal
+  - include: shared/month
+
+  # After a reboot of all hosts, holdfast serves as soon as it is unsealed.
   - reboot: [vault1, vault2, vault3]
   - play: unseal
     outage: 2
     unsealed: true
-  - play: unseal
-    changed: 0
 
   # An update of a system library, after which needrestart restarts what uses it, restarts and seals no server.
   - shell: systemctl show -p MainPID holdfast > /root/before
@@ -73,6 +67,7 @@ steps:
   # The cluster gets an audit log in a file and in the journal, and the file is rotated.
   - variables:
       holdfast_audit:
+        - {type: file, path: month, options: {file_path: /var/log/cluster-audit/requests.log}}
         - {type: file, options: {file_path: /var/log/holdfast-audit/requests.log}}
         - {type: file, path: journal, options: {file_path: stdout}}
   - play: build

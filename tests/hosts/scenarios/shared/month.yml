@@ -1,13 +1,10 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-about: a cluster with unseal keys, an audit file and a schedule lives an ordinary month, without the root token and
-  without a warning
-outage: 30
+# An ordinary month of the hosts vault1 to vault3, with unseal keys, an audit file and a schedule, but no root token.
 steps:
-  - hosts: {vault1: bookworm, vault2: bookworm, vault3: bookworm}
   - variables:
       ansible_python_interpreter: auto_silent  # Ansible's own warning is not the subject.
-      holdfast_audit: [{type: file, options: {file_path: /var/log/cluster-audit/requests.log}}]
+      holdfast_audit: [{type: file, path: month, options: {file_path: /var/log/cluster-audit/requests.log}}]
   - schedule: 3600
     keep: 3
   - play: build
@@ -29,6 +26,8 @@ steps:
   - play: unseal
     outage: 60
     unsealed: true
+  - play: unseal
+    changed: 0
   - play: build
     changed: 0
   - play: rolling_restart
@@ -48,6 +47,7 @@ steps:
   - play: shrink
     variables: {holdfast_remove: vault3}
     without: [vault3]
+    outage: 30
     allows: vault3|the cluster has (2|two) voters|"next:"
   - hosts: {vault3: bookworm}
   - play: build
@@ -58,3 +58,5 @@ steps:
   - play: status
     changed: 0
   - take_over: [vault1, vault2, vault3]
+  - quiet: false
+  - replace_root_token: true
