@@ -209,7 +209,15 @@ def present(module: AnsibleModule, installation: timer.Timer) -> dict[str, t.Any
             "shared one there"
         )
     installation.run(snapshot=moved or params["snapshot_now"], replaces=params["replaces"])
-    return {"leader": serves and bool(settings.api("").request("GET", "sys/leader").get("is_self"))}
+    return {"leader": serves and _is_leader(settings)}
+
+
+def _is_leader(settings: job.Settings) -> bool:
+    """Return whether this host's server leads. One that has just joined may still wait for the key holders."""
+    try:
+        return bool(settings.api("").request("GET", "sys/leader").get("is_self"))
+    except Sealed:
+        return False
 
 
 def forked(module: AnsibleModule, installation: timer.Timer) -> None:

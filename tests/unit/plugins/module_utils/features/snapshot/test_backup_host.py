@@ -268,6 +268,13 @@ def test_the_job_waits_for_a_server_that_knows_no_leader_yet(host, set_up_job):
     assert set_up_job(failures=10_000) == {}
 
 
+def test_a_server_that_waits_for_the_key_holders_gets_its_job(host, server, set_up_job):
+    host.params["_given"] = json.dumps({**json.loads(host.params["_given"]), "token": "new"})
+    server.answers = {"sys/leader": (503, "{}", {})}
+    assert snapshot_job.present(host, host.timer()) == {"leader": False}
+    assert host.timer().token == "new"
+
+
 def test_a_new_target_or_new_credentials_are_reported(host):
     assert host.install()
     assert "enable holdfast-snapshot-prod.timer" in host.commands
