@@ -131,11 +131,12 @@ def verdict(stored: StoredKeys, proofs: t.Mapping[str, t.Any], held_by_others: b
     lines = []
     wrong = wrong_keys(stored, proofs, held_by_others)
     for name, place, proof in _key_proofs(stored, proofs):
+        is_handed_out = held_by_others and name != "seal key"
         if proof["status"] == "proven":
             lines.append(f"{name}: proven against the cluster")
         elif proof["status"] == "unproven":
-            lines.append(f"WARNING: {name}: not proven ({proof['reason']})")
-        elif held_by_others and name != "seal key":
+            lines.append(f"{'' if is_handed_out else 'WARNING: '}{name}: not proven ({proof['reason']})")
+        elif is_handed_out:
             lines.append(
                 f"WARNING: the {name} in {place} are not this cluster's. Make sure that the key holders have valid ones"
             )

@@ -76,6 +76,13 @@ def test_key_verification_results_are_reported(
     assert (line in "".join(lines), bool(lines), fault in found, bool(found)) == (True, bool(line), True, bool(fault))
 
 
+def test_keys_that_the_key_holders_have_are_no_reason_to_warn() -> None:
+    unproven = {"status": "unproven", "reason": "why"}
+    proofs = {"seal_type": "static", "shares": unproven, "seal_key": unproven}
+    lines = ["recovery keys: not proven (why)", "WARNING: seal key: not proven (why)"]
+    assert verdict(ALL, proofs, held_by_others=True) == (lines, "")
+
+
 @pytest.mark.parametrize(
     ("seal", "seal_type", "warns"),
     [
