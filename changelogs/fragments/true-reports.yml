@@ -1,6 +1,7 @@
 ---
 breaking_changes:
-  - seal - ``--check`` only warns, and no longer fails, if an election decides whether the standbys can be sealed.
+  - seal, raft_seal - check mode only warns, and no longer fails, if an election decides whether the standbys can be
+    sealed.
   - holdfast_node - for a running server whose unit only had to be enabled or reloaded, ``done`` has ``enable`` or
     ``daemon-reload`` instead of ``start``. ``build`` no longer reports such a server as started.
   - modules - an empty ``BAO_TOKEN`` no longer hides ``VAULT_TOKEN``, which made playbooks fail with status 403. The

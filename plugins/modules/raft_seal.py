@@ -18,7 +18,8 @@ description:
     server when it becomes the leader. The last servers may be too few to elect one. They serve no requests, but keep
     their keys in memory until you restart them or, with auto-unseal, stop them. A warning lists these servers.
   - If O(url) has all members and the token may read the membership, the task fails unless the cluster cannot serve. A
-    server that does not respond counts as unsealed. The task first seals the servers that it can.
+    server that does not respond counts as unsealed. The task first seals the servers that it can. Check mode only
+    warns if an election decides the outcome.
   - A sealed server with auto-unseal unseals itself only when it is restarted. A warning lists these servers too.
 author:
   - The holdfast developers (@holdfast)
@@ -143,10 +144,12 @@ def seal(module: AnsibleModule) -> dict[str, object]:
     _check_trusted(nodes, partial_result)
     result = {**partial_result, "sealed": sealed_urls}
     after = [exposure.as_sealed(node) if node.url in sealed_urls else node for node in nodes]
-    _check_out_of_service(after, members, standby_urls, module.check_mode, result)
+    may_fail = _check_out_of_service(after, members, standby_urls, module.check_mode, result)
     if remaining_urls:
         if module.check_mode and sealed_urls:
             advice += ". The elections decide which servers remain in a real run, if any"
+        if may_fail:
+            advice += ". That run fails if the cluster could still serve, and names the servers to stop"
         module_base.warn(
             module,
             f"{', '.join(remaining_urls)}: cannot be sealed over the API, since no server leads after the others were "
@@ -192,21 +195,27 @@ def _check_out_of_service(
     forwarding_urls: list[str],
     check_mode: bool,
     result: t.Mapping[str, object],
-) -> None:
-    """Raise RaftError if `nodes`, the statuses after the sealing, are of a whole cluster that may still serve."""
+) -> bool:
+    """Raise RaftError if `nodes`, the statuses after the sealing, are of a whole cluster that may still serve.
+
+    Return whether an election decides that. Only a forecast can leave it open.
+    """
     servers = exposure.with_roles([exposure.Server(node.url, node) for node in nodes], members)
     if len(servers) > len(nodes) or any(server.is_voter is None for server in servers):
-        return
+        return False
     found = exposure.assess(
         servers, members, forwarding_urls, is_forecast=check_mode, is_repetition=not result["sealed"]
     )
-    if found.servers:
-        raise RaftError(
-            f"not every server could be sealed, so {found.describe()}. Stop {', '.join(found.servers)}, and keep them "
-            "from starting: on each host, run systemctl disable --now with the server's unit",
-            may_serve=found.servers,
-            **result,
-        )
+    if not found.servers:
+        return False
+    if check_mode and exposure.depends_on_election(servers, members, forwarding_urls):
+        return True
+    raise RaftError(
+        f"not every server could be sealed, so {found.describe()}. Stop {', '.join(found.servers)}, and keep them "
+        "from starting: on each host, run systemctl disable --now with the server's unit",
+        may_serve=found.servers,
+        **result,
+    )
 
 
 def _check_reached(module: AnsibleModule, nodes: list[Node]) -> None:

@@ -197,8 +197,9 @@ def test_seal_fails_when_it_reaches_no_server(lab: Lab, cluster: FakeCluster, mo
     assert [lab.nodes[name].sealed for name in ("n1", "n2", "n3")] == [True, False, True]
 
 
-@pytest.mark.parametrize("check", [True, False])
-@pytest.mark.parametrize(("holdfast", "to_stop"), [(True, ["n3"]), (False, ["n2", "n3"])])
+@pytest.mark.parametrize(
+    ("holdfast", "to_stop", "check"), [(True, ["n3"], True), (True, ["n3"], False), (False, ["n2", "n3"], False)]
+)
 def test_seal_of_a_whole_cluster_fails_if_a_silent_server_could_bring_it_back(
     lab, cluster, monkeypatch, holdfast, to_stop, check
 ):
@@ -211,6 +212,19 @@ def test_seal_of_a_whole_cluster_fails_if_a_silent_server_could_bring_it_back(
         run_module(raft_seal.main, lab.params(cluster), check=check)
     assert caught.value.result["may_serve"] == [lab.nodes[name].url for name in to_stop]
     assert lab.nodes["n1"].sealed is not check
+
+
+@pytest.mark.parametrize("vault", [True, False])
+def test_a_forecast_of_seal_only_warns_if_an_election_decides(
+    lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch, vault: bool
+) -> None:
+    said: list[str] = []
+    monkeypatch.setattr(raft_seal.module_base, "warn", lambda _module, text: said.append(text))
+    cluster.vault = vault
+    lab.nodes["n3"].stop()
+    assert run_module(raft_seal.main, lab.params(cluster), check=True)["sealed"] == [lab.nodes["n1"].url]
+    assert "That run fails if the cluster could still serve" in said[-1]
+    assert not lab.nodes["n1"].sealed
 
 
 def test_seal_cannot_tell_a_whole_cluster_without_the_membership(lab, cluster):
