@@ -132,7 +132,7 @@ def provide_role(module: AnsibleModule, leader: Client) -> dict[str, t.Any]:
     """Write the token role. If the server refuses, only warn, and leave the permission to use it as it is."""
     try:
         changed = token_role.write(leader, module.check_mode)
-    except ApiError as exc:
+    except (ApiError, Refused) as exc:
         if isinstance(exc, Forbidden):
             remedy = f"with a token that may read and write {token_role.PATH}"
         else:
