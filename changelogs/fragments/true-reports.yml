@@ -16,4 +16,4 @@ bugfixes:
   - shrink - warn about a host that stays because it is both in ``holdfast_retired`` and in the cluster's group.
   - seal - with ``--limit``, seal the leader first, and only then look for the namespaces that this has sealed.
   - rolling_restart, build, shrink - the check of the leader's successors reads the mount tables, and no longer sends
-    requests to every mount.
+    requests to every mount. With an audit device or a plugin, the closing report asks the mounts once instead of twice.

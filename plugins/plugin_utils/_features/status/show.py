@@ -60,9 +60,9 @@ def show(inputs: RunInputs, run_module: RunModule, plan: StatusPlan) -> ModuleRe
 
     The closing check prints the summary, after the run's changes. With `ends_run`, the run does not get that far.
     If the logs of the hosts in `log_hosts` may explain a finding, the playbook reads them and repeats this step. It
-    does the same if the hosts in `successor_hosts` have to try what a leader needs.
+    does the same if the hosts in `successor_hosts` have to try what a leader needs, for which `info` keeps the state.
     """
-    info = plan["info"] if plan.get("settled") else _serving(inputs, run_module, plan)
+    info = _known_state(inputs, plan) or _serving(inputs, run_module, plan)
     # After a removal, the shell file may name a host that has left.
     has_shell = os.path.isfile(inputs.paths.environment)
     writes_shell = inputs.playbook.builds or (inputs.playbook.removes_servers and has_shell)
@@ -137,6 +137,8 @@ def show(inputs: RunInputs, run_module: RunModule, plan: StatusPlan) -> ModuleRe
         "shell": shell,
         "shell_file": inputs.paths.environment,
     }
+    if result["successor_hosts"] and not result["log_hosts"] and not tried_hosts:
+        result["info"] = info
     if not plan.get("settled") and outage(evidence):
         result["timed_out_at"] = time.time()  # The closing check does not wait a second time.
     if problems:
@@ -146,6 +148,15 @@ def show(inputs: RunInputs, run_module: RunModule, plan: StatusPlan) -> ModuleRe
     if info["initialized"]:
         result["ansible_stats"] = _workflow_stats(info)
     return result
+
+
+def _known_state(inputs: RunInputs, plan: StatusPlan) -> ClusterInfo | None:
+    """Return the cluster's state if this run has read it since its last change. A reading asks every mount."""
+    if plan.get("settled"):
+        return plan["info"]
+    if inputs.result.get("tried_hosts"):  # The step is repeated only to add what those hosts have found.
+        return t.cast("ClusterInfo | None", inputs.registered(inputs.play_hosts[0]).summary.get("info"))
+    return None
 
 
 def refreshed(inputs: RunInputs, run_module: RunModule, plan: Plan, shown: Variables) -> Variables:

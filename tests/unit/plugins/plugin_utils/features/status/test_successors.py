@@ -285,6 +285,18 @@ def test_the_closing_report_does_not_count_a_host_that_cannot_lead(observed, n3)
     assert any(line.startswith("problem: n3 at") for line in lines)
 
 
+def test_the_closing_report_adds_the_hosts_trials_without_reading_the_cluster_again() -> None:
+    run = Run("rolling_restart", SOCKET, tried(REFUSED), restarting=["n3"])
+    first = run.show()
+    run.inputs.hostvars["n1"]["_hf_summary"] = first
+    with mock.patch.object(show, "read_cluster", return_value=run.info) as read_cluster:
+        lines = run.show(first["successor_hosts"])["said"]
+        assert not read_cluster.called
+        assert any(line.startswith("problem: n3 at") for line in lines)
+        run.show()  # A later report of the same run follows other changes.
+        assert read_cluster.called
+
+
 @pytest.mark.parametrize(("observed", "is_tried"), [(FILE, False), (SOCKET, True), (PLUGIN, True)])
 def test_an_unchanged_run_tries_only_what_it_does_not_install(observed, is_tried):
     run = Run("rolling_restart", observed, {}, restarting=[])
