@@ -5,9 +5,9 @@
 # changes stay pending.
 #
 # holdfast_before_host and holdfast_after_host name task files that run on each host, for example to update the system
-# or to drain a load balancer. With holdfast_leave_sealed=true, the run waits after each restart until the key holders
-# have unsealed the server. With holdfast_service, it restarts that service of an unmanaged OpenBao or Vault server and
-# changes nothing else.
+# or to drain a load balancer. With holdfast_leave_sealed=true, a restart waits up to holdfast_wait_timeout seconds until
+# the key holders have unsealed enough servers for that quorum, and the last server stays sealed. With holdfast_service,
+# the run restarts that service of an unmanaged OpenBao or Vault server and changes nothing else.
 #
 # Decisions: plugins/plugin_utils/_features/servers/, starting with playbooks.py
 # Keys of holdfast_plan: plan.py there, and the types that it extends
