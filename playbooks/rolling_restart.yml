@@ -5,7 +5,7 @@
 # changes stay pending.
 #
 # holdfast_before_host and holdfast_after_host name task files that run on each host, for example to update the system
-# or to drain a load balancer. With holdfast_leave_sealed=true, a restart waits up to holdfast_wait_timeout seconds until
+# or to drain a load balancer. With holdfast_leave_sealed, a restart waits up to holdfast_wait_timeout seconds until
 # the key holders have unsealed enough servers for that quorum, and the last server stays sealed. With holdfast_service,
 # the run restarts that service of an unmanaged OpenBao or Vault server and changes nothing else.
 #
