@@ -4,3 +4,4 @@ bugfixes:
     sealed.
   - build, grow and the other playbooks that verify the stored keys - they no longer warn that they cannot verify keys
     which the key holders have.
+  - build, rolling_restart - a restart that times out while a server waits for the key holders says so.

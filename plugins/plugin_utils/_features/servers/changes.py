@@ -125,7 +125,15 @@ def _of_membership(inputs: RunInputs, plan: BuildPlan) -> t.Iterator[Change]:
     if plan["switchover"]:
         yield Change(f"moved the votes to the zone {inputs.active_zone}", updated=plan["unsettled"])
     elif changes_roles:
-        yield Change("changed the members' roles")
+        yield Change(_describe_roles(inputs))
+
+
+def _describe_roles(inputs: RunInputs) -> str:
+    """Describe what raft_peer did. After the key holders have unsealed a new member, it only waits for autopilot."""
+    steps = [line.partition(" ") for line in result_of(inputs, "_hf_votes").get("steps", ())]
+    if steps and all(action == "wait" for action, _space, _node_id in steps):
+        return f"waited until {', '.join(node_id for _action, _space, node_id in steps)} had a vote"
+    return "changed the members' roles"
 
 
 def of_firewalls(inputs: RunInputs, plan: NetworkPlan) -> t.Iterator[Change]:

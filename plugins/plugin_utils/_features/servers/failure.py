@@ -16,9 +16,11 @@ from ..._actions import lost_host
 from ..._plan.modules import RunModule
 from ..._plan.plan import ModuleResult, Plan
 from ..._plan.run_inputs import RunInputs
+from ..status import leaders
 from ..status.evidence import gather
 from ..status.show import read_cluster
 from . import rollback
+from .plan import BuildPlan
 
 # A refusal explains itself. These failures do not, because only the server knows their cause.
 UNEXPLAINED = re.compile(r"timed out|no leader|no server is active|answered 5\d\d|has not responded|log of that server")
@@ -43,15 +45,34 @@ def _suspects(inputs: RunInputs, plan: Plan, results: t.Sequence[t.Mapping[str, 
     return [host for host in inputs.initial_hosts if host in silent_hosts] or list(inputs.initial_hosts)
 
 
-def fail(inputs: RunInputs, run_module: RunModule, plan: Plan) -> ModuleResult:
+def fail(inputs: RunInputs, run_module: RunModule, plan: BuildPlan) -> ModuleResult:
     """Raise RaftError with the error that `find_logs` has returned, and with the errors in the logs.
 
     The controller first gets back the certificates of the servers that the change has not reached.
     """
     message = with_logs(inputs, inputs.result["fault"], inputs.result["inspecting"])
     notes = rollback.restore_certificates(inputs)
-    lockouts = _describe_lockouts(inputs, run_module, plan)
-    raise RaftError(". ".join([message, *notes, *lockouts, *_describe_lost_hosts(inputs)]))
+    notes += _describe_lockouts(inputs, run_module, plan)
+    notes += _describe_lost_hosts(inputs)
+    notes += _describe_key_holders(inputs, run_module, plan)
+    raise RaftError(". ".join([message, *notes]))
+
+
+def _describe_key_holders(inputs: RunInputs, run_module: RunModule, plan: BuildPlan) -> list[str]:
+    """Return the remedy for restarts that have stopped while a server waits for the key holders."""
+    if not inputs.leave_sealed or not plan.get("restarting"):
+        return []
+    try:
+        nodes = leaders.read_nodes(inputs, run_module, inputs.members)
+    except RaftError:
+        return []  # This must not replace the run's own error.
+    sealed = [host for host, node in nodes.items() if node.reachable and node.initialized and node.sealed]
+    if not sealed:
+        return []
+    return [
+        f"The key holders have yet to unseal {', '.join(sealed)}, with the playbook unseal. To give them more time in "
+        "the next run, raise holdfast_wait_timeout"
+    ]
 
 
 def _describe_lost_hosts(inputs: RunInputs) -> list[str]:

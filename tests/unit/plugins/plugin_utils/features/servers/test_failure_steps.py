@@ -56,6 +56,17 @@ def test_each_logged_error_is_quoted_once(inspecting, said):
     assert str(raised.value) == said
 
 
+@pytest.mark.parametrize(
+    ("has_key_holders", "is_sealed", "names_them"), [(True, True, True), (True, False, False), (False, True, False)]
+)
+def test_a_restart_that_waits_for_the_key_holders_names_them(has_key_holders, is_sealed, names_them):
+    inputs = run_inputs(result={"fault": TIMEOUT, "inspecting": []}, holdfast_leave_sealed=has_key_holders)
+    node = {"url": URLS[0], "reachable": True, "initialized": True, "sealed": is_sealed}
+    with pytest.raises(RaftError) as raised:
+        step("build", "fail")(inputs, Servers(statuses={"nodes": [node]}), {"restarting": ["n1", "n2"]})
+    assert ("have yet to unseal n1" in str(raised.value)) == names_them
+
+
 RUNNING = {"_hf_host": {"pid": 7, "has_data": True}}
 EARLIER = {"source": {}, "has_token": True, "own_token": True}
 

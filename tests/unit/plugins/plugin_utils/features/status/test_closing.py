@@ -239,6 +239,12 @@ FETCHED = {"_hf_fetched": {"file": "stored.snap", "path": "/saved/holdfast-prod.
         (
             "build",
             HEALTHY,
+            {"planned": {"unsettled": NAMES}, "registered": {"_hf_votes": {**CHANGED, "steps": ["wait n3"]}}},
+            ["waited until n3 had a vote", SERVES],
+        ),
+        (
+            "build",
+            HEALTHY,
             {"planned": {"unsettled": NAMES}, "registered": {"_hf_votes": CHANGED}},
             ["changed the members' roles", SERVES],
         ),
