@@ -415,7 +415,7 @@ class Actions:
     def lose(self, name: str) -> None:
         """Destroy a machine and its disk without shutting it down."""
         self._lab.machines[name].lose()
-        if not any(machine.running for machine in self._lab.machines.values()):
+        if not any(self._lab.machines[member].running for member in self._lab.members):
             self._detector.follow({})
 
     def sites(self, zones: dict[str, list[str]], round_trip: float, rate: float) -> None:
