@@ -13,8 +13,8 @@ DOCUMENTATION:
     - The holdfast developers (@holdfast)
   description:
     - Returns the inventories and the C(-e) arguments of the current C(ansible-playbook) run, quoted for a shell.
-    - Individual variables are included only if they name a location, such as O(ignore:holdfast_home). Others may be
-      secrets.
+    - Individual variables are included only if they name a location, such as O(ignore:holdfast_home), or describe the
+      login, such as C(ansible_user). Others may be secrets.
   options:
     _input:
       description: The inventories, from C(ansible_inventory_sources).

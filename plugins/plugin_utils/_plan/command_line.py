@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import shlex
 import shutil
 import sys
@@ -20,9 +21,11 @@ from ansible.parsing.dataloader import DataLoader
 from ansible.parsing.splitter import parse_kv
 
 from ...module_utils._base.text import PLAYBOOK_COMMAND
+from . import login_options
 from .inventory.invocation import read_invocation
 from .inventory.values import RunVariables, absolute
 from .inventory.variables import LAUNCH_VARIABLES, LOCATION_VARIABLES
+from .login_options import Need
 
 # The Makefile sets this variable when its targets work on the local cluster. Another Makefile has other targets.
 LOCAL_MAKE = "HOLDFAST_LOCAL_MAKE"
@@ -30,6 +33,17 @@ LOCAL_MAKE = "HOLDFAST_LOCAL_MAKE"
 MAKE_RESTORE = "HOLDFAST_MAKE_RESTORE"
 OUTSIDE_AWX = "outside AWX, with a copy of holdfast_home: "
 OVERRIDE_IN_AWX = "To override this in AWX"
+# The variables that say how to log in. None of them can hold a password.
+LOGIN_VARIABLES = (
+    "ansible_user",
+    "ansible_ssh_user",
+    "ansible_port",
+    "ansible_ssh_port",
+    "ansible_private_key_file",
+    "ansible_ssh_private_key_file",
+    "ansible_become_method",
+    "ansible_become_user",
+)
 BY_MAKE = {
     "build": "cluster",
     "unseal": "cluster",
@@ -53,7 +67,8 @@ def command(words: str, playbooks: str, sources: t.Sequence[str]) -> str:
     are the inventories.
     """
     name, space, extra_options = words.partition(" ")
-    if os.environ.get(LOCAL_MAKE) and name in BY_MAKE and not extra_options:
+    login = login_options.of_this_run()
+    if os.environ.get(LOCAL_MAKE) and name in BY_MAKE and not extra_options and not login:
         return f"make {BY_MAKE[name]}"
     if "ansible_collections/holdfast/raft" in playbooks:
         playbook_argument = f"holdfast.raft.{name}"
@@ -61,7 +76,21 @@ def command(words: str, playbooks: str, sources: t.Sequence[str]) -> str:
         directory = playbooks.removesuffix("/steps")  # The plays that several playbooks share are there.
         playbook_argument = shlex.quote(os.path.relpath(os.path.join(directory, f"{name}.yml")))
     sources = [min(source, os.path.relpath(source), key=len) for source in sources]
-    return f"{program('ansible-playbook')}{options(sources)} {playbook_argument}{space}{extra_options}"
+    return f"{program('ansible-playbook')}{options(sources)}{login} {playbook_argument}{space}{extra_options}"
+
+
+def ad_hoc(variables: RunVariables, has_routes: bool) -> str:
+    """Return the beginning of a command that runs a module on the controller.
+
+    With `has_routes`, the module needs holdfast_proxy and the hosts' SSH settings. Otherwise it still loads any
+    inventory in ansible.cfg, which may be encrypted. It never needs to become another user.
+    """
+    if is_awx_job(variables):
+        return f"{OUTSIDE_AWX}ansible{' -i INVENTORY' if has_routes else ''}"
+    if not has_routes:
+        return program("ansible") + login_options.of_this_run(Need.VAULT)
+    inventory = options(variables.value("ansible_inventory_sources"))
+    return program("ansible") + inventory + login_options.of_this_run(Need.VAULT | Need.CONNECTION)
 
 
 def restore_by_make(path: str) -> str:
@@ -85,8 +114,8 @@ def with_this_inventory(error: str, variables: RunVariables) -> str:
     text, placeholder, words = error.partition(PLAYBOOK_COMMAND)
     if not placeholder or text.endswith(OUTSIDE_AWX):
         return error
-    words, full_stop, later_sentences = words.partition(". ")
-    return f"{text}{for_this_inventory(words, variables)}{full_stop}{later_sentences}"
+    words, *later_sentences = re.split(r"\. |\n", words, maxsplit=1)
+    return "\n".join([text + for_this_inventory(words, variables), *later_sentences])
 
 
 def is_awx_job(variables: RunVariables) -> bool:
@@ -147,8 +176,8 @@ def program(name: str) -> str:
 def options(sources: t.Sequence[str] | None) -> str:
     """Return the quoted `-i` and `-e` options with which ansible-playbook finds the same cluster and its keys again.
 
-    Variable files are repeated. Single variables are repeated only if they locate the cluster, because others may be
-    secrets.
+    Variable files are repeated. Single variables are repeated only if they locate the cluster or describe the login,
+    because others may be secrets.
     """
     arguments = [("-i", str(source)) for source in sources or ()]
     for extra_vars in context.CLIARGS.get("extra_vars") or ():
@@ -168,7 +197,7 @@ def _repeatable_values(extra_vars: str) -> list[str]:
     values = []
     for name, value in (variables or {}).items():
         is_proxy_without_password = name == "holdfast_proxy" and "@" not in str(value)
-        if not (name in LOCATION_VARIABLES or is_proxy_without_password) or value in ("", None):
+        if not (name in (*LOCATION_VARIABLES, *LOGIN_VARIABLES) or is_proxy_without_password) or value in ("", None):
             continue
         if isinstance(value, str) and shlex.quote(value) == value:
             values.append(f"{name}={value}")

@@ -65,6 +65,13 @@ def test_a_reinstalled_host_is_removed_by_its_name():
     assert check_command(error)["holdfast_remove"] == "n3.example.test"
 
 
+@pytest.mark.parametrize("separator", [". ", "\n"])
+def test_no_sentence_follows_a_completed_command(separator):
+    error = f"{taken('id3', 'https://n3:8200', 'n3')}{separator}That is all. Really"
+    command, later = command_line.with_this_inventory(error, RUN.variables).splitlines()
+    assert (check_command(command)["holdfast_wipe"], later) == ("false", "That is all. Really")
+
+
 def test_the_remedies_for_lost_and_replaced_hosts():
     assert check_command(lost_host.remedy("n3", RUN.variables))["holdfast_remove"] == "n3"
     check_command(str(replacement.error(RUN, ["n3"])))

@@ -13,7 +13,7 @@ from ....module_utils._base.errors import RaftError
 from ....module_utils._base.text import PLAYBOOK_COMMAND
 from ....module_utils._cluster.seal.rekey import BEFORE
 from ....module_utils._features.servers.data_key import can_miss_key
-from ..._plan import changes, command_line
+from ..._plan import changes, command_line, login_options
 from ..._plan.modules import NO_TOKEN, RunModule
 from ..._plan.plan import ModuleResult, Plan
 from ..._plan.run_inputs import RunInputs
@@ -54,7 +54,7 @@ def check_unseal(inputs: RunInputs, run_module: RunModule, plan: Plan) -> Module
     try:
         return closing.check_result(inputs, run_module, plan, [*notes, *(f"WARNING: {text}" for text in warnings)])
     except RaftError as exc:
-        raise RaftError(". ".join([str(exc), *warnings])) from None
+        raise RaftError("\n".join([str(exc), *warnings])) from None
 
 
 def _read_returned(inputs: RunInputs, run_module: RunModule, plan: Plan) -> data_key.Returned:
@@ -81,5 +81,6 @@ def _command(inputs: RunInputs, words: str) -> str:
     """Return the command for a playbook. It must not repeat the file with one key holder's key, or with old keys."""
     has_old_keys = os.path.basename(inputs.paths.keys.shares_file).startswith(BEFORE)
     if has_old_keys or inputs.variables.flag("holdfast_partial"):
-        return f"{PLAYBOOK_COMMAND}{words}"
+        login = "" if command_line.is_awx_job(inputs.variables) else login_options.of_this_run()
+        return f"{PLAYBOOK_COMMAND}{words}{login}"
     return command_line.for_this_inventory(words, inputs.variables)
