@@ -75,8 +75,8 @@ def test_the_advice_upgrades_and_grows_a_cluster_with_auto_unseal_and_a_non_vote
         cluster.use_hosts(*votes, "n5")
         cluster.variables["holdfast_release"] = str(release(LIVE, tmp_path))
         preview = cluster.play("upgrade", "--check").output
-        follow_advice(cluster, re.search(r"Turn the cleanup off .*?`(.+?)`", preview)[1])
-        upgrade_first = re.search(r"Upgrade first, then grow: run `(.+?)`", preview)[1]
+        follow_advice(cluster, re.search(r'Turn the cleanup off .*?To turn it off: ([^"\n]+)', preview)[1])
+        upgrade_first = re.search(r'grow only after this upgrade: ([^"\n]+)', preview)[1]
 
         # The advice must also help an operator who reads it only after the failure.
         output = cluster.play("build", "-e", "holdfast_wait_timeout=40", fails=True).output

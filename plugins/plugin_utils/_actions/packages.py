@@ -40,6 +40,11 @@ SOURCES = {
     )
 }
 ADVICE = "Install it, and run again"
+# apt-get has one exit status for all errors.
+INSTALL_ADVICE = (
+    "If another program holds the package manager's lock, as automatic updates do on a new host, wait for it and run "
+    "again. Otherwise install the package yourself, and run again"
+)
 
 
 def package_offered(action: ActionBase, name: str) -> bool:
@@ -63,7 +68,7 @@ def install_package(action: ActionBase, task_vars: t.Mapping[str, t.Any], name: 
     if status == OTHER_MANAGER:
         status, error = _install_with_module(action, task_vars, name)
     if status:
-        advice = SOURCES.get(name, ADVICE) if "match" in error else ADVICE  # dnf says that it finds no match.
+        advice = SOURCES.get(name, ADVICE) if "match" in error else INSTALL_ADVICE  # dnf says that it finds no match.
         raise Refused(f"the package {name} is needed on this host and cannot be installed: {error}. {advice}")
 
 

@@ -7,6 +7,7 @@
 from __future__ import annotations
 
 import importlib.util
+import shlex
 import sys
 import typing as t
 
@@ -27,8 +28,8 @@ def check_libraries() -> None:
     missing = [name for name in LIBRARIES if importlib.util.find_spec(name) is None]
     if missing:
         raise Refused(
-            f"Python libraries are missing; run: pip install {' '.join(missing)}, for {sys.executable}, which runs "
-            f"ansible-playbook; {UNCHANGED}"
+            f"Python libraries are missing; {UNCHANGED}. Install them for the Python that runs ansible-playbook: "
+            f"{shlex.join([sys.executable, '-m', 'pip', 'install', *missing])}"
         )
 
 

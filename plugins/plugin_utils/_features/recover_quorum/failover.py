@@ -45,7 +45,7 @@ def role_warnings(inputs: RunInputs, hosts: t.Sequence[Host], decision: Decision
         command = "the playbook build"
     return [
         f"Only {', '.join(voting)} will vote, so the next failure stops the cluster. To promote the other servers, "
-        f"{edit} in the inventory, and run {command}."
+        f"{edit} in the inventory, and run {command}"
     ]
 
 

@@ -106,8 +106,8 @@ def _choose_restarts(
         unsealed = [server for server in evidence.servers if server.unsealed]
         unsealed.sort(key=lambda server: server.node.is_leader)
         stale = {server.node.url: TAKEOVER for server in unsealed}
-        commands = [f"on {server.name}: {remedies.systemctl(server, 'restart').text}" for server in unsealed]
-        remedy = f"Restart all servers, without waiting for them to be healthy. As root, run {'; '.join(commands)}"
+        commands = [f"\nAs root on {server.name}: {remedies.systemctl(server, 'restart').text}" for server in unsealed]
+        remedy = f"Restart all servers, without waiting for them to be healthy.{''.join(commands)}"
 
     hosts = []
     obstacles = {}

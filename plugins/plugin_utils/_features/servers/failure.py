@@ -53,8 +53,8 @@ def fail(inputs: RunInputs, run_module: RunModule, plan: BuildPlan) -> ModuleRes
     message = with_logs(inputs, inputs.result["fault"], inputs.result["inspecting"])
     notes = rollback.restore_certificates(inputs)
     notes += _describe_lockouts(inputs, run_module, plan)
-    notes += _describe_lost_hosts(inputs)
     notes += _describe_key_holders(inputs, run_module, plan)
+    notes += _describe_lost_hosts(inputs)  # This ends with a command.
     raise RaftError(". ".join([message, *notes]))
 
 

@@ -24,8 +24,8 @@ from ..status.show import STATUS_TIMEOUT_S, read_cluster
 CAUSE = f"OpenBao {RENAMED_IN} or later exchanges no heartbeats with earlier versions"
 SETTINGS_PATH = "sys/storage/raft/autopilot/configuration"
 TURN_OFF = (
-    "off until all servers are upgraded: `bao operator raft autopilot set-config -cleanup-dead-servers=false`, "
-    "and also in holdfast_config if that declares it"
+    "off until all servers are upgraded, and also in holdfast_config if that declares it. To turn it off: "
+    "bao operator raft autopilot set-config -cleanup-dead-servers=false"
 )
 
 
@@ -128,5 +128,5 @@ def _join_warning(inputs: RunInputs, preflight: Preflight, leader_versions: t.Se
     upgrade = command_line.for_this_inventory(f"upgrade --limit 'all,{excluded}'", inputs.variables)
     return (
         f"This run adds {', '.join(new_hosts)} before the leader is upgraded, and {CAUSE}. Until then, {effect}. "
-        f"Upgrade first, then grow: run `{upgrade}`, and then the playbook grow"
+        f"Run the playbook grow only after this upgrade: {upgrade}"
     )

@@ -76,8 +76,10 @@ def check_ports(inputs: RunInputs, _run_module: RunModule, plan: NetworkPlan) ->
     is_needed = any(_is_needed(inputs, checked, failure) for failure in closed)
     if is_needed and not inputs.use_override(overrides.CLOSED_PORTS):
         advice = (
-            "No server was changed. Run the playbook again when these ports are open. If only this check cannot "
-            f"connect, set {overrides.CLOSED_PORTS.setting}"
+            "No server was changed. Run the playbook again when these ports are open. If an address is not on its "
+            "host, such as a floating one, first set holdfast_node_api_addr and holdfast_node_cluster_addr to "
+            "addresses that the other hosts reach. If only this check cannot connect, set "
+            f"{overrides.CLOSED_PORTS.setting}"
         )
         raise RaftError("\n".join([*messages, advice]))
     # raft_preflight could not try these hosts from the controller, because they had no rules yet.
@@ -134,8 +136,8 @@ def _describe(inputs: RunInputs, failure: Failure, opened: bool) -> str:
     allowed_source = source if kind == CLUSTER else ""
     rule = Rule(listen_port, allowed_source, zone)
     if not facts:
-        commands = ", or ".join(backend.advice(rule) for backend in FIREWALLS.values())
-        return f"{problem} Run the playbook without --limit, or run as root on {target}: {commands}"
+        commands = "".join(f"\nWith {name}: {backend.advice(rule)}" for name, backend in FIREWALLS.items())
+        return f"{problem} Run the playbook without --limit, or open the port as root on {target}.{commands}"
     if not facts["firewalls"]:
         program = "ip6tables" if ":" in source else "iptables"
         return (

@@ -80,8 +80,8 @@ def test_missing_libraries_on_the_controller_are_reported(build: Build, monkeypa
     """A first build contacts no server at this stage, so the check must be explicit."""
     monkeypatch.setattr(installation, "LIBRARIES", ("requests", "no_such_library"))
     assert build.refused() == (
-        f"Python libraries are missing; run: pip install no_such_library, for {sys.executable}, which runs "
-        "ansible-playbook; nothing was changed"
+        "Python libraries are missing; nothing was changed. Install them for the Python that runs ansible-playbook: "
+        f"{sys.executable} -m pip install no_such_library"
     )
 
 

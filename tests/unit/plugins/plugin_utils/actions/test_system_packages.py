@@ -61,6 +61,12 @@ def test_a_missing_rclone_names_epel_on_a_french_host(action):
         packages.install_package(action, {}, "rclone")
 
 
+def test_a_held_lock_is_to_be_waited_for(action, monkeypatch):
+    monkeypatch.setattr(packages, "_run", lambda *_arguments: (100, "E: Unable to acquire the dpkg frontend lock"))
+    with pytest.raises(Refused, match=r"holds the package manager's lock.*wait for it"):
+        packages.install_package(action, {}, "rclone")
+
+
 def test_other_systems_use_the_module_package(action, tmp_path, monkeypatch):
     (tmp_path / "dnf").unlink()
     monkeypatch.setattr(packages, "_install_with_module", lambda _action, _variables, name: (1, f"zypper lacks {name}"))

@@ -108,7 +108,8 @@ def test_other_runs_get_no_warning(arguments):
 def test_a_new_host_should_wait_for_the_upgrade(arguments):
     (warning,) = warnings_of(autopilot=OFF, **arguments)
     assert "gets no vote" in warning
-    assert "--limit 'all,!n4'`, and then the playbook grow" in warning
+    assert "Run the playbook grow only after this upgrade: " in warning
+    assert warning.endswith("--limit 'all,!n4'")
 
 
 @pytest.mark.parametrize(

@@ -130,6 +130,8 @@ def test_which_failures_stop_the_run(failures: dict[str, str], given: t.Any, out
         ({"facts": {"firewalls": []}}, "iptables -I INPUT -p tcp -s 192.0.2.13 --dport 8201 -j ACCEPT"),
         ({"holdfast_firewall": True}, "look for a rule that denies this"),
         ({"limit": ["n3"]}, "without --limit"),
+        ({"limit": ["n3"]}, "\nWith ufw: ufw allow "),
+        ({"facts": {"firewalls": []}}, "first set holdfast_node_api_addr and holdfast_node_cluster_addr"),
     ],
 )
 def test_a_failure_names_both_hosts_the_port_and_the_command(given: t.Any, advice: str) -> None:
