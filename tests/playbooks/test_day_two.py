@@ -8,9 +8,13 @@ from __future__ import annotations
 
 import json
 import pathlib
+import re
+import shlex
 import shutil
 
 import pytest
+from ansible.parsing.vault import VaultLib, VaultSecret
+from framework.broken_clusters import Report, Victim
 
 from tools.local_cluster import LocalCluster
 
@@ -29,12 +33,26 @@ def processes(cluster: LocalCluster) -> dict[str, int]:
     return {name: cluster.pid(name) for name in NAMES}
 
 
-def test_the_suggested_commands_repair_a_lost_disk(cluster: LocalCluster) -> None:
+def test_the_suggested_commands_repair_a_lost_disk(cluster: LocalCluster, tmp_path: pathlib.Path) -> None:
+    """The host is replaced under its old name. The variables need the run's vault password."""
+    operator = Victim(cluster).operator
     cluster.stop("n3")
-    shutil.rmtree(cluster.state / "cluster" / "lib" / "n3")
-    assert "-e holdfast_remove=n3 -e holdfast_wipe=false" in " ".join(cluster.play("build", fails=True).output.split())
-    cluster.play("shrink", "-e", "holdfast_remove=n3", "-e", "holdfast_wipe=false")
-    cluster.play("build")
+    for directory in ("lib", "etc"):
+        shutil.rmtree(cluster.state / "cluster" / directory / "n3")
+    password, variables = tmp_path / "my password", tmp_path / "encrypted.yml"
+    password.write_text("open sesame")
+    variables.write_bytes(VaultLib().encrypt("unused: true", VaultSecret(b"open sesame")))
+    options = ("-e", f"@{variables}", "--vault-password-file", str(password))
+
+    refusal = operator.types(shlex.join(cluster.command("build", *options)))
+    assert refusal.returncode != 0
+    removal = re.search(r"repeat this run: (.*)", refusal.stdout)[1]
+    assert removal.endswith("-e holdfast_remove=n3 -e holdfast_wipe=false"), refusal.stdout
+    removed = operator.types(removal)
+    assert removed.returncode == 0, removed.stdout
+    assert len(re.findall("has (2|two) voters", removed.stdout)) == 1, removed.stdout
+    assert "sesame" not in refusal.stdout + removed.stdout
+    operator.follows(Report.parse(True, removed.stdout))
     assert cluster.members() == dict.fromkeys(NAMES, True)
 
 

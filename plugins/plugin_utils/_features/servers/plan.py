@@ -132,7 +132,6 @@ class ShrinkPlan(NetworkPlan, total=False):
 
     removed: list[str]  # the hosts in holdfast_remove
     wiped: list[str]  # the hosts whose server is stopped, and also deleted if it is managed
-    left_behind: dict[str, str]  # the warning for each host, in case it is unreachable
     removal_warnings: list[str]  # the report's lines about what the run has left behind
     removal_steps: list[str]  # the commands that stop and wipe what the run has left
     departures: Departures  # the servers that leave, as they were before the removal

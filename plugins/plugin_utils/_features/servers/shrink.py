@@ -13,7 +13,6 @@ from ....module_utils._base.results import ClusterInfo
 from ....module_utils._cluster.models import ClusterView, Node, Server
 from ....module_utils._cluster.raft import removal
 from ..._plan import command_line
-from ..._plan.inventory.values import Variables
 from ..._plan.modules import RunModule, raft_info
 from ..._plan.plan import Plan
 from ..._plan.run_inputs import RETIRED, RunInputs
@@ -75,7 +74,6 @@ def shrink(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> ShrinkPlan:
         "leaving_hosts": [host for host, node_id in removals.called.items() if node_id in removals.leave],
         "wiped": wiped,
         "departures": leaving_servers,
-        "left_behind": {host: left_behind(host, inputs) for host in leavers},
         "removal_warnings": [f"WARNING: {warning}" for warning in steps_by_warning],
         "removal_steps": [*steps_by_warning.values(), *_rejoin_steps(inputs, replaced)],
         "still_listed": " ".join(filter(None, [_still_listed(inputs, replaced), _retired_in_vain(inputs)])),
@@ -170,28 +168,3 @@ def _removal_hosts(members: Members) -> list[removal.Host]:
         fields = {name: member[name] for name in removal.Host._fields}
         hosts.append(removal.Host(**fields))
     return hosts
-
-
-def left_behind(host: str, inputs: RunInputs) -> str:
-    """Return the warning for a removed host that is unreachable: what remains on it, and how to remove that later."""
-    values: Variables = inputs.hostvars[host]
-    cause = f"{host} is no longer a member of the cluster {inputs.name}, but the login has failed, so"
-    if service := inputs.service_of(host):
-        return (
-            f"{cause} its service {service} was not stopped. If the host is not lost, run there: "
-            f"systemctl disable --now {service}"
-        )
-    remedy = f"Once the login works, run this playbook again with holdfast_remove={host}: that wipes it."
-    if inputs.release:
-        return (
-            f"{cause} nothing was removed from it: its data, configuration, TLS key and service are still there. "
-            f"{remedy}"
-        )
-    instance = values.get("holdfast_node_instance") or "default"
-    data_dir = values.get("holdfast_node_data_dir") or "/var/lib/holdfast"
-    config_dir = values.get("holdfast_node_config_dir") or "/etc/holdfast"
-    unit = "holdfast" if instance == "default" else f"holdfast-{instance}"
-    return (
-        f"{cause} nothing was removed from it: its data ({data_dir}/{instance}), configuration and TLS key "
-        f"({config_dir}/{instance}) and service ({unit}) are still there. {remedy}"
-    )

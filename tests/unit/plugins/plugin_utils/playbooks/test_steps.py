@@ -187,7 +187,6 @@ def test_shrink_selects_the_servers_to_remove_and_wipe(
     found = shrink.shrink(run_inputs("shrink", **given), Servers(raft_info=members(*there)), {})
     assert (found["leaving"], found["wiped"], found["asked"]) == (leaving, wiped, URLS)
     assert found["leaving_hosts"] == [host for host in leaving if host in HOSTS]
-    assert all("/var/lib/holdfast/default" in found["left_behind"][host] for host in wiped)
 
 
 @pytest.mark.parametrize(

@@ -107,6 +107,17 @@ def test_a_failed_login_is_announced_with_its_error(lab, cluster, check_mode):
     assert lab.nodes["n3"].sealed is not check_mode
 
 
+def test_the_failed_login_to_a_dead_host_is_reported_once(lab, cluster):
+    lab.nodes["n3"].stop()
+    shrink = Shrink(lab, cluster, NO_LOGIN)
+    assert step("shrink", "warn_of_logins")(shrink.run, None, shrink.planned)["warnings"] == []
+    _error, warnings = shrink.finish()
+    assert "the login has failed: ada@n3: Permission denied (publickey). " in warnings
+    assert "If it still has its disk, its data (/var/lib/holdfast/default)" in warnings
+    assert "Skip that if the host was reinstalled or has joined again" in warnings
+    assert shrink.report["removal_steps"][0].endswith("unless it has joined again")
+
+
 def test_a_host_that_has_lost_its_address_is_asked_at_the_advertised_one(lab, cluster):
     nobody = lab.node("nobody")
     nobody.stop()
