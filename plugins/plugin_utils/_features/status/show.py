@@ -271,13 +271,7 @@ def _commands(inputs: RunInputs, plan: Plan) -> Shell:
         return {**with_api_defaults(module, arguments, api), **trust}
 
     playbook = functools.partial(command_line.for_this_inventory, variables=inputs.variables)
-    if command_line.is_awx_job(inputs.variables):
-        inventory = " -i INVENTORY" if has_routes() else ""
-        return Shell(playbook, module_options, f"{command_line.OUTSIDE_AWX}ansible{inventory}")
-    ansible = command_line.program("ansible")
-    if has_routes():  # A module finds holdfast_proxy and the hosts' SSH settings in the inventory.
-        ansible += command_line.options(inputs.variables.value("ansible_inventory_sources"))
-    return Shell(playbook, module_options, ansible)
+    return Shell(playbook, module_options, command_line.ad_hoc(inputs.variables, has_routes()))
 
 
 def stored_keys(inputs: RunInputs) -> key_summary.StoredKeys:
