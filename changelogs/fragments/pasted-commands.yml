@@ -5,9 +5,7 @@ bugfixes:
     ``raft_info`` are unchanged.
   - playbooks - printed commands keep the options with which the run logs in and decrypts, such as ``-u``, ``-K``,
     ``--private-key`` and ``--vault-id``, but no secret. In errors and warnings, a command now ends its line.
-  - shrink - the failed login to a dead host, and the two voters that remain, are each reported once. The advice to wipe
+  - shrink - the failed login to a dead host is reported once. The advice to wipe
     that host says to skip this if it was reinstalled or has joined again.
   - playbooks - the port check mentions floating addresses, and a failed installation of a package advises to wait for
     the package manager's lock.
-minor_changes:
-  - raft_peer - ``warn_of_two_voters`` turns off the warning about a change that leaves two voters.

@@ -429,18 +429,3 @@ def test_an_even_number_of_voters_gets_a_warning(lab, cluster, monkeypatch):
     monkeypatch.setattr(basic.AnsibleModule, "warn", lambda self, text: warnings.append(text))
     run(lab.params(cluster, node_ids=["n3"], state="absent"))
     assert "has 4 voters, and stops if it loses 2 of them" in warnings[-1]
-
-
-@pytest.mark.parametrize(
-    ("leaving", "options", "warns"),
-    [
-        (["n3", "n4", "n5"], {}, True),
-        (["n3", "n4", "n5"], {"warn_of_two_voters": False}, False),
-        (["n3"], {"warn_of_two_voters": False}, True),
-    ],
-)
-def test_only_the_warning_of_two_voters_can_be_turned_off(lab, cluster, monkeypatch, leaving, options, warns):
-    warnings = []
-    monkeypatch.setattr(basic.AnsibleModule, "warn", lambda self, text: warnings.append(text))
-    run(lab.params(cluster, node_ids=leaving, state="absent", **options))
-    assert any("An even number" in warning for warning in warnings) == warns
