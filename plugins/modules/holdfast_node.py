@@ -458,6 +458,12 @@ changes_leader_setup:
   type: bool
   sample: false
   version_added: 0.8.0
+has_plugin_directory:
+  description: Private. Whether the current or the wanted configuration has a C(plugin_directory).
+  returned: O(state) is V(present), V(planned) or V(restarted)
+  type: bool
+  sample: false
+  version_added: 0.9.0
 planned:
   description: The changes that O(state=present) would make, one string each.
   returned: O(state=planned)

@@ -59,6 +59,12 @@ node_id:
   type: str
   sample: n1
   version_added: 0.8.0
+has_plugin_directory:
+  description: Private. Whether the server's configuration has a C(plugin_directory), or null if it cannot be read.
+  returned: success
+  type: bool
+  sample: false
+  version_added: 0.9.0
 """
 
 from ansible.module_utils.basic import AnsibleModule
@@ -75,9 +81,12 @@ def main() -> None:
     version = ""
     node_id = ""
     is_known = False
+    has_plugin_directory = None
     try:
         server = location.locate(module)
         node_id = server.node_id
+        if server.settings.items and not server.settings.errors:
+            has_plugin_directory = bool(server.settings.value("plugin_directory"))
         program = unmanaged.replacement(server.service.pid, server.program)
         if program and module.params["mounts"] is not None:
             unmanaged.check_types(server, program, module.params["mounts"])
@@ -90,7 +99,14 @@ def main() -> None:
         module.warn("Whether the server's program was replaced was not checked, because that needs root")
     except (RaftError, OSError) as exc:
         module.fail_json(msg=str(exc))
-    module.exit_json(changed=False, replaced=bool(program), version=version, is_known=is_known, node_id=node_id)
+    module.exit_json(
+        changed=False,
+        replaced=bool(program),
+        version=version,
+        is_known=is_known,
+        node_id=node_id,
+        has_plugin_directory=has_plugin_directory,
+    )
 
 
 if __name__ == "__main__":

@@ -91,7 +91,6 @@ class Plan(t.TypedDict, total=False):
     departing_leader: str  # the host whose restart or demotion moves the leadership, or empty
     sealing_namespaces: list[str]  # the paths of the namespaces that the change of leader seals
     leader_plugins: dict[str, str]  # the checksum of each external plugin that the leader runs, by mount path
-    leader_has_databases: bool  # A database engine is mounted in some namespace.
     # The summary and the closing check read these from any playbook that sets them.
     closing: list[str]  # the hosts of the run
     before: StateBefore  # the servers' status before the first change

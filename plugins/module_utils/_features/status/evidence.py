@@ -119,7 +119,7 @@ class Observation:
     - `failed_probes`, `not_checked`: the probes that have failed or were not possible, each as "what: reason".
     - `validities`: of the CAs and CRLs in the PKI mounts. `login_crls`: the CRLs of the cert auth methods.
     - `plugins`: the SHA-256 of the external plugin that serves a mount, by the mount's path. `has_all_mounts`: the
-      token may list the mounts of the root namespace. `has_databases`: a mount may use plugins for databases.
+      token may list the mounts of the root namespace.
     - `audit_devices`: the enabled ones as from `audit.for_trial`, or None if they were not read.
       `is_audit_denied`: the token may not read them.
     - `own_seals`: for each namespace of OpenBao that has its own seal, whether it is sealed. `has_all_seals`: there is
@@ -147,7 +147,6 @@ class Observation:
     dead_mounts: t.Sequence[DeadMount] = ()
     plugins: t.Mapping[str, str] = dataclasses.field(default_factory=dict)
     has_all_mounts: bool = True
-    has_databases: bool = False
     audit_devices: Table | None = None
     is_audit_denied: bool = False
     own_seals: t.Mapping[str, bool] = dataclasses.field(default_factory=dict)

@@ -14,6 +14,7 @@ from .evidence import Evidence, ServerFacts
 from .finding import Diagnosis
 
 MAX_PATHS = 5
+USERS_OF = "the mounts that use the plugin {}"
 
 
 def plugin_missing(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
@@ -28,7 +29,9 @@ def plugin_missing(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
         return _from_obstacles(server, "could not become active", trial["registration_obstacles"])
 
     needed = _needed(evidence)
-    paths = [path for path, checksum in needed.items() if _lacks(evidence, server, checksum)]
+    paths = [path for path, checksum in needed.items() if checksum and _lacks(evidence, server, checksum)]
+    present = [USERS_OF.format(name) for name in trial["files"]] if trial else []
+    paths += [users for users, checksum in needed.items() if not checksum and users not in present]
     if paths:
         return Diagnosis(
             server.name,
@@ -74,13 +77,14 @@ def _lacks(evidence: Evidence, server: ServerFacts, checksum: str) -> bool:
 def _needed(evidence: Evidence) -> dict[str, str]:
     """Return the checksum of each plugin in use, by the path of its mount or else by a description.
 
-    The leader's host also shows the plugins of databases, and of mounts that the token may not list.
+    The leader's host also shows the plugins of databases, and of mounts that the token may not list. An empty checksum
+    means that any executable with the plugin's name will do.
     """
     needed = dict(evidence.observed.plugins)
     if leader_trial := _leader_trial(evidence):
         for name, checksum in leader_trial["running"].items():
-            if checksum not in needed.values():
-                needed[f"the mounts that use the plugin {name}"] = checksum
+            if not checksum or checksum not in needed.values():
+                needed[USERS_OF.format(name)] = checksum
     return needed
 
 

@@ -12,14 +12,18 @@ import os
 import shlex
 import typing as t
 
+from ..._base import versions
+from ..._base.products import OPENBAO, version_numbers
 from ..._base.reading import file_digest
 from ..._base.results import Obstacle
 from ..configuration.plugins import PluginSetup
 from ..facts import text_of
 from . import permissions
+from .configuration import run_program
 from .launch import Launch, obstacle
 
 MODE = os.R_OK | os.X_OK  # The server reads a plugin to verify its checksum.
+REGISTERS_BY_DEFAULT = (2, 7)  # the first OpenBao that needs no plugin_auto_register
 
 
 def check_plugins(launch: Launch) -> t.Iterator[Obstacle]:
@@ -66,12 +70,22 @@ def usable_files(launch: Launch) -> dict[str, str] | None:
 def check_registration(launch: Launch) -> t.Iterator[Obstacle]:
     """Find the declared plugins that are missing. OpenBao registers them when it becomes the leader, or gives up."""
     setup = PluginSetup.of(launch.settings.items)
-    if not setup.directory or not setup.auto_register:
+    if not setup.directory:
         return
-    for plugin in setup.declarations:
-        path = launch.absolute(setup.path(plugin))
-        if plugin.kind != "kms" and "image" not in plugin.settings and permissions.is_missing(path):
-            yield obstacle("host", f"its declared plugin {path} is missing", "Copy it from another host")
+    plugins = [plugin for plugin in setup.declarations if plugin.kind != "kms" and "image" not in plugin.settings]
+    missing = list(filter(permissions.is_missing, (launch.absolute(setup.path(plugin)) for plugin in plugins)))
+    if missing and _registers(launch, setup):
+        for path in missing:
+            remedy = "Copy it there, or correct the command in its plugin block"
+            yield obstacle("host", f"its declared plugin {path} is missing", remedy)
+
+
+def _registers(launch: Launch, setup: PluginSetup) -> bool:
+    """Return whether the server registers its declared plugins. Without the setting, its program's version decides."""
+    if setup.auto_register is not None:
+        return setup.auto_register
+    product, version = versions.in_output(run_program(launch, "version")[1])
+    return product == OPENBAO.name and version_numbers(version) >= REGISTERS_BY_DEFAULT
 
 
 def check_socket_directory(launch: Launch) -> t.Iterator[Obstacle]:
@@ -85,16 +99,21 @@ def check_socket_directory(launch: Launch) -> t.Iterator[Obstacle]:
 
 
 def running_checksums(launch: Launch) -> dict[str, str]:
-    """Return the SHA-256 of each plugin that the server runs now, by the name of its file, except those of seals."""
+    """Return the SHA-256 of each plugin that the server runs now, by the name of its file, except those of seals.
+
+    It is "" for a plugin that is declared without one, as OpenBao 2.7 allows.
+    """
     setup = PluginSetup.of(launch.settings.items)
     if not setup.directory:
         return {}
     directory = os.path.realpath(launch.absolute(setup.directory))
     seal_files = [plugin.file for plugin in setup.declarations if plugin.kind == "kms"]
+    unpinned_files = [plugin.file for plugin in setup.declarations if not plugin.settings.get("sha256sum")]
     checksums = {}
     for path, link in _child_programs(launch.pid).items():
         name = os.path.basename(path)
         if os.path.dirname(path) == directory and name not in seal_files:
             with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # It has ended.
-                checksums[name] = file_digest(link)  # The file in the directory may be a newer version.
+                # The file in the directory may be a newer version.
+                checksums[name] = "" if name in unpinned_files else file_digest(link)
     return checksums

@@ -4,7 +4,7 @@
 
 """A trial of everything that a server needs for its next start. It changes nothing.
 
-The program is run only if the server is stopped, or if a file has changed since it started.
+The program is run only if the server is stopped, a file has changed since it started, or a plugin is missing.
 """
 
 from __future__ import annotations

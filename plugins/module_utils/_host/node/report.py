@@ -84,6 +84,11 @@ def changes_leader_setup(instance: Instance, old_texts: t.Mapping[str, str], tex
     return setup(old_texts) != setup(texts)
 
 
+def has_plugin_directory(instance: Instance, *versions: t.Mapping[str, str]) -> bool:
+    """Return whether the configuration names a plugin directory in any of these versions of the files."""
+    return any(PluginSetup.of(ConfigFile(files[instance.paths.configuration]).items).directory for files in versions)
+
+
 def describe_seal(instance: Instance, old_texts: t.Mapping[str, str], texts: t.Mapping[str, str]) -> blocks.HostSeal:
     """Return the seal blocks of the current files and of the new ones, without secrets."""
     configuration = texts[instance.paths.configuration]

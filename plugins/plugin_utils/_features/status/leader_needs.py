@@ -8,9 +8,13 @@ from __future__ import annotations
 
 import typing as t
 
+from ansible.errors import AnsibleError
+
+from ....module_utils._base import hcl
 from ....module_utils._base.products import HOLDFAST
 from ....module_utils._features.status import audit, data_key_probe, namespaces
 from ....module_utils._features.status.evidence import Evidence, ServerFacts
+from ..._plan.inventory.values import RunVariables
 from ..._plan.run_inputs import RunInputs
 
 SUBJECT = "the audit devices and plugins"
@@ -30,15 +34,17 @@ HOST_PROBES = ("the host", "the next start", "the audit devices")
 
 def hosts_to_try(inputs: RunInputs, evidence: Evidence) -> list[str]:
     """Return the hosts that try the audit devices and plugins, if the cluster may have any."""
-    if not _may_have_needs(evidence) or not inputs.variables.flag("holdfast_status_hosts", True):
+    if not _has_standbys(evidence) or not inputs.variables.flag("holdfast_status_hosts", True):
+        return []
+    if not _may_have_needs(inputs, evidence) and None not in _plugin_directories(inputs, evidence):
         return []
     return [server.name for server in evidence.servers if server.node.reachable and server.name in inputs.play_hosts]
 
 
-def has_needs_outside_build(evidence: Evidence) -> bool:
-    """Return whether a leader certainly needs something that the playbook build neither installs nor tests."""
+def has_needs_outside_build(inputs: RunInputs, evidence: Evidence) -> bool:
+    """Return whether a leader may need something that the playbook build neither installs nor tests."""
     has_receiver = any(device["type"] != "file" for device in audit.devices_to_try(evidence).values())
-    return has_receiver or bool(evidence.observed.plugins)
+    return has_receiver or any(_plugin_directories(inputs, evidence))
 
 
 def _has_standbys(evidence: Evidence) -> bool:
@@ -46,14 +52,38 @@ def _has_standbys(evidence: Evidence) -> bool:
     return evidence.observed.view is not None and len(evidence.servers) + len(evidence.unmatched) > 1
 
 
-def _may_have_needs(evidence: Evidence) -> bool:
-    observed = evidence.observed
+def _may_have_needs(inputs: RunInputs, evidence: Evidence) -> bool:
     if not _has_standbys(evidence):
         return False
-    if audit.devices_to_try(evidence) or observed.plugins:
+    if audit.devices_to_try(evidence) or any(_plugin_directories(inputs, evidence)):
         return True
-    may_hide_plugins = observed.has_databases or not observed.has_all_mounts
-    return evidence.product != HOLDFAST.name and (may_hide_plugins or observed.is_audit_denied)
+    return evidence.product != HOLDFAST.name and evidence.observed.is_audit_denied
+
+
+def _plugin_directories(inputs: RunInputs, evidence: Evidence) -> list[bool | None]:
+    """Return for each server whether it has or gets a plugin directory. None means that only a trial can tell."""
+    if evidence.product == HOLDFAST.name:
+        return []
+    return [_has_plugin_directory(inputs, server) for server in evidence.servers]
+
+
+def _has_plugin_directory(inputs: RunInputs, server: ServerFacts) -> bool | None:
+    """Ask the host's trial or inspection. In a playbook without one, the inventory describes a managed server."""
+    if "plugin_trial" in server.report.next_start:
+        return True
+    registered = inputs.registered(server.name)
+    if inputs.service:
+        return t.cast("bool | None", registered.program.get("has_plugin_directory"))
+    if "has_plugin_directory" in registered.inspection:
+        return registered.inspection["has_plugin_directory"]
+    variables = RunVariables(inputs.hostvars[server.name])
+    try:
+        settings = variables.value("holdfast_node_settings")
+        items, _error = hcl.salvage(variables.text("holdfast_node_hcl"))
+    except AnsibleError:  # The settings need a variable that this playbook lacks.
+        return None
+    is_in_settings = isinstance(settings, t.Mapping) and settings.get("plugin_directory")
+    return bool(is_in_settings or hcl.value_of(items, "plugin_directory"))
 
 
 def unread_devices(evidence: Evidence) -> list[str]:
@@ -89,18 +119,16 @@ def unchecked(inputs: RunInputs, evidence: Evidence, tried_hosts: t.Collection[s
     observed = evidence.observed
     unread_keys = [check for check in observed.not_checked if check.startswith(data_key_probe.SUBJECT)]
     checks = [*unread_keys, *unread_devices(evidence)]
-    if not _may_have_needs(evidence):
+    if not _may_have_needs(inputs, evidence):
         return checks
-    reports = [server.report.next_start for server in evidence.servers]
-    has_no_plugins = all("plugins" in report and "plugin_trial" not in report for report in reports)
-    if not (observed.has_all_mounts or has_no_plugins or evidence.product == HOLDFAST.name):
+    if not observed.has_all_mounts and any(_plugin_directories(inputs, evidence)):
         checks.append(UNREAD_PLUGINS)
     return [*checks, *untried_hosts(inputs, evidence, tried_hosts)]
 
 
 def untried_hosts(inputs: RunInputs, evidence: Evidence, tried_hosts: t.Collection[str]) -> list[str]:
     """Return the possible successors whose hosts have not tried what a leader needs, each as "what: reason"."""
-    if not _may_have_needs(evidence):
+    if not _may_have_needs(inputs, evidence):
         return []
     checks = []
     for server in evidence.servers:

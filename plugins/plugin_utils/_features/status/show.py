@@ -190,7 +190,7 @@ def _checks_successors(inputs: RunInputs, plan: Plan, evidence: Evidence) -> boo
     if inputs.playbook.diagnoses or inputs.variables.has("_hf_replaced"):
         return False
     changes_nothing = bool(plan.get("settled")) and not plan.get("restarting")
-    return not changes_nothing or leader_needs.has_needs_outside_build(evidence)
+    return not changes_nothing or leader_needs.has_needs_outside_build(inputs, evidence)
 
 
 def hosts_to_inspect(inputs: RunInputs, evidence: Evidence, findings: t.Sequence[Finding]) -> list[str]:

@@ -64,7 +64,6 @@ def prepare_move(inputs: RunInputs, run_module: RunModule, plan: Plan) -> Plan:
         "audit_devices": dict(audit.devices_to_try(evidence)),
         "sealing_namespaces": sealing,
         "leader_plugins": dict(evidence.observed.plugins),
-        "leader_has_databases": evidence.observed.has_databases,
     }
 
 
@@ -133,12 +132,8 @@ def check_successors(inputs: RunInputs, run_module: RunModule, plan: Plan) -> Mo
 
 def _with_planned_mounts(evidence: Evidence, plan: Plan) -> Evidence:
     """Add what `prepare_move` has found in the namespaces, because reading each of them again takes many requests."""
-    observed = dataclasses.replace(
-        evidence.observed,
-        plugins={**plan.get("leader_plugins", {}), **evidence.observed.plugins},
-        has_databases=evidence.observed.has_databases or plan.get("leader_has_databases", False),
-    )
-    return dataclasses.replace(evidence, observed=observed)
+    plugins = {**plan.get("leader_plugins", {}), **evidence.observed.plugins}
+    return dataclasses.replace(evidence, observed=dataclasses.replace(evidence.observed, plugins=plugins))
 
 
 def warn_of_sealed_namespaces(inputs: RunInputs, run_module: RunModule, plan: Plan) -> None:

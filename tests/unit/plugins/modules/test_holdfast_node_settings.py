@@ -75,10 +75,12 @@ def test_the_plugin_directory_is_created_and_kept(host: Host, option: str) -> No
     directory = host.root / "new" / "plugins"
     wish = {option: f'plugin_directory = "{directory}"' if option == "hcl" else {"plugin_directory": str(directory)}}
     given = release(host)
-    host.run(_given=given, check=True, **wish)
+    assert not host.run("planned", _given=given)["has_plugin_directory"]
+    assert host.run(_given=given, check=True, **wish)["has_plugin_directory"]
     assert not directory.exists()
     host.run(_given=given, **wish)
     assert not host.run(_given=given, **wish)["changed"]
+    assert host.run("planned", _given=given)["has_plugin_directory"]
     host.run("absent", _given=None, **wish)
     assert directory.is_dir()
 

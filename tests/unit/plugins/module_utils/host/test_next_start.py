@@ -24,7 +24,7 @@ from cryptography.hazmat.primitives import hashes, serialization
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster import audit
 from ansible_collections.holdfast.raft.plugins.module_utils._host import location
 from ansible_collections.holdfast.raft.plugins.module_utils._host.checks import conflicts
-from ansible_collections.holdfast.raft.plugins.module_utils._host.next_start import data, files, permissions
+from ansible_collections.holdfast.raft.plugins.module_utils._host.next_start import data, files, permissions, plugins
 from ansible_collections.holdfast.raft.plugins.module_utils._host.next_start.trial import Trial
 from ansible_collections.holdfast.raft.plugins.module_utils._host.probing import Probes
 from ansible_collections.holdfast.raft.plugins.module_utils._host.service import managers
@@ -429,3 +429,34 @@ def test_a_leader_needs_its_declared_plugins_and_a_place_for_their_sockets(
     assert list(trial["files"]) == ([] if "rm" in change else ["otp"])
     assert [name for name in ("registration_obstacles", "start_obstacles") if trial[name]] == obstacles.split()
     assert words in str(trial)
+
+
+@pytest.mark.parametrize(
+    ("version", "setting", "is_needed"),
+    [
+        ("OpenBao v2.6.2", "", False),
+        ("OpenBao v2.6.2", "plugin_auto_register = true", True),
+        ("OpenBao v2.7.0-beta1", "", True),
+        ("OpenBao v2.7.2", "", True),
+        ("OpenBao v2.10.0", "", True),
+        ("OpenBao v2.7.2", "plugin_auto_register = false", False),
+        ("Vault v2.7.0", "", False),
+    ],
+)
+def test_openbao_registers_declared_plugins_by_default_from_2_7(
+    host: Host, version: str, setting: str, is_needed: bool
+) -> None:
+    settings = f'plugin_directory = "plugins"\n{setting}\nplugin "secret" "otp" {{ command = "otp" }}'
+    host.shell(f"mkdir plugins; echo '{settings}' >> server.hcl; echo 'echo {version}' >> bao")
+    assert bool(host.trial().next_start["plugin_trial"]["registration_obstacles"]) == is_needed
+
+
+@pytest.mark.parametrize(("setting", "is_pinned"), [("", False), ('sha256sum = "12"', True)])
+def test_a_running_plugin_needs_a_checksum_only_if_its_block_has_one(
+    host: Host, monkeypatch: pytest.MonkeyPatch, setting: str, is_pinned: bool
+) -> None:
+    settings = f'plugin_directory = "plugins"\nplugin "secret" "otp" {{\ncommand = "otp"\n{setting}\n}}'
+    host.shell(f"mkdir plugins; cp bao plugins/otp; echo '{settings}' >> server.hcl")
+    path = str(host.home / "plugins" / "otp")
+    monkeypatch.setattr(plugins, "_child_programs", lambda _pid: {path: path})
+    assert bool(host.trial().next_start["plugin_trial"]["running"]["otp"]) == is_pinned

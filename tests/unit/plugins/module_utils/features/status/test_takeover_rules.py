@@ -108,6 +108,11 @@ def with_plugins(files, running=(), **obstacles):
         ({"otp/": "1"}, {}, with_plugins({"otp-copy": "1"}), "otp/"),
         ({"otp/": "1"}, {}, with_plugins({"otp": "2"}), "otp/"),
         ({}, {"otp": "1"}, with_plugins({}), "the mounts that use the plugin otp"),
+        ({}, {"otp": "1"}, with_plugins({"otp": "2"}), "the mounts that use the plugin otp"),
+        # OpenBao 2.7 runs a plugin that is declared without a checksum.
+        ({}, {"otp": ""}, with_plugins({"otp": "2"}), ""),
+        ({}, {"otp": ""}, with_plugins({"other": "1"}), "the mounts that use the plugin otp"),
+        ({}, {"otp": ""}, with_plugins({"otp": "1"}, start_obstacles="no socket"), "no socket"),
         ({}, {}, with_plugins({}), ""),
         ({}, {}, with_plugins({}, registration_obstacles="a"), "could not become active"),
         ({"otp/": "1"}, {}, with_plugins({"otp": "1"}, start_obstacles="no socket"), "no socket"),

@@ -27,6 +27,7 @@ ALL = ["n2", "n3", "n1"]
 SOCKET = {"audit_devices": {"a/": {"type": "socket", "options": {}}}}
 FILE = {"audit_devices": {"a/": {"type": "file", "options": {}}}}
 PLUGIN = {"audit_devices": {}, "plugins": {"otp/": "1"}}
+PLUGIN_DIRECTORY = {"plugin_directory": "/plugins"}
 NAMESPACE = {"audit_devices": {}, "own_seals": {"team/": False}}
 READS = {"probe": {"serves_reads": True}}
 
@@ -43,6 +44,8 @@ class Run:
     def __init__(self, playbook, observed, n3, restarting=tuple(ALL), facts=None, **variables):
         hosts = {"n1": tried(CONNECTED), "n2": tried(CONNECTED), "n3": n3}
         hosts = {name: {"holdfast_node_api_addr": URL[name], **values} for name, values in hosts.items()}
+        if observed.get("plugins"):
+            hosts["n1"]["holdfast_node_settings"] = PLUGIN_DIRECTORY
         self.warnings = []
         self.inputs = dataclasses.replace(run_inputs(playbook, hosts=hosts, **variables), warn=self.warnings.append)
         state = evidence("OpenBao", observed=observed, **(facts or {}))
@@ -194,6 +197,39 @@ def test_no_host_is_tried_without_a_need_or_a_serving_leader(observed):
     run = Run("rolling_restart", observed, tried(REFUSED)).prepare()
     assert not run.plan.get("successor_hosts")
     assert not run.warnings
+
+
+UNMANAGED = {"holdfast_service": "bao"}
+
+
+@pytest.mark.parametrize(
+    ("playbook", "n3", "variables", "is_tried"),
+    [
+        ("build", tried(has_plugin_directory=True), {}, True),
+        ("build", tried(has_plugin_directory=False), {}, False),
+        ("build", tried(has_plugin_directory=True), {"holdfast_status_hosts": False}, False),
+        ("shrink", {"holdfast_node_settings": PLUGIN_DIRECTORY}, {}, True),
+        ("shrink", {"holdfast_node_hcl": 'plugin_directory = "/plugins"'}, {}, True),
+        ("shrink", {"holdfast_node_hcl": '# plugin_directory = "/plugins"'}, {}, False),
+        ("shrink", {}, UNMANAGED, True),
+        ("rolling_restart", {"_hf_program": {"has_plugin_directory": True}}, UNMANAGED, True),
+        ("rolling_restart", {"_hf_program": {"has_plugin_directory": False}}, UNMANAGED, False),
+    ],
+)
+def test_the_hosts_are_tried_if_one_may_have_a_plugin_directory(playbook, n3, variables, is_tried):
+    run = Run(playbook, {"audit_devices": {}, "has_all_mounts": False}, n3, **variables)
+    for host in ("n1", "n2"):
+        run.inputs.hostvars[host]["_hf_program"] = {"has_plugin_directory": False}
+    assert bool(run.prepare().plan["successor_hosts"]) == is_tried
+    assert bool(run.warnings) == ("holdfast_status_hosts" in variables)
+
+
+def test_an_unused_plugin_directory_is_tried_without_a_warning():
+    run = Run("rolling_restart", {"audit_devices": {}}, tried(has_plugin_directory=True)).prepare()
+    assert not run.check()
+    report = run.show(run.show()["successor_hosts"])["said"]
+    assert report[0].endswith("failure tolerance: 1")
+    assert not [line for line in report if line.startswith(("WARNING", "not checked"))]
 
 
 def test_a_leader_that_does_not_send_the_membership_is_not_taken_for_a_passed_check():
