@@ -18,7 +18,7 @@ def check_drill(inputs: RunInputs) -> str:
     hosts = [name for name in inputs.play_hosts if name in inputs.wanted]
     if host and host not in hosts:
         return f"holdfast_drill_host is {host}, and must be one of the cluster's hosts in this run: {', '.join(hosts)}"
-    if wanted and not choice.is_valid(wanted):
+    if "/" in wanted:  # Any other mistake is refused later, with a list of the stored snapshots.
         return f"holdfast_drill_from must be a cluster ID or the name of a stored snapshot, not {wanted}"
     restores_older = inputs.variables.text("holdfast_restore_from") not in ("", choice.LATEST)
     if restores_older and not wanted and not snapshot_given(inputs):

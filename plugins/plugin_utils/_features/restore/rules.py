@@ -10,7 +10,6 @@ import glob
 import os
 
 from ....module_utils._base import secret_files
-from ....module_utils._cluster.backup import choice
 from ....module_utils._cluster.backup.names import SnapshotName
 from ..._plan import jobs
 from ..._plan.inventory.values import absolute
@@ -62,7 +61,7 @@ def check_stored_snapshot(inputs: RunInputs) -> str:
             "holdfast_restore_from needs the target in holdfast_snapshot_schedule, which is not set. Nothing was "
             "restored"
         )
-    if not choice.is_valid(wanted):
+    if "/" in wanted:  # Any other mistake is refused later, with a list of the stored snapshots.
         return (
             "holdfast_restore_from must be latest, the ID of a cluster or a history, or a stored name such as "
             f"{inputs.name}-1a2b3c4d-20260101T020000Z.snap, and not {wanted}. Nothing was restored. For a file on the "

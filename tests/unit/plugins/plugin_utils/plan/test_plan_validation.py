@@ -68,9 +68,10 @@ ROWS: list[tuple[str, dict[str, t.Any], str]] = [
     ("restore", {**STORED, "holdfast_restore_from": ""}, "use -e holdfast_restore_from=latest"),
     (
         "restore",
-        {**STORED, "holdfast_restore_from": "yesterday.snap"},
+        {**STORED, "holdfast_restore_from": "./yesterday.snap"},
         "must be latest, the ID of a cluster or a history, or",
     ),
+    ("restore", {**STORED, "holdfast_restore_from": "2026-01-03"}, ""),  # The refusal needs the stored names.
     ("restore", {**STORED, "holdfast_snapshot_schedule": False}, "needs the target in holdfast_snapshot_schedule"),
     ("restore", {**STORED, "holdfast_snapshot_file": __file__}, "Set only one of them"),
     ("restore", {**STORED, "holdfast_restore_shares_file": "/no.json"}, "There is no file /no.json"),

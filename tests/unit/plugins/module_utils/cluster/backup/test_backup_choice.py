@@ -3,6 +3,8 @@
 
 from __future__ import annotations
 
+import re
+
 import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import Refused
@@ -66,6 +68,15 @@ def test_the_chosen_snapshot(names: list[str], wanted: str, running: str, rebuil
 def test_refusals_list_what_is_stored(names: list[str], wanted: str, running: str, rebuilt: bool, message: str) -> None:
     with pytest.raises(Refused, match=message):
         choose(stored(*names), "prod", wanted, NOW, running, rebuilt)
+
+
+@pytest.mark.parametrize("wanted", ["2026-01-03", "20260103", "yesterday", "old.snap", A1[:-6], f"{A[:8]}-2026T", B1])
+def test_without_a_match_the_newest_are_listed_with_their_times(wanted: str) -> None:
+    names = [SnapshotName.new("prod", A, NOW - age).file for age in range(100, 107)]
+    with pytest.raises(Refused) as refusal:
+        choose(stored(*names), "prod", wanted, NOW)
+    listed = re.findall(r"(\S+) of [\d-]+ [\d:]+ UTC", str(refusal.value))
+    assert listed == names[:5]
 
 
 @pytest.mark.parametrize("wanted", ["newest", "abc", "yesterday.snap", f"../{A1}", f"{A1}.sha256"])

@@ -58,7 +58,7 @@ def phases(run, snapshot=None, accepts=False):
         ({"holdfast_confirm": "other", "check_mode": True}, "set holdfast_confirm=holdfast"),
         ({"holdfast_storage": "postgresql"}, "needs Raft storage"),
         ({"holdfast_shares_file": "/missing.json"}, "missing.json from your backup"),
-        ({"holdfast_snapshot_schedule": {"to": "/a"}, "holdfast_restore_from": "old"}, "must be latest"),
+        ({"holdfast_snapshot_schedule": {"to": "/a"}, "holdfast_restore_from": "/old"}, "must be latest"),
         ({"holdfast_service": "vault"}, "servers that this collection installs"),
         ({"limit": ["n1"]}, "without --limit"),
         ({"holdfast_leave_sealed": True}, "key holders"),
