@@ -35,7 +35,8 @@ class StateBefore(t.TypedDict):
     sealed: list[str]  # the initialized servers that wait for their keys
     unsealed: list[str]  # the unsealed servers, even if they know no leader
     serving: list[str]  # the unsealed servers that can serve clients
-    seal_type: str  # empty unless all initialized servers report the same one
+    seal_type: str  # the leader's, or else the one that all initialized servers report, or empty
+    seal_migrates: bool  # A seal migration has begun, and not ended.
 
 
 class Plan(t.TypedDict, total=False):

@@ -98,6 +98,8 @@ steps:
   - variables: {holdfast_seal: {static: {}}}
   - play: build
     away: 1
+  - check: restore  # It would refuse a snapshot with the old seal.
+    variables: {holdfast_restore_from: latest}
   - shell: test "$(stat -c '%U %a' /etc/holdfast/default/holdfast.hcl)" = "holdfast 600"
     host: all
   - reboot: [vault1, vault2, vault3]

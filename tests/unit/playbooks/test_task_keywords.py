@@ -285,6 +285,8 @@ def test_a_task_asks_for_the_state_that_its_name_promises(state, place):
         ("restore", "Run the snapshot job", "_hf_snapshot_now _hf_history"),
         ("rekey", "Run the snapshot job", "_hf_snapshot_now"),
         ("migrate", "Run the snapshot job", "_hf_snapshot_now"),
+        ("build", "Store a snapshot with the new seal", "_hf_snapshot_now"),
+        ("rolling_restart", "Store a snapshot with the new seal", "_hf_snapshot_now"),
         ("recover_quorum", "Schedule", "_hf_history"),
         ("tasks/schedule", "Schedule", "state snapshot_now history"),
         ("tasks/restore/fetch", "Fetch", "cluster_id lineage delegate_to"),

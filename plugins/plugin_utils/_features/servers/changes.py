@@ -9,11 +9,13 @@ from __future__ import annotations
 import typing as t
 
 from ....module_utils._host.pki.certificate import KEY_MODE
+from ..._plan import command_line
 from ..._plan.changes import changed_hosts, has_changed, in_run, result_of, summary_of, unsealed_hosts
 from ..._plan.playbook import Change
 from ..._plan.run_inputs import RunInputs
 from ..configure.changes import of_configure
 from ..snapshot.changes import of_schedule
+from ..status import seal_migration
 from .client_files import of_client_files
 from .data_key import of_second_restarts
 from .plan import BuildPlan, NetworkPlan, ShrinkPlan
@@ -38,10 +40,7 @@ def of_build(inputs: RunInputs, plan: BuildPlan) -> t.Iterator[Change]:
     yield from _of_membership(inputs, plan)
     yield from of_second_restarts(inputs, plan)
     yield from of_restarts(inputs, plan)
-    old_seal = plan["before"].get("seal_type")
-    new_seal = summary_of(inputs, plan).get("seal_type")
-    if old_seal and new_seal and old_seal != new_seal:
-        yield Change(f"migrated the seal from {old_seal} to {new_seal}")
+    yield from _of_seal(inputs, plan)
     if has_changed(inputs, "_hf_audited"):
         yield Change("changed the audit devices")
     yield from of_firewalls(inputs, plan)
@@ -58,6 +57,28 @@ def of_build(inputs: RunInputs, plan: BuildPlan) -> t.Iterator[Change]:
         if is_due and not was_unsealed:
             due_hosts.append(host)
     yield Change("", started=due_hosts, updated=in_run(plan, plan["installing"]))
+
+
+def _of_seal(inputs: RunInputs, plan: BuildPlan) -> t.Iterator[Change]:
+    """Yield a migration of the seal, and the command for a new snapshot unless the run has stored one."""
+    summary = summary_of(inputs, plan)
+    if not summary:
+        return
+    command = command_line.for_this_inventory("snapshot", inputs.variables)
+    if summary.get("seal_migrates") and not inputs.check_mode:
+        yield Change("", next_steps=[f"{command}   # once the seal migration has ended"])
+        return
+    old_seal = seal_migration.old_seal(inputs, plan)
+    new_seal = seal_migration.predicted_seal(inputs, plan) if inputs.check_mode else summary.get("seal_type")
+    if old_seal and new_seal and old_seal != new_seal:
+        yield Change(f"migrated the seal from {old_seal} to {new_seal}")
+    if not summary.get("has_new_seal"):
+        return
+    hosts = changed_hosts(inputs, inputs.play_hosts, "_hf_job")
+    if any(inputs.registered(host).result("_hf_job").get("leader") for host in hosts):
+        yield Change("stored a snapshot with the new seal")
+    elif plan["schedule"] != "present" or result_of(inputs, "_hf_unstored").get("msg"):
+        yield Change("", next_steps=[f"{command}   # because earlier snapshots need the old seal"])
 
 
 def _of_certificates(inputs: RunInputs, plan: BuildPlan) -> t.Iterator[Change]:
@@ -155,6 +176,7 @@ def of_restarts(inputs: RunInputs, plan: BuildPlan) -> t.Iterator[Change]:
 def of_rolling_restart(inputs: RunInputs, plan: BuildPlan) -> t.Iterator[Change]:
     yield from of_restarts(inputs, plan)
     yield from of_second_restarts(inputs, plan)
+    yield from _of_seal(inputs, plan)
     yield from of_client_files(inputs, plan)
 
 

@@ -9,14 +9,15 @@ from __future__ import annotations
 import typing as t
 
 from ..._plan import command_line
-from ..._plan.changes import has_changed, result_of
+from ..._plan.changes import changed_hosts, result_of
 from ..._plan.plan import Plan
 from ..._plan.playbook import Change
 from ..._plan.run_inputs import RunInputs
 
 
 def of_schedule(inputs: RunInputs, plan: Plan) -> t.Iterator[Change]:
-    if has_changed(inputs, "_hf_job"):
+    hosts = changed_hosts(inputs, inputs.play_hosts, "_hf_job")
+    if any(inputs.registered(host).result("_hf_job").get("done") != ["snapshot"] for host in hosts):
         yield Change(f"{'removed' if plan['schedule'] == 'ended' else 'updated'} the snapshot job")
     yield from of_missing_snapshot(inputs, plan)
 

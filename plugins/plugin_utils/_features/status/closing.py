@@ -23,7 +23,7 @@ from ..._plan.modules import ANONYMOUS, RunModule, raft_info
 from ..._plan.plan import ModuleResult, Options, Plan
 from ..._plan.playbook import Change, Repair
 from ..._plan.run_inputs import RunInputs, old_inputs
-from . import verdict
+from . import seal_migration, verdict
 from .evidence import gather
 from .next_lines import new_steps, printed
 from .show import POLL_INTERVAL_S, STATUS_TIMEOUT_S, as_message, read_cluster, refreshed
@@ -38,7 +38,7 @@ def plan_check(inputs: RunInputs, nodes: t.Mapping[str, Node]) -> Plan:
     """Return the plan entries for the closing check. `nodes` has each host's status before the first change."""
     wanted = {host: node for host, node in nodes.items() if host in inputs.wanted}
     play_hosts = [host for host in inputs.wanted if host in inputs.play_hosts]
-    seal_types = {node.seal_type for node in wanted.values() if node.initialized}
+    seal = seal_migration.state_of(wanted.values())
     return {
         "closing": play_hosts or list(inputs.play_hosts),  # --limit may name only a host that leaves.
         "before": {
@@ -46,7 +46,8 @@ def plan_check(inputs: RunInputs, nodes: t.Mapping[str, Node]) -> Plan:
             "sealed": [host for host, node in wanted.items() if node.initialized and node.sealed],
             "unsealed": [host for host, node in wanted.items() if not node.sealed],
             "serving": [host for host, node in wanted.items() if not _status_error(host, node)],
-            "seal_type": seal_types.pop() if len(seal_types) == 1 else "",
+            "seal_type": seal.seal_type,
+            "seal_migrates": seal.migrates,
         },
     }
 

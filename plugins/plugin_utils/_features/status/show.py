@@ -34,7 +34,7 @@ from ..._plan.inventory.values import Variables, flag
 from ..._plan.modules import ANONYMOUS, RunModule, cluster_id_of, raft_info
 from ..._plan.plan import ModuleResult, Options, Plan
 from ..._plan.run_inputs import RunInputs
-from . import key_summary, leader_needs, next_lines, reminders, summary
+from . import key_summary, leader_needs, next_lines, reminders, seal_migration, summary
 from .evidence import gather, missing_files, needed_files, uninspected, unread_elections, unread_snapshots
 from .plan import StatusPlan
 
@@ -120,12 +120,15 @@ def show(inputs: RunInputs, run_module: RunModule, plan: StatusPlan) -> ModuleRe
         lines = [*changes.describe(inputs, run_changes), *lines]
     if inputs.variables.flag("_hf_shown"):
         lines = [*summary.not_checked_lines(unchecked), *_new_findings(inputs, findings, commands)]
+    seal = seal_migration.state_of(evidence.nodes)
     result: ModuleResult = {
         "made": time.time(),
         "said": as_message(lines),
         "ends_run": fails or inputs.playbook.diagnoses,
         "fingerprints": due.fingerprints if summary.is_built(info, run) else [],
-        "seal_type": _seal_type(info),
+        "seal_type": seal.seal_type,
+        "seal_migrates": seal.migrates,
+        "has_new_seal": seal_migration.has_ended(inputs, plan, seal),
         "findings": [finding.as_dict(commands) for finding in findings],
         "has_logs": has_logs,
         "log_hosts": hosts_to_inspect(inputs, evidence, findings),
@@ -245,10 +248,12 @@ def _serving(inputs: RunInputs, run_module: RunModule, plan: Plan) -> ClusterInf
 
 
 def _with_settled_health(inputs: RunInputs, run_module: RunModule, plan: Plan, info: ClusterInfo) -> ClusterInfo:
-    """Return `info`, or a later state if autopilot may not have caught up with this run's changes."""
+    """Return `info`, or a later state if autopilot or a seal migration may still lag behind this run's changes."""
 
     def is_settled(state: ClusterInfo) -> bool:
-        return not any(finding.rule in LAGGING_RULES for finding in diagnose(gather(inputs, state, plan)))
+        evidence = gather(inputs, state, plan)
+        is_migrating = any(node.is_leader and node.migrates for node in evidence.nodes)
+        return not is_migrating and not any(finding.rule in LAGGING_RULES for finding in diagnose(evidence))
 
     if inputs.check_mode or is_settled(info):
         return info
