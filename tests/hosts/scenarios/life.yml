@@ -7,7 +7,12 @@ steps:
   - release: older
   - hosts: {vault1: bookworm, vault2: trixie, vault3: bookworm}
   - variables: {holdfast_node_api_addr: "https://{{ ansible_host }}:443"}
-  - variables: {holdfast_node_settings: {disable_standby_reads: false}}  # OpenBao's standbys then need a reload.
+  - variables:
+      holdfast_node_settings:
+        disable_standby_reads: false  # OpenBao's standbys then need a reload.
+        log_file: /var/log/server/current.log
+        pid_file: /run/server/pid
+        listener: {unix: {address: /run/server/api.sock}}
   - play: build
   - hosts: {vault4: trixie, vault5: bookworm}
   - play: grow
@@ -15,6 +20,12 @@ steps:
   - play: upgrade
     variables: {holdfast_snapshot_file: older.snap}
     away: 1
+  - reboot: [vault5]
+  - shell: >-
+      systemctl start $(ls /etc | grep -x -e openbao -e vault) && test -s /run/server/pid -a -S /run/server/api.sock
+      && test -s /var/log/server/current.log
+    host: vault5
+  - play: unseal
   - play: build
     changed: 0
   - shell: "systemctl show -p MainPID $(ls /etc | grep -x -e openbao -e vault) > /root/before"

@@ -20,6 +20,7 @@ from ..._base import versions
 from ..._base.errors import RaftError
 from ..._base.products import OPENBAO, VAULT, Product
 from ..._host import facts
+from ..._host.configuration import unit_file
 from ..._host.configuration.settings import read_environment
 from ..._host.installation.identification import VERSION_TIMEOUT_S, ask_version
 from ..._host.next_start.launch import PROGRAM
@@ -171,7 +172,7 @@ def _supported_directives() -> set[tuple[str, str]]:
                 timeout=VERSION_TIMEOUT_S,
                 check=True,
             ).stdout.decode(errors="replace")
-            return {(section, name) for section, name, _type in unit.assignments(listing)}
+            return {(section, name) for section, name, _type in unit_file.assignments(listing)}
     return set()
 
 

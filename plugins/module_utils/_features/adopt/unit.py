@@ -11,7 +11,6 @@ import re
 import shlex
 import typing as t
 
-from ..._base import hcl
 from ..._base.errors import RaftError
 from ..._host.configuration import unit_file
 
@@ -68,27 +67,6 @@ KNOWN_COMMANDS = {
 KNOWN_CAPABILITIES = ("CAP_IPC_LOCK", "CAP_NET_BIND_SERVICE", "CAP_SYSLOG")
 
 
-class Assignment(t.NamedTuple):
-    """One line of a unit. `section` is "" before the first header."""
-
-    section: str
-    name: str
-    value: str
-
-
-def assignments(text: str) -> t.Iterator[Assignment]:
-    """Yield the assignments in a unit, in a drop-in, or in systemd's list of its directives."""
-    lines = [line.strip() for line in hcl.normalized(text).splitlines()]
-    lines = [line for line in lines if not line.startswith(("#", ";"))]
-    section = ""
-    for line in "\n".join([*lines, ""]).replace("\\\n", " ").splitlines():
-        name, sign, value = line.partition("=")
-        if line.startswith("["):
-            section = line.strip("[] ")
-        elif sign:
-            yield Assignment(section, name.strip(), value.strip())
-
-
 def parse(texts: t.Iterable[str], supported: t.Collection[tuple[str, str]] = ()) -> tuple[Directives, list[str]]:
     """Return the values of each directive in a unit and its drop-ins, and the names of those that systemd ignores.
 
@@ -97,7 +75,7 @@ def parse(texts: t.Iterable[str], supported: t.Collection[tuple[str, str]] = ())
     directives: Directives = {}
     ignored = []
     for text in texts:
-        for section, name, value in assignments(text):
+        for section, name, value in unit_file.assignments(text):
             if section.startswith("X-") or name.startswith("X-"):
                 continue
             if section not in SECTIONS or (supported and (section, name) not in supported):

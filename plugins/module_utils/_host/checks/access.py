@@ -53,6 +53,26 @@ class Account(t.NamedTuple):
         except KeyError:
             return cls(options["user"], None)
 
+    def identity(self, group: str | None, more_groups: t.Iterable[str] = ()) -> Identity | None:
+        """Return the IDs of the server's process, which has these groups, or None if the account does not exist yet."""
+        if self.uid is None:
+            return None
+        try:
+            gid = pwd.getpwuid(self.uid).pw_gid
+        except KeyError:
+            gid = os.getgid()
+        groups = group_ids([group or self.name, *more_groups])
+        return Identity(self.uid, gid, [*os.getgrouplist(self.name, gid), *groups])
+
+
+def group_ids(names: t.Iterable[str]) -> list[int]:
+    """Return the IDs of those groups that exist. The run may have to create one."""
+    ids = []
+    for name in names:
+        with contextlib.suppress(KeyError):
+            ids.append(int(name) if name.isdecimal() else grp.getgrnam(name).gr_gid)
+    return ids
+
 
 def access_error(options: Options, paths: InstancePaths, home: str, interpreter: t.Sequence[str], unit: bool) -> str:
     """Return the reason why the server could not start with these paths, or "" if none is found.
@@ -92,16 +112,10 @@ def log_error(options: Options, file: str, unit: bool) -> str:
     directory = os.path.dirname(file)
     if error := next(_unreadable("file_path", directory, account, unit), ""):
         return error
-    if account.uid is None or not os.path.isdir(directory):
+    identity = account.identity(options["group"])
+    if identity is None or not os.path.isdir(directory):
         return ""
-    try:
-        gid = pwd.getpwuid(account.uid).pw_gid
-    except KeyError:
-        gid = os.getgid()
-    groups = os.getgrouplist(account.name, gid)
-    with contextlib.suppress(KeyError):  # The run may have to create the group.
-        groups.append(grp.getgrnam(options["group"] or account.name).gr_gid)
-    reason = write_error(Identity(account.uid, gid, groups), file)
+    reason = write_error(identity, file)
     if not reason:
         return ""
     return (
@@ -124,7 +138,7 @@ def _directories(options: Options, unit: bool) -> t.Iterator[str]:
 
 
 def _mounted(name: str, path: str, flag: int, word: str) -> t.Iterator[str]:
-    existing = [directory for directory in ("/", *_above(path), path) if os.path.isdir(directory)]
+    existing = [directory for directory in ("/", *above(path), path) if os.path.isdir(directory)]
     if os.statvfs(existing[-1]).f_flag & flag:
         yield (
             f"{name}: {path} is on a file system that is mounted {word}: change the mount options, or choose another "
@@ -142,7 +156,7 @@ def _unreadable(name: str, path: str, account: Account, unit: bool) -> t.Iterato
                     f"{name}: {subject} is hidden from the server by its unit, like everything under {top}: choose "
                     "another path"
                 )
-        denied = [parent for parent in _above(target) if _lacks_permission(parent, account, 0o011)]
+        denied = [parent for parent in above(target) if _lacks_permission(parent, account, 0o011)]
         if os.path.isfile(target) and _lacks_permission(target, account, 0o044):
             denied.append(target)
         if denied:
@@ -153,19 +167,17 @@ def _unreadable(name: str, path: str, account: Account, unit: bool) -> t.Iterato
 
 
 def _unwritable(options: Options, paths: InstancePaths, account: Account, unit: bool) -> t.Iterator[str]:
-    """Yield an error for each configured path outside the data directory that the server must write to but cannot."""
+    """Yield an error for the storage's path, and for each audit directory, if the server cannot write there."""
     writable = [*map(os.path.realpath, (paths.data, *writable_directories(options))), *WRITABLE]
     storage = "storage_settings" if options["storage"] == "raft" else "ha_storage_settings"
-    for name, key, advice in (
-        ("settings", "pid_file", f"leave it out, since nothing here needs it, or have it in {paths.data}"),
-        (storage, "path", "leave it out, and name the directory with holdfast_node_data_dir"),
-    ):
-        path = os.path.realpath(os.path.join("/", str(options[name].get(key) or paths.data)))
-        if any(is_below(path, directory) for directory in writable):
-            continue
+    path = os.path.realpath(os.path.join("/", str(options[storage].get("path") or paths.data)))
+    if not any(is_below(path, directory) for directory in writable):
         written_path = path if os.path.exists(path) else os.path.dirname(path)
         if unit or _lacks_permission(written_path, account, 0o022):
-            yield f"{name}: the server may not write to {path}, its {key}: {advice}"
+            yield (
+                f"{storage}: the server may not write to {path}, its path: leave it out, and name the directory with "
+                "holdfast_node_data_dir"
+            )
     for directory in audit_directories(options):
         # Only the supervisor can write to its log directory.
         supervised = not unit and account.uid != os.getuid() and is_below(directory, options["log_dir"])
@@ -223,7 +235,7 @@ def is_below(path: str, top: str) -> bool:
     return f"{path}/".startswith(f"{top}/")
 
 
-def _above(path: str) -> list[str]:
+def above(path: str) -> list[str]:
     return [str(parent) for parent in reversed(pathlib.PurePath(path).parents)]
 
 

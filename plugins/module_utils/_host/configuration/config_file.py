@@ -65,13 +65,18 @@ class ConfigFile:
         return ""
 
     @property
-    def listeners(self) -> list[hcl.Block]:
-        """Return the TCP listeners. The first is the main one."""
+    def all_listeners(self) -> list[hcl.Block]:
+        """Return the listeners of every type."""
         listeners = hcl.blocks(self.items, "listener")
         for item in self.items:
             if item.name == "listener" and not item.labels:
                 listeners += [hcl.Block(hcl.value_of(body, "type"), body, item.span) for body in item.bodies]
-        return [block for block in listeners if block.kind == "tcp"]
+        return listeners
+
+    @property
+    def listeners(self) -> list[hcl.Block]:
+        """Return the TCP listeners. The first is the main one."""
+        return [block for block in self.all_listeners if block.kind == "tcp"]
 
     @property
     def listen_addresses(self) -> list[str]:

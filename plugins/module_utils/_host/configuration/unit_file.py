@@ -25,6 +25,7 @@ LOW_PORT_CAPABILITY = """\
 CapabilityBoundingSet=CAP_NET_BIND_SERVICE
 AmbientCapabilities=CAP_NET_BIND_SERVICE
 """
+OUTPUTS = "# For the paths in the settings"
 UNIT_NAME = re.compile(r"\w[\w.-]*(?<!\.service)", re.ASCII)
 DEPENDENCIES = ("After", "Before", "Requires", "RequiresMountsFor", "Wants")
 # The directives of the option unit_settings that belong into the section [Unit].
@@ -42,6 +43,27 @@ WRITABLE_DIRECTORIES = {
 }
 # The text that takes the place of an adopted server's drop-in. The path of the original follows it.
 PLACEHOLDER = "# The playbook adopt has taken this file's settings into the inventory of {unit}. The original is\n# "
+
+
+class Assignment(t.NamedTuple):
+    """One line of a unit. `section` is "" before the first header."""
+
+    section: str
+    name: str
+    value: str
+
+
+def assignments(text: str) -> t.Iterator[Assignment]:
+    """Yield the assignments in a unit, in a drop-in, or in systemd's list of its directives."""
+    lines = [line.strip() for line in hcl.normalized(text).splitlines()]
+    lines = [line for line in lines if not line.startswith(("#", ";"))]
+    section = ""
+    for line in "\n".join([*lines, ""]).replace("\\\n", " ").splitlines():
+        name, sign, value = line.partition("=")
+        if line.startswith("["):
+            section = line.strip("[] ")
+        elif sign:
+            yield Assignment(section, name.strip(), value.strip())
 
 
 def original_of(text: str, unit_name: str) -> str:
@@ -113,6 +135,11 @@ def writable_directories(options: Options) -> list[str]:
     return directories
 
 
+def output_directives(text: str) -> list[str]:
+    """Return the lines that the unit `text` has for the paths in the settings."""
+    return text.partition(f"\n{OUTPUTS}\n")[2].partition("\n\n")[0].splitlines()
+
+
 def _lacks_low_port_capability(options: Options) -> bool:
     """Return whether a listener has a privileged port, and the option unit_settings does not permit that already."""
     directives = unit_settings(options)
@@ -135,10 +162,12 @@ def unit(
     has_environment: bool,
     extras: t.Sequence[str],
     digest: str,
+    outputs: t.Sequence[str] = (),
 ) -> str:
     """Render the systemd unit.
 
-    `home` is the installation directory, and `digest` is put into the process's environment.
+    `home` is the installation directory, and `digest` is put into the process's environment. `outputs` are the
+    directives for the paths in the settings.
     """
     group = options["group"] if options["create_user"] else account
     plugins = Plugins.of(options, paths.kind)
@@ -172,6 +201,7 @@ def unit(
         what=paths.kind.name,
         swap=swap,
         netlink=netlink,
+        outputs="\n".join(["", OUTPUTS, *outputs, ""]) if outputs else "",
         capabilities=LOW_PORT_CAPABILITY if _lacks_low_port_capability(options) else "",
     )
 
@@ -242,7 +272,7 @@ RemoveIPC=yes
 SystemCallArchitectures=native
 SystemCallFilter=@system-service
 SystemCallErrorNumber=EPERM
-{capabilities}{directives}
+{capabilities}{outputs}{directives}
 [Install]
 WantedBy=multi-user.target
 """

@@ -11,7 +11,7 @@ import os
 from ..._base import durable
 from .. import facts
 from ..changes import Owner
-from ..checks.access import Account
+from ..checks.access import Account, above
 from ..configuration import config, rendering, unit_file
 from ..removal import is_orphaned
 from ..service import logrotate
@@ -78,6 +78,18 @@ def _create_directories(instance: Instance) -> None:
         must_own = instance.checks_file_permissions and not options["settings"].get("plugin_file_uid")
         owner = server_owner if plugins.downloads or must_own else instance.owner(0o750)
         changes.directory(plugins.directory, owner)
+    _create_output_directories(instance)
+
+
+def _create_output_directories(instance: Instance) -> None:
+    """Create the directories of the paths in the settings. The server can enter their parents, whatever the umask."""
+    directories = instance.outputs.directories
+    missing_parents = {parent for path in directories for parent in above(path) if not os.path.exists(parent)}
+    owners = dict.fromkeys(missing_parents, Owner(None, None, 0o755))
+    for path, mode in directories.items():
+        owners[path] = instance.server_owner(0o700 if os.path.exists(path) else mode)
+    for path in sorted(owners):
+        instance.changes.directory(path, owners[path])
 
 
 def _belongs_to_server(instance: Instance, directory: str) -> bool:

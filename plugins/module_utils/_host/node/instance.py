@@ -18,6 +18,7 @@ from ..._base.products import HOLDFAST, KINDS
 from ..._base.results import Inspection
 from .. import facts
 from ..changes import Changes, Owner
+from ..checks import writable
 from ..checks.access import Account, access_error
 from ..checks.startup import with_provided_certificate
 from ..configuration import config, private_values, unit_file
@@ -90,11 +91,19 @@ class Instance:
     def access_error(self, home: str, interpreter: t.Sequence[str]) -> str:
         """Return the reason why the server could not access a path that it needs, or "".
 
-        The check is skipped if the run only inspects the host, or if a drop-in may have changed what the unit can see.
+        The check is skipped if the run only inspects the host. A drop-in may have changed what the unit can see, so
+        with one, only the paths that the server writes to are checked.
         """
-        if self.only_inspects or self.service.altered:
+        if self.only_inspects:
             return ""
-        return access_error(self.options, self.paths, home, interpreter, self.systemd)
+        error = "" if self.service.altered else access_error(self.options, self.paths, home, interpreter, self.systemd)
+        return error or self.outputs.error
+
+    @functools.cached_property
+    def outputs(self) -> writable.Needs:
+        """Return what the server needs to write to the paths in its settings."""
+        drop_ins = self.service.all_drop_ins if isinstance(self.service, Systemd) else list
+        return writable.needs_of(self.options, self.paths, self.systemd, drop_ins)
 
     @property
     def is_system_service(self) -> bool:

@@ -63,7 +63,9 @@ class Wanted(t.NamedTuple):
         def unit(digest: str) -> str:
             if not instance.systemd:
                 return ""
-            return unit_file.unit(options, paths, instance.account, home, bool(variables), package["extras"], digest)
+            outputs = instance.outputs.directives
+            extras = package["extras"]
+            return unit_file.unit(options, paths, instance.account, home, bool(variables), extras, digest, outputs)
 
         protected = rendering.protected(options, instance.kind)
         secrets = dict(variables)

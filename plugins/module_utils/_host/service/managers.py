@@ -158,20 +158,20 @@ class Systemd:
 
     @property
     def altered(self) -> bool:
-        """Return whether the unit has drop-ins, other than the placeholders of an adoption.
-
-        The directory is checked too, because systemd lists none for a missing unit.
-        """
+        """Return whether the unit has drop-ins, other than the placeholders of an adoption."""
         if "DropInPaths" not in self._show():
             return True
-        files = [file for file in self.drop_ins if f"/{self._paths.unit_stem}" in file]
-        files += glob.glob(f"{self._paths.unit_file}.d/*.conf")
+        files = [file for file in self.all_drop_ins() if f"/{self._paths.unit_stem}" in file]
         return any(not original_of(text_of(file), self._paths.unit) for file in files)
 
     @property
     def drop_ins(self) -> list[str]:
         """Return the drop-in files that systemd has loaded for the unit."""
         return self._show().get("DropInPaths", "").split()
+
+    def all_drop_ins(self) -> list[str]:
+        """Return the loaded drop-ins, and those in the unit's directory. systemd lists none for a missing unit."""
+        return sorted({*self.drop_ins, *glob.glob(f"{self._paths.unit_file}.d/*.conf")}, key=os.path.basename)
 
     def running(self) -> str | None:
         """Return the running configuration's hash, or None.

@@ -50,18 +50,9 @@ def told(interpreter: t.Sequence[str] = SYSTEM, unit: bool = True, **given: t.An
         ({"data_dir": "/srv/my data", "unit": False}, ""),
         ({"config_dir": "/srv/100%"}, "config_dir: '/srv/100%' has a character"),
         (
-            {"settings": {"pid_file": "/run/holdfast.pid"}},
-            "may not write to /run/holdfast.pid, its pid_file: leave it out",
-        ),
-        ({"settings": {"pid_file": "/run/holdfast.pid"}, "unit": False}, "may not write to /run/holdfast.pid"),
-        (
             {"audit": [{"type": "file", "options": {"file_path": "/etc/audit.log"}}]},
             "audit: the server may not write to /etc: name a file in",
         ),
-        ({"settings": {"pid_file": "holdfast.pid"}}, "may not write to /holdfast.pid"),
-        ({"settings": {"pid_file": "/var/lib/holdfast/default/pid"}}, ""),
-        ({"settings": {"pid_file": "/tmp/holdfast.pid"}}, ""),
-        ({"settings": {"pid_file": "/proc/nowhere/pid"}}, ""),
         (
             {"storage_settings": {"path": "/srv/vault"}},
             "storage_settings: the server may not write to /srv/vault, its path: leave it out",
