@@ -54,6 +54,28 @@ def test_lifecycle_from_a_release_file_to_removal(cluster: LocalCluster) -> None
 
 
 @pytest.mark.gate
+@pytest.mark.parametrize("remedy", ["purge its package", "holdfast_node_config_dir"])
+def test_the_advice_for_an_unused_package_works(cluster: LocalCluster, tmp_path: pathlib.Path, remedy: str) -> None:
+    packaged = tmp_path / "etc" / "server.hcl"
+    packaged.parent.mkdir()
+    packaged.write_text('listener "tcp" {}\n')
+    log = tmp_path / "logs" / "server.log"
+    cluster.state.mkdir()
+    cluster.use_hosts("n1")
+    cluster.variables["holdfast_node_config_dir"] = str(packaged.parent)
+    cluster.variables["holdfast_node_settings"] = {"log_file": str(log)}
+    refusal = " ".join(cluster.play("build", fails=True).output.split())
+    assert remedy in refusal
+    assert "holdfast_node_instance" not in refusal
+    if remedy == "purge its package":
+        packaged.unlink()
+    else:
+        cluster.variables[remedy] = str(tmp_path / "own")
+    assert "is healthy" in cluster.play("build").output
+    assert log.stat().st_size
+
+
+@pytest.mark.gate
 def test_a_changed_audit_device_is_refused_before_any_restart(cluster: LocalCluster, tmp_path: pathlib.Path) -> None:
     """After such a change, no OpenBao server could become the leader."""
     cluster.variables["holdfast_audit"] = [{"type": "file", "options": {"file_path": f"{tmp_path}/audit/requests.log"}}]

@@ -46,11 +46,16 @@ def find_conflict(options: t.Mapping[str, t.Any], paths: InstancePaths, pid: int
     name.
     """
     if error := ownership_error(paths, unit):
-        advice = "give the node another holdfast_node_instance, or directories of its own"
+        # Instances share the parent directories, so another instance alone would get the same error.
+        advice = (
+            "give the node directories of its own with holdfast_node_prefix, holdfast_node_config_dir and "
+            "holdfast_node_data_dir, and a unit of its own with holdfast_node_unit"
+        )
         if paths.kind != HOLDFAST:
             advice = (
                 "to work with that server as it is, set holdfast_service to its unit; to take it over, run the "
-                f"playbook adopt; for a new one {advice}"
+                "playbook adopt. If it was never used, purge its package, and delete the configuration if that "
+                f"remains. To keep it beside a new server, {advice}"
             )
         return f"{error}: {advice}"
     addresses = Addresses.of(options)
