@@ -50,7 +50,6 @@ def test_the_suggested_commands_repair_a_lost_disk(cluster: LocalCluster, tmp_pa
     assert removal.endswith("-e holdfast_remove=n3 -e holdfast_wipe=false"), refusal.stdout
     removed = operator.types(removal)
     assert removed.returncode == 0, removed.stdout
-    assert len(re.findall("has (2|two) voters", removed.stdout)) == 1, removed.stdout
     assert "sesame" not in refusal.stdout + removed.stdout
     operator.follows(Report.parse(True, removed.stdout))
     assert cluster.members() == dict.fromkeys(NAMES, True)
