@@ -41,6 +41,7 @@
             step: locate_rolled_back
             result:
               host: "{{ inventory_hostname }}"
+              error: "{{ _hf_reason }}"
           register: _hf_previous
 
         - name: Bring it back into service after the rollback
@@ -49,4 +50,4 @@
         - name: Fail with the original error
           ansible.builtin.include_tasks: fail.yml
           vars:
-            _hf_error: "{{ _hf_reason }}"
+            _hf_error: "{{ _hf_previous.error | default(_hf_reason) }}"

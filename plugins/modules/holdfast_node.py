@@ -602,6 +602,18 @@ cluster_addr:
   type: str
   sample: https://192.0.2.11:8201
   version_added: 0.5.0
+raft_address:
+  description: Private. The cluster address that the Raft data of OpenBao or Vault has for this server, or empty.
+  returned: O(state) is V(planned), and the server has such data
+  type: str
+  sample: 192.0.2.11:8201
+  version_added: 0.9.0
+keeps_change:
+  description: Private. Whether O(way_back) has prevented the rollback of a change.
+  returned: O(state) is V(previous)
+  type: bool
+  sample: false
+  version_added: 0.9.0
 clock_offset:
   description: The seconds by which the host's clock is ahead of the controller's.
   returned: O(state) is V(planned)
@@ -633,6 +645,7 @@ from ..module_utils._base import progress
 from ..module_utils._base.errors import RaftError
 from ..module_utils._base.hcl import redact
 from ..module_utils._base.lists import tidy
+from ..module_utils._base.products import HOLDFAST
 from ..module_utils._base.quiet_module import QuietModule
 from ..module_utils._base.results import Inspection, NetworkFacts
 from ..module_utils._features.adopt.node import AdoptingNode, ReturningNode
@@ -704,6 +717,9 @@ def run(module: AnsibleModule) -> Inspection:
         inspection["done"] = []
         inspection["network"] = network
         inspection["lost_members"] = DataDirectory(instance.paths.data).lost_members()
+        if inspection["has_data"] and instance.kind != HOLDFAST:  # Only holdfast learns a new address.
+            stored_addresses = read_identity(instance.paths.data).addresses
+            inspection["raft_address"] = stored_addresses.get(module.params["node_id"], "")
         if module.get_bin_path("dnf") and not module.get_bin_path("rclone"):
             inspection["lacks_rclone"] = True
         inspection["time"] = time.time()

@@ -69,6 +69,11 @@ options:
     type: bool
     default: false
     version_added: 0.6.0
+  installation:
+    description: The RV(holdfast.raft.holdfast_node#module:previous_version) of the server. If its API gives no version,
+      RV(way_back) uses this one.
+    type: str
+    version_added: 0.9.0
 seealso:
   - module: holdfast.raft.raft_step_down
   - module: holdfast.raft.raft_peer
@@ -185,12 +190,13 @@ def gate(module: AnsibleModule) -> dict[str, object]:
         )
     member_id = name_of(observed.view, params["node_id"], params["members"].get(params["node_id"]))
     note = forecasting.unchecked(module, f"that {params['node_id']} is {params['state']}", waiting)
+    _product, _dash, installed_version = (params["installation"] or "").partition("-")
     return {
         "changed": False,
         **note,
         "serving": dict(observed.serving),
         "leader": observed.leader_id,
-        "way_back": observed.way_back(member_id),
+        "way_back": observed.way_back(member_id, installed_version),
     }
 
 
@@ -204,6 +210,7 @@ def main() -> None:
         "leave_sealed": {"type": "bool", "default": False},
         "verify_files": {"type": "bool", "default": True},
         "allow_damage": {"type": "bool", "default": False},
+        "installation": {"type": "str"},
     }
     module = module_base.api_module(options)
     module_base.run(module, gate)

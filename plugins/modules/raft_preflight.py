@@ -134,6 +134,11 @@ options:
     type: dict
     default: {}
     version_added: 0.4.0
+  address_advice:
+    description: The advice for a run that is refused while a certificate is rejected, if API addresses have changed.
+    type: str
+    default: ""
+    version_added: 0.9.0
   force_seal:
     description: Allow a seal change that looks wrong, unless the cluster itself confirms that it is wrong.
       Also allow a new audit device while no leader can list the enabled ones, and a restart while the leader fails to
@@ -421,6 +426,7 @@ def main() -> None:
         "pki": {"type": "dict"},
         "opening": {"type": "list", "elements": "str", "default": []},
         "port_advice": {"type": "dict", "default": {}},
+        "address_advice": {"type": "str", "default": ""},
         "force_seal": {"type": "bool", "default": False},
         "override": {"type": "list", "elements": "str", "default": []},
         "recovery": {"type": "bool", "default": False},

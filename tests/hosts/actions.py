@@ -47,6 +47,7 @@ from .unmanaged import Unmanaged
 from .waits import Waits
 
 RATE_WINDOW = 5  # The seconds before a cut in which no playbook runs, and the writes are counted.
+MESSAGE = re.compile(r'FAILED! => .*"msg": ("(?:[^"\\]|\\.)*")')  # A failed task's error, in JSON.
 UNIT = "$(ls /etc | grep -x -e holdfast -e openbao -e vault)"  # The server's unit, for a host's shell.
 
 
@@ -411,6 +412,25 @@ class Actions:
     def reboot(self, names: list[str]) -> None:
         """Reboot the machines simultaneously."""
         self._lab.reboot(names)
+
+    def move(self, names: list[str], api_only: bool = False) -> None:
+        """Give the hosts new addresses, also in the inventory. With `api_only`, the old ones stay for Raft."""
+        for name in names:
+            machine = self._lab.machines[name]
+            if api_only:
+                self._lab.cluster_addresses.setdefault(name, machine.address)
+            else:
+                self._lab.cluster_addresses.pop(name, None)
+            machine.move(keeps_old=api_only)
+
+    def follow(self, pattern: str) -> None:
+        """Paste the command at the end of the last play's error, which must match `pattern`. Any outage is allowed."""
+        error = json.loads(MESSAGE.findall(self._report)[-1])
+        command = re.search(r"\S*ansible-playbook .*", error)
+        if not command or not re.search(pattern, command[0]):
+            raise Unexpected(f"this error has no command that matches {pattern!r}: {error}")
+        self._report = self._lab.paste(command[0])
+        self._judge(math.inf, unsealed=False, without=())
 
     def lose(self, name: str) -> None:
         """Destroy a machine and its disk without shutting it down."""

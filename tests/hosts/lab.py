@@ -83,6 +83,7 @@ class Lab:
         self.bastion: Bastion | None = None
         self.direct = False  # Plays run in the servers' network, although there is a bastion.
         self.verbosity = 0
+        self.cluster_addresses: dict[str, str] = {}  # Only for the hosts whose API has another address.
         self.own_keys: pathlib.Path | None = None  # The tests' key file, once the administrator's has no valid token.
         self.temporary: pathlib.Path | None = None  # The controller's TMPDIR, instead of this machine's.
         self._example: Example | None = None
@@ -263,6 +264,13 @@ class Lab:
         changed = sum(int(count) for _host, count in RECAP.findall(output))
         return Play(began, time.monotonic(), changed, output)
 
+    def paste(self, command: str) -> str:
+        """Run a printed command in the administrator's shell, and return its output."""
+        status, output = self._run(["bash", "-c", command], None)
+        if status:
+            raise PlayFailed(f"{command} ended with {status}:\n{output[-12000:]}")
+        return output
+
     def _run(self, command: list[str], kill_when: t.Callable[[], object] | None) -> tuple[int, str]:
         """Return the exit status and the output of a command in the administrator's shell."""
         # Ansible's workers have their own sessions. They outlive a kill, and would keep a pipe open.
@@ -353,7 +361,10 @@ class Lab:
 
     def _hosts(self) -> dict[str, t.Any]:
         def group(names: list[str]) -> dict[str, t.Any]:
-            return {"hosts": {name: {"ansible_host": self._address(name)} for name in names}}
+            hosts = {name: {"ansible_host": self._address(name)} for name in names}
+            for name in self.cluster_addresses.keys() & hosts.keys():
+                hosts[name]["holdfast_node_cluster_addr"] = self.cluster_addresses[name]
+            return {"hosts": hosts}
 
         common = {
             "ansible_user": ADMIN,

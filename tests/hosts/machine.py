@@ -51,6 +51,14 @@ class Machine:
         for command in ("link set lo up", f"address add {network} dev host0", "link set host0 up"):
             call("ip", "-n", self.name, *command.split())
 
+    def move(self, keeps_old: bool) -> None:
+        """Give the machine an IPv4 address that is 100 higher. Its other addresses go, unless it `keeps_old`."""
+        network, _dot, number = self.address.rpartition(".")
+        self.address = f"{network}.{int(number) + 100}"
+        if not keeps_old:
+            call("ip", "-n", self.name, "-4", "address", "flush", "dev", "host0")
+        call("ip", "-n", self.name, "address", "add", f"{self.address}/24", "dev", "host0")
+
     def start(self) -> None:
         """Start the machine, and start it again after each reboot."""
         threading.Thread(target=self._keep, daemon=True).start()

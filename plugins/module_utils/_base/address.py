@@ -105,6 +105,15 @@ def covers(names: t.Iterable[str], host: str) -> bool:
     return any(name.lower() in (host, wildcard) for name in names)
 
 
+def shared_name(certificates: t.Sequence[t.Sequence[str]]) -> str:
+    """Return a host name for which all these lists of subject alternative names are valid, or ""."""
+    candidates = [name for names in certificates for name in names if not is_ip(name) and "*" not in name]
+    for name in sorted(candidates, key=lambda name: name != "localhost"):
+        if all(covers(names, name) for names in certificates):
+            return name
+    return ""
+
+
 def host_of(address: str) -> str:
     """Return the host of a URL or `HOST:PORT`, as a client looks for it in a certificate."""
     return urlsplit(url(address)).hostname or ""

@@ -8,11 +8,13 @@ from __future__ import annotations
 
 import typing as t
 
-from ...module_utils._base.address import covers, host_of
+from ...module_utils._base.address import covers, host_of, shared_name
+from ...module_utils._base.text import playbook_arguments
 from ...module_utils._cluster import client_variables
 from ...module_utils._host.facts import certificates
 from ...module_utils._host.network.routes import is_loopback
 from ...module_utils._host.pki.x509 import describe_certificate
+from . import command_line
 from .inventory.hosts import are_on_several_machines
 from .inventory.values import absolute
 from .run_inputs import RunInputs
@@ -51,6 +53,51 @@ def server_name(inputs: RunInputs) -> str:
     """Return the name that the controller expects in every certificate, or "" if it expects each server's address."""
     from_environment = client_variables.value(inputs.environment, "TLS_SERVER_NAME")
     return inputs.variables.text("holdfast_tls_server_name") or from_environment
+
+
+def _served_names(inputs: RunInputs, host: str) -> list[str] | None:
+    """Return the names in a server's certificate. Without an inspection, the controller's copy stands in for it."""
+    inspection = inputs.registered(host).inspection
+    return names_in(inspection["certificate"]) if "certificate" in inspection else stored_names(inputs, host)
+
+
+def with_outdated_certificates(inputs: RunInputs) -> list[str]:
+    """Return the hosts whose certificate lacks their API address, until the playbook build replaces it."""
+    if server_name(inputs) or inputs.service:
+        return []
+    hosts = []
+    for host, member in inputs.members.items():
+        served = _served_names(inputs, host)
+        address = host_of(member.url)
+        if served and not covers(served, address) and covers(built_names(inputs, host) or (), address):
+            hosts.append(host)
+    return hosts
+
+
+def name_in_all_certificates(inputs: RunInputs) -> str:
+    """Return a name that all servers' certificates have, both before and after the playbook build, or ""."""
+    certificates = []
+    for host in inputs.members:
+        certificates += [_served_names(inputs, host), built_names(inputs, host)]
+    return shared_name([names for names in certificates if names])
+
+
+def api_change_advice(inputs: RunInputs) -> str:
+    """Return the way to new certificates, if the controller rejects the present ones at new API addresses, or ""."""
+    hosts = with_outdated_certificates(inputs)
+    if not hosts:
+        return ""
+    cause = f"The inventory has a new API address for {', '.join(hosts)}, which the server's certificate lacks"
+    name = name_in_all_certificates(inputs)
+    if not name:
+        command = command_line.for_this_inventory("build", inputs.variables)
+        return (
+            f"{cause}. Change one host at a time if the old addresses work, or else stop those servers. Run: {command}"
+        )
+    if inputs.leave_sealed:
+        cause += f". The key holders can unseal it with -e holdfast_tls_server_name={name}"
+    command = command_line.for_this_inventory(playbook_arguments("build", tls_server_name=name), inputs.variables)
+    return f"{cause}. Install new certificates, and verify the present ones by another name: {command}"
 
 
 def check_server_name(inputs: RunInputs) -> str:

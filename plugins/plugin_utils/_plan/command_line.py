@@ -109,6 +109,12 @@ def for_this_inventory(words: str, variables: RunVariables) -> str:
     return command(words, variables.text("playbook_dir"), sources)
 
 
+def in_sequence(playbooks: t.Sequence[str], variables: RunVariables) -> str:
+    """Return one line that runs several playbooks, each as in `for_this_inventory`, until one fails."""
+    separator = ", then " if is_awx_job(variables) else " && "
+    return separator.join(for_this_inventory(words, variables) for words in playbooks)
+
+
 def with_this_inventory(error: str, variables: RunVariables) -> str:
     """Complete the command at the end of a module's error, which has only a placeholder for the inventory."""
     text, placeholder, words = error.partition(PLAYBOOK_COMMAND)

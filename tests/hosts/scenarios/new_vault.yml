@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-about: a Vault or OpenBao from its release file gets routine work, grows, is restored and rebooted, shrinks, recovers
-  its quorum and is removed
+about: a Vault or OpenBao from its release file gets routine work, grows, is restored and rebooted, gets new addresses,
+  shrinks, recovers its quorum and is removed
 outage: 20
 steps:
   - release: live
@@ -56,6 +56,20 @@ steps:
   - play: rolling_restart
     variables: {holdfast_reboot: true}
     away: 1
+
+  # One host gets a new address, and then the API of all. Each refusal has the commands.
+  - move: [vault3]
+  - play: build
+    fails: cannot change a member's cluster address
+    unused: true
+  - follow: shrink.* && .*build
+  - move: [vault1, vault2, vault3]
+    api_only: true
+  - play: unseal
+    fails: new API address for vault1, vault2, vault3
+    unused: true
+  - follow: build -e holdfast_tls_server_name=localhost
+
   - play: shrink
     variables: {holdfast_remove: vault3}
     without: [vault3]
@@ -78,6 +92,11 @@ steps:
     prints: before-recovery-
   - members: [vault2, vault3]
   - members: [vault2, vault3]  # The lost host also leaves the group of retired hosts.
+  - move: [vault2]  # The other voter has no quorum alone.
+  - play: build
+    fails: cannot change a member's cluster address
+    unused: true
+  - follow: recover_quorum
   - play: clean
     variables: {holdfast_clean: production, holdfast_release: ""}
   - shell: >-

@@ -39,18 +39,18 @@ class ClusterObservation:
     versions: t.Mapping[str, str] = dataclasses.field(default_factory=dict)
     nodes: t.Mapping[str, Node] = dataclasses.field(default_factory=dict)
 
-    def way_back(self, node_id: str) -> bool:
+    def way_back(self, node_id: str, installed_version: str = "") -> bool:
         """Return whether the server `node_id` could return to its current version if an upgrade of it failed.
 
         OpenBao and Vault cannot once the leader runs another version. If the server is the leader, any other member may
-        take over, so all of their versions count.
+        take over, so all of their versions count. `installed_version` stands in if the server does not respond.
         """
         if node_id == self.leader_id:
             possible_leaders = [other for other in self.versions if other != node_id]
         else:
             possible_leaders = [self.leader_id]
         versions = {member: without_packaging(version) for member, version in self.versions.items()}
-        version = versions.get(node_id)
+        version = versions.get(node_id) or without_packaging(installed_version)
         return all(versions.get(other, version) == version for other in possible_leaders)
 
     @property
@@ -123,7 +123,7 @@ def name_of(view: ClusterView | None, node_id: str, url: str | None) -> str:
     return server.node_id if server else node_id
 
 
-def _same_address(configured: str, replicated: str) -> bool:
+def is_same_address(configured: str, replicated: str) -> bool:
     """Return whether a configured cluster_addr matches a member's HOST:PORT.
 
     An address without a port matches any port.
@@ -209,7 +209,7 @@ def wait_until_back(
             return f"{node_id} is not known to be healthy: {observed.view.silence}"
         if not server.healthy:
             return f"{node_id} is not healthy"
-        if cluster_addr and not _same_address(cluster_addr, server.address):
+        if cluster_addr and not is_same_address(cluster_addr, server.address):
             return f"{node_id} is replicated at {server.address}, and its cluster_addr is {cluster_addr}"
         return ""
 

@@ -41,12 +41,14 @@ def _ca_origin(settings: Settings) -> str:
     return f", because no host gets the CA from {origin}" if origin else ""
 
 
-def check_rejections(nodes: t.Iterable[Node], settings: Settings) -> None:
-    """Raise Refused if a certificate has expired, or is rejected with TLS options that come from the environment."""
+def check_rejections(nodes: t.Iterable[Node], settings: Settings, address_advice: str) -> None:
+    """Raise Refused if a certificate has expired, lacks a new address, or fails with the environment's TLS options."""
     errors = [node.error for node in nodes if node.untrusted]
     for error in errors:
         if EXPIRED in error or CLIENT_EXPIRED in error:
             raise Refused(f"this run needs the API to join or restart servers, but there is {error}; {UNCHANGED}")
+    if errors and address_advice:
+        raise Refused(f"{errors[0].rstrip('.')}; {UNCHANGED}. {address_advice}")
     if errors and describe_origins(settings.origins, *TLS_OPTIONS):
         raise Refused(f"{errors[0]}; {UNCHANGED}. If that value is for another cluster, unset it. Otherwise correct it")
 

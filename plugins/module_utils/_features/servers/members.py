@@ -88,7 +88,8 @@ def check_restarts(work: Work, hosts: t.Sequence[Host], observed: ClusterObserva
         except Refused as exc:
             if observed.view is None and all(other.running for other in hosts if other.present):
                 remedy = (
-                    "All of them run: if the inventory has new addresses for them, change those of one host at a time"
+                    "All of them run: if the inventory has new API addresses for them, change those of one host at a "
+                    "time. If the old ones are gone, stop the servers, and run again"
                 )
             elif predicted.view and predicted.view.has_hidden_fault:
                 remedy = "Let the voters reach each other's cluster port. The playbook status names the connections"

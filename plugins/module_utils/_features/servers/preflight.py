@@ -235,7 +235,8 @@ class PlannedRun:
             members.check_joins(self.work, self.observed, self.leave_sealed)
             members.check_restarts(self.work, self.hosts, self.observed, self.leave_sealed)
         except Refused:
-            certificates.check_rejections(self.nodes.values(), self.settings)  # That would be the real cause.
+            # A rejected certificate would be the real cause.
+            certificates.check_rejections(self.nodes.values(), self.settings, self.params["address_advice"])
             raise
 
     def result(self) -> Preflight:

@@ -16,7 +16,7 @@ from ..._cluster.session import CANNOT_DECRYPT
 from ..._host.log import EXIT_LINES, MAX_QUOTE, SETUP_FAILED
 from ..._http.proxy import connect
 from ..._http.tls import CLIENT_EXPIRED, CLIENT_UNKNOWN, NOT_YET_VALID
-from . import remedies
+from . import certificate_names, remedies
 from .evidence import Evidence, ServerFacts
 from .finding import Diagnosis, on_host, only_if, playbook
 
@@ -154,12 +154,7 @@ def certificate_rejected(evidence: Evidence, server: ServerFacts) -> Diagnosis |
             return Diagnosis(server.name, cause, f"{remedy}. {OLD_CLIENT_CA}", restart)
         return Diagnosis(server.name, f"{server.label} demands a client certificate ({error})", remedy)
     if "mismatch" in error.lower() or "doesn't match" in error:
-        names = ", ".join(server.probe.certificate_names) or "another name"
-        remedy = (
-            f"Set holdfast_tls_server_name to that name, or holdfast_node_api_addr of {server.name} to an address with "
-            "that name"
-        )
-        return Diagnosis(server.name, f"the certificate of {server.label} is for {names} ({error})", remedy)
+        return certificate_names.for_another_name(evidence, server)
     return Diagnosis(
         server.name,
         error,

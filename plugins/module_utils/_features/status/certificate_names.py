@@ -8,11 +8,11 @@ from __future__ import annotations
 
 import typing as t
 
-from ..._base.address import covers, endpoint, host_of
+from ..._base.address import covers, endpoint, host_of, shared_name
 from ..._host.network.routes import is_loopback
 from . import remedies
 from .evidence import Evidence, ServerFacts
-from .finding import Command, Diagnosis
+from .finding import Command, Diagnosis, playbook
 
 BUILDING_PLAYBOOKS = ("build", "upgrade", "rotate_certificates", "recover_quorum")
 LOADING_VERBS = ("start", "restart", "reload")
@@ -29,6 +29,27 @@ def certificate_lacks_address(evidence: Evidence, server: ServerFacts) -> Diagno
     if server.service:
         return Diagnosis(server.name, cause, f"{REPLACE_FILE}. The server must not load it before that")
     return Diagnosis(server.name, cause, "Install a certificate with that name", [remedies.build(evidence)])
+
+
+def for_another_name(evidence: Evidence, server: ServerFacts) -> Diagnosis:
+    """Explain a certificate that the controller rejects because it lacks the expected name."""
+    names = ", ".join(server.probe.certificate_names) or "another name"
+    cause = f"the certificate of {server.label} is for {names} ({server.node.error})"
+    gets_address = covers(server.expected.built_names or (), host_of(server.node.url))
+    if server.service or evidence.controller.server_name or not gets_address:
+        remedy = (
+            f"Set holdfast_tls_server_name to that name, or holdfast_node_api_addr of {server.name} to an address with "
+            "that name"
+        )
+        return Diagnosis(server.name, cause, remedy)
+
+    certificates = []
+    for other in evidence.servers:
+        certificates += [other.probe.certificate_names, other.expected.built_names or ()]
+    remedy = "Install a certificate for its new API address"
+    if name := shared_name([names for names in certificates if names]):
+        return Diagnosis(server.name, cause, remedy, [playbook("build", tls_server_name=name)])
+    return Diagnosis(server.name, cause, remedy, remedies.restart_together(evidence, [server]))
 
 
 def with_safe_remedy(evidence: Evidence, diagnosis: Diagnosis) -> Diagnosis:

@@ -12,6 +12,7 @@ import typing as t
 
 from ....module_utils._base.errors import RaftError
 from ....module_utils._host.pki import ca_checks, certificate, chain, store
+from ..._plan import addresses
 from ..._plan.modules import RunModule
 from ..._plan.plan import Plan
 from ..._plan.run_inputs import RunInputs
@@ -55,7 +56,7 @@ def renew(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> Plan:
     )
     due = store.due(pki)
     if not all(map(_has_expired, installed)):  # Otherwise build could not help, if it needs the API.
-        _check_only_renewals(due)
+        _check_only_renewals(inputs, due)
     ca_checks.check_newest(certificates.ca, installed, [name for name in names if f"{name}.pem" in due], new_keys=False)
     return {"installing": names, **plan_installation(inputs, run_module, pki, bool(due))}
 
@@ -65,12 +66,12 @@ def _has_expired(installed: ca_checks.HostCertificates) -> bool:
     return period is not None and period.end <= time.time()
 
 
-def _check_only_renewals(due: t.Mapping[str, list[str]]) -> None:
+def _check_only_renewals(inputs: RunInputs, due: t.Mapping[str, list[str]]) -> None:
     for file, reasons in due.items():
         if other_reasons := sorted(set(reasons) - {certificate.EXPIRES_SOON, certificate.KEY_MODE}):
+            advice = addresses.api_change_advice(inputs) or "Run the playbook build"
             raise RaftError(
-                f"{file} needs more than a renewal ({', '.join(other_reasons)}). Nothing was changed. Run the playbook "
-                "build"
+                f"{file} needs more than a renewal ({', '.join(other_reasons)}). Nothing was changed. {advice}"
             )
 
 

@@ -13,6 +13,7 @@ from ....module_utils._base.errors import RaftError
 from ....module_utils._features.status.rules import diagnose
 from ....module_utils._host.log import UNKNOWN_KEY
 from ..._actions import lost_host
+from ..._plan import addresses
 from ..._plan.modules import RunModule
 from ..._plan.plan import ModuleResult, Plan
 from ..._plan.run_inputs import RunInputs
@@ -54,8 +55,15 @@ def fail(inputs: RunInputs, run_module: RunModule, plan: BuildPlan) -> ModuleRes
     notes = rollback.restore_certificates(inputs)
     notes += _describe_lockouts(inputs, run_module, plan)
     notes += _describe_key_holders(inputs, run_module, plan)
-    notes += _describe_lost_hosts(inputs)  # This ends with a command.
+    notes += _describe_lost_hosts(inputs) or _describe_new_addresses(inputs)  # Each ends with a command.
     raise RaftError(". ".join([message, *notes]))
+
+
+def _describe_new_addresses(inputs: RunInputs) -> list[str]:
+    """Return the remedy if the failed task has rejected a certificate that lacks a new API address."""
+    is_rejection = any(inputs.registered(host).failure.get("untrusted") for host in inputs.initial_hosts)
+    advice = addresses.api_change_advice(inputs) if is_rejection else ""
+    return [advice] if advice else []
 
 
 def _describe_key_holders(inputs: RunInputs, run_module: RunModule, plan: BuildPlan) -> list[str]:

@@ -22,7 +22,8 @@ from ..._plan.run_inputs import RunInputs
 def locate(inputs: RunInputs, run_module: RunModule, plan: Plan) -> ModuleResult:
     """Return the addresses of the server that was rolled back on the `host` in `result`.
 
-    The inventory's API address is preferred while it works, because a server may advertise its load balancer.
+    The inventory's API address is preferred while it works, because a server may advertise its load balancer. If the
+    server has kept the change, `error` adds that to the error in `result`.
     """
     host = inputs.result["host"]
     member = plan["members"][host]
@@ -33,7 +34,14 @@ def locate(inputs: RunInputs, run_module: RunModule, plan: Plan) -> ModuleResult
     if configured != address and configured.startswith("https://"):
         if address in raft_info(run_module, url=[address, configured], probe=False)["not_answering"]:
             address = configured
+    error = inputs.result.get("error", "")
+    if inspection.get("keeps_change"):
+        error = (
+            f"{error.rstrip('.')}. {host} was not rolled back, because its previous version may be older than the "
+            "leader's. It keeps its new version, configuration and certificate"
+        )
     return {
+        "error": error,
         "url": address,
         "cluster_addr": inspection.get("cluster_addr") or member["cluster_addr"],
         "urls": list(dict.fromkeys([address, *plan["api"]["url"]])),

@@ -110,7 +110,8 @@ def test_a_failed_server_stays_down_when_rollback_is_disabled(host: Host) -> Non
     ):
         host.run("restarted", **newer)
     assert host.calls() == ["check", "stop", "start"]
-    assert not host.run("previous", cluster_name="broken at start", rollback=False, _given=None)["changed"]
+    result = host.run("previous", cluster_name="broken at start", rollback=False, _given=None)
+    assert (result["changed"], result["keeps_change"]) == (False, True)
     assert "broken at start" in (host.root / "config" / "a" / "openbao.hcl").read_text()
 
 

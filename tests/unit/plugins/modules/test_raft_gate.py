@@ -173,6 +173,15 @@ def test_rollback_is_unsafe_once_a_newer_version_leads(
     assert ClusterObservation(ClusterView(servers), {}, versions=versions).way_back(node_id) is found
 
 
+@pytest.mark.parametrize(("installed", "way_back"), [("{leader}", True), ("1.0.0", False), ("", False)])
+def test_the_host_gives_the_version_of_a_server_that_does_not_respond(
+    lab: Lab, cluster: FakeCluster, installed: str, way_back: bool
+) -> None:
+    members = {"n1": lab.nodes["n1"].url, "n2": "http://127.0.0.1:1", "n3": lab.nodes["n3"].url}
+    installation = f"openbao-{installed}".format(leader=lab.nodes["n1"].seal_status()["version"])
+    assert gate(lab, cluster, "dispensable", members=members, installation=installation)["way_back"] is way_back
+
+
 def test_the_last_leader_of_a_version_waits_for_all_others(lab: Lab, monkeypatch: pytest.MonkeyPatch) -> None:
     cluster = lab.cluster("n1", "n2", "n3", "n4", "n5")
     assert gate(lab, cluster, "dispensable", "n1")["way_back"]

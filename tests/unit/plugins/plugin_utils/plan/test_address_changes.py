@@ -3,6 +3,8 @@
 
 from __future__ import annotations
 
+import re
+
 import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
@@ -127,3 +129,39 @@ STAGING = {"VAULT_TLS_SERVER_NAME": "staging.example.com"}
 def test_a_server_name_from_the_environment_must_be_in_new_certificates(env, host_variables, variables, is_refused):
     error = addresses.check_server_name(run_inputs(hosts={"n1": host_variables}, env=env, **variables))
     assert ("unset VAULT_TLS_SERVER_NAME" in error) == is_refused
+
+
+@pytest.mark.parametrize(
+    ("old_name", "variables", "advice"),
+    [
+        ("localhost", {}, "build.yml -e holdfast_tls_server_name=localhost$"),
+        ("localhost", {"holdfast_leave_sealed": True}, "key holders can unseal it with -e holdfast_tls_server_name="),
+        ("old", {}, "or else stop those servers. Run: .*build.yml$"),
+        ("n1", {}, "^$"),
+        ("localhost", {"holdfast_tls_server_name": "localhost"}, "^$"),
+        ("localhost", {"holdfast_pki": False}, "^$"),
+    ],
+)
+def test_a_certificate_that_lacks_a_new_api_address_gets_advice(tmp_path, old_name, variables, advice):
+    issued(tmp_path / "pki", f"DNS:{old_name}")
+    inputs = run_inputs("unseal", hosts={"n1": {}}, holdfast_home=str(tmp_path), **variables)
+    assert re.search(advice, addresses.api_change_advice(inputs))
+
+
+@pytest.mark.parametrize("is_untrusted", [True, False])
+def test_unseal_gives_that_advice_only_after_a_rejected_certificate(tmp_path, is_untrusted):
+    issued(tmp_path / "pki", "DNS:localhost")
+    hosts = {"n1": {"ansible_failed_result": {"untrusted": is_untrusted}}}
+    inputs = run_inputs("unseal", hosts=hosts, holdfast_home=str(tmp_path), result={"fault": "no", "inspecting": []})
+    with pytest.raises(RaftError) as raised:
+        step("unseal", "fail")(inputs, None, {})
+    assert ("holdfast_tls_server_name=localhost" in str(raised.value)) == is_untrusted
+
+
+@pytest.mark.parametrize("keeps_change", [True, False])
+def test_the_error_says_what_a_server_keeps_without_a_rollback(keeps_change):
+    hosts = {"n1": {"_holdfast_node_seen": {"keeps_change": keeps_change}}}
+    run = run_inputs(hosts=hosts, result={"host": "n1", "error": "timed out"})
+    error = step("build", "locate_rolled_back")(run, None, run.described())["error"]
+    assert error.startswith("timed out")
+    assert ("keeps its new version, configuration and certificate" in error) == keeps_change

@@ -12,6 +12,7 @@ import pytest
 from framework import ROOT
 from framework.next_steps import SHELL_SYNTAX
 
+from ansible_collections.holdfast.raft.plugins.module_utils._base.address import host_of
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup.record import Record
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import Server
 from ansible_collections.holdfast.raft.plugins.module_utils._features.status.evidence import (
@@ -623,6 +624,16 @@ CASES = {
         {**VAULT, "n3": untrusted("IP address mismatch")},
         ["certificate_rejected n3"],
         [],
+    ),
+    "the API address has changed": (
+        {
+            "n3": {
+                **untrusted("IP address mismatch", certificate_names=["localhost"]),
+                "expected": {"built_names": ["localhost", host_of(URL["n3"])]},
+            }
+        },
+        ["certificate_rejected n3"],
+        ["build -e holdfast_tls_server_name=localhost"],
     ),
     "a certificate is not loaded": (
         {**VAULT, "n3": {**SOON, "report": {"certificate_expiry": NOW + 90 * DAY}}},

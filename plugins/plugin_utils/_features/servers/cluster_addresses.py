@@ -1,0 +1,97 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The check that each member of OpenBao or Vault keeps the cluster address under which the others know it."""
+
+from __future__ import annotations
+
+import typing as t
+
+from ....module_utils._base.address import endpoint
+from ....module_utils._base.errors import RaftError
+from ....module_utils._base.text import playbook_arguments
+from ....module_utils._cluster.raft.restart_check import is_same_address
+from ..._plan import addresses, command_line
+from ..._plan.run_inputs import RunInputs
+
+MANUAL = "docs/operate/change-address.md"
+
+
+def check(inputs: RunInputs, restarting: t.Collection[str]) -> None:
+    """Raise RaftError if a server in `restarting` would not come back, because it gets another cluster address.
+
+    Any other server that gets one may still be reached at the old address, so that is only a warning.
+    """
+    moved = [host for host in inputs.play_hosts if _has_moved(inputs, host)]
+    if any(host in restarting and _fails_to_return(inputs, host) for host in moved):
+        raise RaftError(f"{_describe(inputs, moved)}. Nothing was changed. {_advice(inputs, moved)}")
+    changing = [host for host in moved if _configuration_changes(inputs, host)]
+    if changing:
+        inputs.warn(f"{_describe(inputs, changing)}. The cluster goes on using the old address. See {MANUAL}")
+
+
+def _stored_address(inputs: RunInputs, host: str) -> str:
+    return inputs.registered(host).inspection.get("raft_address", "")
+
+
+def _has_moved(inputs: RunInputs, host: str) -> bool:
+    stored = _stored_address(inputs, host)
+    return bool(stored) and host in inputs.members and not is_same_address(inputs.members[host].cluster_addr, stored)
+
+
+def _configuration_changes(inputs: RunInputs, host: str) -> bool:
+    configured = inputs.registered(host).inspection.get("cluster_addr", "")
+    return endpoint(configured) == endpoint(_stored_address(inputs, host))
+
+
+def _fails_to_return(inputs: RunInputs, host: str) -> bool:
+    """Return whether a restart is sure to fail. With key holders, the run does not wait for the new address."""
+    if not inputs.leave_sealed:
+        return True
+    _old_host, old_port = endpoint(_stored_address(inputs, host))
+    _new_host, new_port = endpoint(inputs.members[host].cluster_addr)
+    return old_port != new_port
+
+
+def _describe(inputs: RunInputs, moved: list[str]) -> str:
+    changes = []
+    for host in moved:
+        changes.append(f"{host} from https://{_stored_address(inputs, host)} to {inputs.members[host].cluster_addr}")
+    return f"OpenBao and Vault cannot change a member's cluster address, but the inventory moves {', '.join(changes)}"
+
+
+def _advice(inputs: RunInputs, moved: list[str]) -> str:
+    advice = "If the old address still works, keep it in that host's holdfast_node_cluster_addr"
+    if any(_api_address_changes(inputs, host) for host in moved):
+        advice += ". If only SSH needs the new one, also keep the old API address in holdfast_node_api_addr"
+    voters = [host for host, member in inputs.members.items() if not member.non_voter]
+    staying_voters = [host for host in voters if host not in moved]
+    if len(staying_voters) > len(voters) / 2:
+        commands = command_line.in_sequence(_rejoin(inputs, moved), inputs.variables)
+        return f"{advice}. Otherwise wipe {', '.join(moved)}, and join again: {commands}"
+    if inputs.in_database:
+        return f"{advice}. Otherwise see {MANUAL}"
+    recovery = playbook_arguments("recover_quorum", confirm=inputs.name, recover_despite_quorum="true")
+    command = command_line.for_this_inventory(recovery, inputs.variables)
+    return f"{advice}. Otherwise stop the cluster and recover it at the new addresses, with: {command}"
+
+
+def _api_address_changes(inputs: RunInputs, host: str) -> bool:
+    configured = inputs.registered(host).inspection.get("api_addr", "")
+    return endpoint(configured) != endpoint(inputs.members[host].url)
+
+
+def _rejoin(inputs: RunInputs, moved: list[str]) -> list[str]:
+    """Return the playbooks and options that remove the servers, and join them at their new addresses."""
+    shrink_variables = {"remove": ",".join(moved)}
+    build_variables = {}
+    if len(inputs.members) - len(moved) == 1:
+        shrink_variables["confirm"] = inputs.name
+    if name := addresses.name_in_all_certificates(inputs):
+        outdated = addresses.with_outdated_certificates(inputs)
+        if outdated:
+            shrink_variables["tls_server_name"] = name
+        if set(outdated) - set(moved):
+            build_variables["tls_server_name"] = name
+    return [playbook_arguments("shrink", **shrink_variables), playbook_arguments("build", **build_variables)]

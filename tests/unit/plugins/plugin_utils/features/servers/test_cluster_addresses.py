@@ -1,0 +1,88 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Tests of the plan for members of OpenBao or Vault whose cluster address changes."""
+
+from __future__ import annotations
+
+import dataclasses
+import re
+
+import pytest
+
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ansible_collections.holdfast.raft.tests.unit.plugins.certificates import issued
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import JUDGED, Servers, run_inputs, step
+
+RECOVERY = ["recover_quorum -e holdfast_confirm=holdfast -e holdfast_recover_despite_quorum=true"]
+KEY_HOLDERS = {"holdfast_leave_sealed": True}
+
+
+def member(stored: str, **inspection: object) -> dict[str, object]:
+    """Return a host whose running server needs a restart, and is known to the cluster at `stored`."""
+    seen = {"running": True, "has_data": True, "restart": True, "cluster_addr": f"https://{stored}"}
+    return {"_holdfast_node_seen": {**seen, "raft_address": stored, **inspection}}
+
+
+def plan(hosts, playbook="build", **variables):
+    """Return the commands in the plan's error, or None if there is none, and the warnings."""
+    hosts = {f"n{number}": host or member(f"n{number}:8201") for number, host in enumerate(hosts, 1)}
+    inputs = run_inputs(playbook, hosts=hosts, holdfast_cluster_name="holdfast", **variables)
+    warnings = []
+    inputs = dataclasses.replace(inputs, warn=warnings.append)
+    try:
+        step(playbook, "plan")(inputs, Servers(raft_preflight=JUDGED), {})
+    except RaftError as exc:
+        assert "Nothing was changed" in str(exc)
+        commands = re.findall(r"(\w+)\.yml((?: -e \S+)*)", str(exc))
+        return [name + options for name, options in commands], warnings
+    return None, warnings
+
+
+OLD = member("old:8201")
+
+
+@pytest.mark.parametrize("playbook", ["build", "grow", "upgrade", "rolling_restart"])
+@pytest.mark.parametrize(
+    ("hosts", "commands"),
+    [
+        ([OLD], RECOVERY),
+        ([None, OLD], RECOVERY),
+        ([None, OLD, OLD], RECOVERY),
+        ([None, None, OLD], ["shrink -e holdfast_remove=n3", "build"]),
+        ([None, None, member("n3:9201")], ["shrink -e holdfast_remove=n3", "build"]),
+        ([None, OLD, None, OLD, None], ["shrink -e holdfast_remove=n2,n4", "build"]),
+        (
+            [None, {**OLD, "holdfast_node_non_voter": True}],
+            ["shrink -e holdfast_remove=n2 -e holdfast_confirm=holdfast", "build"],
+        ),
+    ],
+)
+def test_a_restart_at_another_address_is_refused_with_the_way_that_fits(playbook, hosts, commands):
+    assert plan(hosts, playbook)[0] == commands
+
+
+@pytest.mark.parametrize(
+    ("host", "variables", "warns"),
+    [
+        pytest.param(None, {}, False, id="unchanged"),
+        pytest.param(member("old:8201", raft_address=""), {}, False, id="holdfast, or no data"),
+        pytest.param(member("n1:8201", cluster_addr="https://other:8201"), {}, False, id="back to the known address"),
+        pytest.param(member("old:8201", running=False, restart=False), {}, True, id="stopped"),
+        pytest.param(OLD, {"holdfast_restart": False}, True, id="no restart"),
+        pytest.param(OLD, KEY_HOLDERS, True, id="key holders"),
+        pytest.param(member("old:8201", cluster_addr="https://n1:8201"), KEY_HOLDERS, False, id="moved earlier"),
+    ],
+)
+def test_what_can_succeed_is_not_refused(host, variables, warns):
+    commands, warnings = plan([host, None, None], **variables)
+    assert commands is None
+    assert any("goes on using the old address" in warning for warning in warnings) == warns
+
+
+def test_another_port_is_refused_with_key_holders_too():
+    assert plan([member("n1:9201")], **KEY_HOLDERS)[0] == RECOVERY
+
+
+def test_the_removal_can_verify_a_leader_that_lacks_its_new_name(tmp_path):
+    certificate = issued(tmp_path / "pki", "DNS:localhost")["tls_cert_content"]
+    commands, _warnings = plan([member("old:8201", certificate=certificate), None, None])
+    assert commands == ["shrink -e holdfast_remove=n1 -e holdfast_tls_server_name=localhost", "build"]
