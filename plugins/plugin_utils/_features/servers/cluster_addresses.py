@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import shlex
 import typing as t
 
 from ....module_utils._base.address import endpoint
@@ -13,19 +14,21 @@ from ....module_utils._base.errors import RaftError
 from ....module_utils._base.text import playbook_arguments
 from ....module_utils._cluster.raft.restart_check import is_same_address
 from ..._plan import addresses, command_line
+from ..._plan.modules import RunModule
 from ..._plan.run_inputs import RunInputs
+from ..status import leaders
 
 MANUAL = "docs/operate/change-address.md"
 
 
-def check(inputs: RunInputs, restarting: t.Collection[str]) -> None:
+def check(inputs: RunInputs, run_module: RunModule, restarting: t.Collection[str]) -> None:
     """Raise RaftError if a server in `restarting` would not come back, because it gets another cluster address.
 
     Any other server that gets one may still be reached at the old address, so that is only a warning.
     """
     moved = [host for host in inputs.play_hosts if _has_moved(inputs, host)]
     if any(host in restarting and _fails_to_return(inputs, host) for host in moved):
-        raise RaftError(f"{_describe(inputs, moved)}. Nothing was changed. {_advice(inputs, moved)}")
+        raise RaftError(f"{_describe(inputs, moved)}. Nothing was changed. {_advice(inputs, run_module, moved)}")
     changing = [host for host in moved if _configuration_changes(inputs, host)]
     if changing:
         inputs.warn(f"{_describe(inputs, changing)}. The cluster goes on using the old address. See {MANUAL}")
@@ -61,15 +64,17 @@ def _describe(inputs: RunInputs, moved: list[str]) -> str:
     return f"OpenBao and Vault cannot change a member's cluster address, but the inventory moves {', '.join(changes)}"
 
 
-def _advice(inputs: RunInputs, moved: list[str]) -> str:
+def _advice(inputs: RunInputs, run_module: RunModule, moved: list[str]) -> str:
     advice = "If the old address still works, keep it in that host's holdfast_node_cluster_addr"
     if any(_api_address_changes(inputs, host) for host in moved):
         advice += ". If only SSH needs the new one, also keep the old API address in holdfast_node_api_addr"
     voters = [host for host, member in inputs.members.items() if not member.non_voter]
     staying_voters = [host for host in voters if host not in moved]
     if len(staying_voters) > len(voters) / 2:
-        commands = command_line.in_sequence(_rejoin(inputs, moved), inputs.variables)
-        return f"{advice}. Otherwise wipe {', '.join(moved)}, and join again: {commands}"
+        leading = [host for host, node in leaders.read_nodes(inputs, run_module, moved).items() if node.is_leader]
+        first_step = "seal or stop the leader, " if leading else ""
+        commands = command_line.in_sequence(_rejoin(inputs, moved, leading), inputs.variables)
+        return f"{advice}. Otherwise {first_step}remove and wipe {', '.join(moved)}, and join again: {commands}"
     if inputs.in_database:
         return f"{advice}. Otherwise see {MANUAL}"
     recovery = playbook_arguments("recover_quorum", confirm=inputs.name, recover_despite_quorum="true")
@@ -82,16 +87,17 @@ def _api_address_changes(inputs: RunInputs, host: str) -> bool:
     return endpoint(configured) != endpoint(inputs.members[host].url)
 
 
-def _rejoin(inputs: RunInputs, moved: list[str]) -> list[str]:
-    """Return the playbooks and options that remove the servers, and join them at their new addresses."""
-    shrink_variables = {"remove": ",".join(moved)}
-    build_variables = {}
-    if len(inputs.members) - len(moved) == 1:
-        shrink_variables["confirm"] = inputs.name
-    if name := addresses.name_in_all_certificates(inputs):
-        outdated = addresses.with_outdated_certificates(inputs)
-        if outdated:
-            shrink_variables["tls_server_name"] = name
-        if set(outdated) - set(moved):
-            build_variables["tls_server_name"] = name
-    return [playbook_arguments("shrink", **shrink_variables), playbook_arguments("build", **build_variables)]
+def _rejoin(inputs: RunInputs, moved: list[str], leading: list[str]) -> list[str]:
+    """Return the playbooks and options that remove the servers, and join them at their new addresses.
+
+    A leader goes on leading although nobody can connect to it. It then finds no healthy successor, so it is sealed.
+    """
+    outdated = addresses.with_outdated_certificates(inputs)
+    name = addresses.name_in_all_certificates(inputs)
+    verification = {"tls_server_name": name} if outdated and name else {}
+    confirmation = {"confirm": inputs.name} if len(inputs.members) - len(moved) == 1 else {}
+    playbooks = [playbook_arguments(f"seal --limit {shlex.quote(host)}", **verification) for host in leading]
+    playbooks.append(playbook_arguments("shrink", remove=",".join(moved), **confirmation, **verification))
+    if set(outdated) <= set(moved):
+        return [*playbooks, "build"]
+    return [*playbooks, playbook_arguments("build", **verification)]

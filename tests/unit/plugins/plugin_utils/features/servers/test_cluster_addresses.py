@@ -22,17 +22,17 @@ def member(stored: str, **inspection: object) -> dict[str, object]:
     return {"_holdfast_node_seen": {**seen, "raft_address": stored, **inspection}}
 
 
-def plan(hosts, playbook="build", **variables):
+def plan(hosts, playbook="build", statuses=(), **variables):
     """Return the commands in the plan's error, or None if there is none, and the warnings."""
     hosts = {f"n{number}": host or member(f"n{number}:8201") for number, host in enumerate(hosts, 1)}
     inputs = run_inputs(playbook, hosts=hosts, holdfast_cluster_name="holdfast", **variables)
     warnings = []
     inputs = dataclasses.replace(inputs, warn=warnings.append)
     try:
-        step(playbook, "plan")(inputs, Servers(raft_preflight=JUDGED), {})
+        step(playbook, "plan")(inputs, Servers(raft_preflight=JUDGED, statuses={"nodes": statuses}), {})
     except RaftError as exc:
         assert "Nothing was changed" in str(exc)
-        commands = re.findall(r"(\w+)\.yml((?: -e \S+)*)", str(exc))
+        commands = re.findall(r"(\w+)\.yml((?: (?:-e|--limit) \S+)*)", str(exc))
         return [name + options for name, options in commands], warnings
     return None, warnings
 
@@ -86,3 +86,8 @@ def test_the_removal_can_verify_a_leader_that_lacks_its_new_name(tmp_path):
     certificate = issued(tmp_path / "pki", "DNS:localhost")["tls_cert_content"]
     commands, _warnings = plan([member("old:8201", certificate=certificate), None, None])
     assert commands == ["shrink -e holdfast_remove=n1 -e holdfast_tls_server_name=localhost", "build"]
+
+
+def test_a_leader_is_sealed_before_its_removal():
+    commands, _warnings = plan([OLD, None, None], statuses=[{"url": "https://n1:8200", "is_leader": True}])
+    assert commands == ["seal --limit n1", "shrink -e holdfast_remove=n1", "build"]
