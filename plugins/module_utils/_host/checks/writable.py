@@ -134,9 +134,18 @@ class _View:
         """Return whether the unit allows writes to `path` without a directive of ours."""
         if not self._unit or self._last("ProtectSystem", "strict") != "strict":
             return True
+        return self._is_declared(path) or (_is_in(path, HOMES) and not self._is_on("ProtectHome"))
+
+    def _is_declared(self, path: str) -> bool:
+        """Return whether the unit names `path`, or a directory above it, as writable."""
         declared = [_resolved(word) for word in self._words("ReadWritePaths", "ReadWriteDirectories")]
-        homes = () if self._is_on("ProtectHome") else HOMES
-        return _is_in(path, (*self._own, *self._provided, *declared, *homes))
+        return _is_in(path, (*self._own, *self._provided, *declared))
+
+    def _is_protected_home(self, path: str) -> bool:
+        """Return whether ProtectHome prevents writes to `path`. Only its value read-only allows exceptions."""
+        if not self._unit or not _is_in(path, HOMES) or not self._is_on("ProtectHome"):
+            return False
+        return self._last("ProtectHome", "yes") != "read-only" or not self._is_declared(path)
 
     def _is_off_host(self, directory: str) -> bool:
         return self._is_private(directory) or _is_in(directory, (*KERNEL, *self._mounted))
@@ -208,7 +217,7 @@ class _View:
         if self._is_private(directory):
             is_usable = output.use == Use.CACHE or directory in TEMPORARY
             return "" if is_usable else "Its unit gives it an empty /tmp and /var/tmp, without that directory"
-        if self._unit and _is_in(directory, HOMES) and self._is_on("ProtectHome"):
+        if self._is_protected_home(os.path.join(directory, os.path.basename(output.path))):
             return f"Its unit hides {', '.join(HOMES)}"
         if line.startswith("RuntimeDirectory=") or _is_in(directory, self._provided):
             return ""

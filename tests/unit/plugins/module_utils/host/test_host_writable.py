@@ -21,6 +21,7 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.modules.test_holdfast_
 
 LOG = {"log_file": "/var/log/absent/server.log"}
 OPENS_LOG = ["ReadWritePaths=/var/log/absent"]
+HOME_LOG = {"log_file": "/home/absent/default/server.log"}
 PID = {"pid_file": "/run/absent/pid"}
 OPENS_RUN = ["RuntimeDirectory=absent", "RuntimeDirectoryPreserve=yes"]
 OPENS_SRV = ["ReadWritePaths=/srv/absent"]
@@ -108,6 +109,8 @@ def test_a_path_gets_its_directory_and_directive(
         {"settings": LOG, "drop_in": "ReadWritePaths=/srv \\\n /var/log/absent"},
         {"settings": LOG, "drop_in": "LogsDirectory=%N"},
         {"settings": LOG, "drop_in": "BindPaths=/srv:/var/log/absent"},
+        {"settings": HOME_LOG, "drop_in": "ProtectHome=read-only\nReadWritePaths=/home/absent"},
+        {"settings": HOME_LOG, "data_dir": "/home/absent", "drop_in": "ProtectHome=read-only"},
         {"settings": PID, "unit_settings": {"RuntimeDirectory": "absent"}},
         {"settings": PID, "drop_in": "RuntimeDirectory=absent"},
         {"settings": {"pid_file": "/run/a.pid"}, "user": "root", "unit_settings": {"ReadWritePaths": "/run"}},
@@ -138,6 +141,8 @@ def test_a_path_that_works_leaves_the_unit_alone(given: dict[str, t.Any]) -> Non
         ({"settings": {"log_file": "/var/log"}}, "That is a directory"),
         ({"settings": {"log_file": "/etc/passwd/a.log"}}, "/etc/passwd is not a directory"),
         ({"settings": {"log_file": "/home/a/a.log"}}, "Its unit hides /home"),
+        ({"settings": HOME_LOG, "drop_in": "ReadWritePaths=/home/absent"}, "Its unit hides /home"),
+        ({"settings": HOME_LOG, "drop_in": "ProtectHome=read-only\nProtectSystem=full"}, "Its unit hides /home"),
         ({"settings": {"log_file": "/tmp/absent/a.log"}}, "an empty /tmp"),
         ({"settings": {"log_file": "/dev/stdout"}}, "its log is in the journal"),
         ({"settings": {"log_file": "/srv/100%/a.log"}}, "special to systemd"),
