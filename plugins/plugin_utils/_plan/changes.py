@@ -9,6 +9,7 @@ from __future__ import annotations
 import typing as t
 
 from ...module_utils._base.errors import RaftError
+from ...module_utils._base.next_steps import NextStep
 from .inventory.values import Variables
 from .plan import Plan
 from .playbook import Change
@@ -33,7 +34,7 @@ def describe(inputs: RunInputs, changes: t.Iterable[Change]) -> list[str]:
     return [*lines, *(f"WARNING: {change.warning}" for change in changes if change.warning)]
 
 
-def left_to_do(inputs: RunInputs, changes: t.Iterable[Change]) -> list[str]:
+def left_to_do(inputs: RunInputs, changes: t.Iterable[Change]) -> list[NextStep]:
     """Return the commands for the work that the run has left to the operator. Check mode leaves none."""
     if inputs.check_mode:
         return []

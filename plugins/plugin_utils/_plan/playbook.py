@@ -11,6 +11,7 @@ import enum
 import functools
 import typing as t
 
+from ...module_utils._base.next_steps import NextStep
 from ...module_utils._base.overrides import Check
 from .inventory.overrides import OVERRIDE_VARIABLES
 from .inventory.variables import COMMON_VARIABLES
@@ -45,13 +46,13 @@ class Repair(enum.Enum):
 
 
 class Change(t.NamedTuple):
-    """One thing that a run has done, and the hosts whose servers it has changed."""
+    """One entry of a run's report: what it has done, whose servers it has changed, and what is left to do."""
 
-    description: str  # It follows "This run" and "would have". If it is empty, the hosts are only checked.
+    description: str = ""  # It follows "This run" and "would have".
     started: t.Sequence[str] = ()  # These must serve at the end.
     updated: t.Sequence[str] = ()  # These must serve at the end if they did before.
     warning: str = ""  # Work that the run has left to the operator. The report shows it after the changes.
-    next_steps: t.Sequence[str] = ()  # The commands that do such work. The report shows them below `next:`.
+    next_steps: t.Sequence[NextStep] = ()  # The commands that do such work. The report shows them below `next:`.
     note: str = ""  # A fact that asks for nothing. The report shows it between the changes and the warnings.
 
 

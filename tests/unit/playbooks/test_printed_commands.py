@@ -54,7 +54,7 @@ def test_every_playbook_in_a_diagnosis():
     lines = set()
     for facts, _findings, _commands in CASES.values():
         for finding in diagnose(evidence(**facts)):
-            lines.update(shell.line(command) for command in finding.commands if command.kind == "playbook")
+            lines.update(shell.step(command).as_line() for command in finding.commands if command.kind == "playbook")
     assert len(lines) > 10
     for line in lines:
         check_command(line)

@@ -94,16 +94,16 @@ def _missing_name(evidence: Evidence, server: ServerFacts, names: t.Sequence[str
 def _loaded_names(server: ServerFacts, command: Command) -> t.Sequence[str] | None:
     """Return the names in the certificate that a command makes a server load, or None."""
     if command.kind == "shell":
-        loading = [remedies.systemctl(server, verb) for verb in LOADING_VERBS]
-        place = command.note.partition(",")[0]
-        loads = any(command.text == other.text and place == other.note for other in loading)
+        loading = [remedies.systemctl(server, verb).text for verb in LOADING_VERBS]
+        loads = command.host == server.name and command.text in loading
         return server.report.certificate_names if loads else None
-    name = command.text.partition(" ")[0]
-    if name not in (*BUILDING_PLAYBOOKS, "rolling_restart"):
+    if command.playbook not in (*BUILDING_PLAYBOOKS, "rolling_restart"):
         return None
     if server.service:
         return server.report.certificate_names
-    return server.expected.built_names if name in BUILDING_PLAYBOOKS else server.expected.certificate_names
+    if command.playbook in BUILDING_PLAYBOOKS:
+        return server.expected.built_names
+    return server.expected.certificate_names
 
 
 def _first_step(evidence: Evidence, server: ServerFacts) -> tuple[str, list[Command]]:

@@ -11,6 +11,7 @@ import json
 import shlex
 import typing as t
 
+from ..._base.next_steps import NextStep
 from ..._base.text import PLAYBOOK_COMMAND, playbook_arguments
 
 Severity = t.Literal["problem", "warning"]
@@ -20,20 +21,23 @@ Severity = t.Literal["problem", "warning"]
 class Command:
     """One step of a remedy.
 
-    - `playbook`: `text` is the name of a playbook, followed by its options.
+    - `playbook`: `text` is the name of the `playbook`, followed by its options.
     - `module`: `text` is the name of a module that runs on the controller, with `arguments`.
-    - `shell`: `text` is a command for the server's host, and `note` names that host.
+    - `shell`: `text` is a command that runs on `host`.
     """
 
     kind: t.Literal["playbook", "module", "shell"]
     text: str
     note: str = ""
+    playbook: str = ""
+    host: str = ""
     arguments: t.Mapping[str, t.Any] = dataclasses.field(default_factory=dict)
 
 
-def playbook(name: str, note: str = "", **variables: str) -> Command:
-    """Return the command that runs a playbook. The names of the variables are given without `holdfast_`."""
-    return Command("playbook", playbook_arguments(name, **variables), note)
+def playbook(name: str, note: str = "", limit: t.Sequence[str] = (), **variables: str) -> Command:
+    """Return the command that runs a playbook, on the hosts in `limit` or on all. Variables lack `holdfast_` here."""
+    words = f"{name} --limit {shlex.quote(','.join(limit))}" if limit else name
+    return Command("playbook", playbook_arguments(words, **variables), note, playbook=name)
 
 
 def module(name: str, **arguments: t.Any) -> Command:
@@ -43,7 +47,7 @@ def module(name: str, **arguments: t.Any) -> Command:
 
 def on_host(host: str, text: str) -> Command:
     """Return a shell command that root runs on `host`."""
-    return Command("shell", text, f"on {host}")
+    return Command("shell", text, host=host)
 
 
 def only_if(condition: str, commands: t.Sequence[Command]) -> list[Command]:
@@ -82,7 +86,7 @@ class Finding:
     commands: t.Sequence[Command] = ()
 
     def as_dict(self, shell: Shell) -> dict[str, t.Any]:
-        return {**vars(self), "commands": [shell.line(command) for command in self.commands]}
+        return {**vars(self), "commands": [shell.step(command).as_line() for command in self.commands]}
 
 
 def _unchanged_options(_module: str, arguments: t.Mapping[str, t.Any]) -> t.Mapping[str, t.Any]:
@@ -100,26 +104,26 @@ class Shell:
     module_options: t.Callable[[str, t.Mapping[str, t.Any]], t.Mapping[str, t.Any]] = _unchanged_options
     ansible: str = "ansible"
 
-    def line(self, command: Command) -> str:
-        """Return a command as one line for a shell."""
+    def step(self, command: Command) -> NextStep:
+        """Return a command as the operator types it."""
         text = command.text
         if command.kind == "playbook":
             text = self.playbook(text)
         elif command.kind == "module":
             arguments = json.dumps(self.module_options(text, command.arguments))
             text = f"{self.ansible} localhost -m holdfast.raft.{text} -a {shlex.quote(arguments)}"
-        return f"{text}   # {command.note}" if command.note else text
+        return NextStep(text, command.note, command.host)
 
-    def lines(self, findings: t.Iterable[Finding]) -> list[str]:
+    def steps(self, findings: t.Iterable[Finding]) -> list[NextStep]:
         """Return the commands of all findings.
 
         A command that several of them need runs once, as late as any of them needs it.
         """
-        lines: list[str] = []
+        steps: list[NextStep] = []
         for finding in findings:
             for command in finding.commands:
-                line = self.line(command)
-                if line in lines:
-                    lines.remove(line)
-                lines.append(line)
-        return lines
+                step = self.step(command)
+                if step in steps:
+                    steps.remove(step)
+                steps.append(step)
+        return steps

@@ -51,27 +51,23 @@ def _reached(evidence: Evidence) -> list[ServerFacts]:
     return [server for server in servers if not evidence.is_former_member(server)]
 
 
-def _limited(evidence: Evidence, name: str) -> str:
-    """Return a playbook's name, with a --limit that leaves out the lost and the empty servers.
-
-    It would fail on those.
-    """
+def _limit(evidence: Evidence) -> list[str]:
+    """Return the hosts for --limit, if a playbook would fail on lost or empty servers. Otherwise return none."""
     hosts = [server.name for server in _reached(evidence) if not server.empty]
-    partial = evidence.has_inventory and 0 < len(hosts) < len(evidence.servers)
-    return f"{name} --limit {shlex.quote(','.join(hosts))}" if partial else name
+    return hosts if evidence.has_inventory and len(hosts) < len(evidence.servers) else []
 
 
 def unseal(evidence: Evidence) -> list[Command]:
     """Return the commands that unseal the servers."""
-    name = _limited(evidence, "unseal")
+    limit = _limit(evidence)
     if evidence.controller.key_holders:
-        return [playbook(name, "each key holder, with their own key", partial="true", shares_file="FILE")]
-    return [playbook(name)]
+        return [playbook("unseal", "each key holder, with their own key", limit, partial="true", shares_file="FILE")]
+    return [playbook("unseal", limit=limit)]
 
 
 def build(evidence: Evidence) -> Command:
     """Return the command that restores the files of managed servers, and starts them."""
-    return playbook(_limited(evidence, "build"))
+    return playbook("build", limit=_limit(evidence))
 
 
 def start(evidence: Evidence, server: ServerFacts, verb: str = "start") -> list[Command]:
@@ -104,8 +100,7 @@ def rolling_restart(evidence: Evidence, servers: list[ServerFacts]) -> Command:
     """Return the command that restarts running servers one at a time, each only if the quorum allows it."""
     if not evidence.has_inventory:
         return playbook("rolling_restart")
-    hosts = ",".join(server.name for server in servers)
-    return playbook(f"rolling_restart --limit {shlex.quote(hosts)}")
+    return playbook("rolling_restart", limit=[server.name for server in servers])
 
 
 def recover_quorum(evidence: Evidence, condition: str, **variables: str) -> list[Command]:
@@ -120,7 +115,7 @@ def join(evidence: Evidence, server: ServerFacts) -> list[Command]:
     if not server.service:
         reached = [other.name for other in _reached(evidence)]
         if evidence.has_inventory and len(reached) < len(evidence.servers):
-            return [playbook(f"build --limit {shlex.quote(','.join(reached))}")]
+            return [playbook("build", limit=reached)]
         return [playbook("build")]
     leader = evidence.observed.leader
     assumed_id = server.member.node_id if server.member else server.expected.node_id
@@ -178,7 +173,7 @@ def renew_expired(evidence: Evidence, restarted: t.Sequence[ServerFacts] = ()) -
 
     The renewal comes first, because build needs the API for a pending restart or join.
     """
-    renewal = playbook(_limited(evidence, "renew_certificates"))
+    renewal = playbook("renew_certificates", limit=_limit(evidence))
     return [renewal, *(restart_together(evidence, restarted) or [build(evidence)])]
 
 

@@ -13,6 +13,7 @@ import typing as t
 
 from ....module_utils._base import overrides
 from ....module_utils._base.errors import RaftError
+from ....module_utils._base.next_steps import NextStep
 from ....module_utils._base.products import version_numbers
 from ....module_utils._base.results import Adoption, ClusterInfo, Difference
 from ....module_utils._base.text import grouped, playbook_arguments
@@ -222,7 +223,7 @@ def check_result(inputs: RunInputs, run_module: RunModule, plan: AdoptionPlan) -
         if accepted := inputs.variables.names("holdfast_accept_differences"):
             variables["accept_differences"] = ",".join(accepted)
         arguments = playbook_arguments("adopt", **variables)
-        next_steps = [command_line.for_this_inventory(arguments, inputs.variables)]
+        next_steps = [NextStep(command_line.for_this_inventory(arguments, inputs.variables))]
     else:
         notes = list(ADVICE)
     return closing.check_result(inputs, run_module, plan, notes, next_steps)

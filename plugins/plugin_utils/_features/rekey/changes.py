@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import typing as t
 
+from ....module_utils._base.next_steps import NextStep
 from ....module_utils._cluster.seal.unseal import SHAMIR
 from ....module_utils._features.servers.data_key import describe_absent
 from ..._plan import command_line
@@ -34,12 +35,12 @@ def _of_absent(inputs: RunInputs, plan: RekeyPlan, absent: t.Mapping[str, str]) 
     description = describe_absent(states, has_unseal_keys=plan["before"]["seal_type"] == SHAMIR)
     hosts = [host for host in states if host in plan["members"]]
     if not hosts:
-        return Change("", warning=description)
+        return Change(warning=description)
     restart = command_line.for_this_inventory(restart_arguments(hosts), inputs.variables)
     if inputs.service or inputs.leave_sealed:
         step = restart_step(inputs, hosts, "once it is back, unsealed and has caught up")
-        return Change("", warning=f"{description}: {restart}", next_steps=[step])
+        return Change(warning=f"{description}: {restart}", next_steps=[step])
     warning = f"{description}. The playbook build does that if it finds the server sealed or stopped"
     build = command_line.for_this_inventory("build", inputs.variables)
-    step = f"{build}   # once the host of {', '.join(hosts)} is back"
-    return Change("", warning=f"{warning}. Otherwise: {restart}", next_steps=[step])
+    step = NextStep(build, f"once the host of {', '.join(hosts)} is back")
+    return Change(warning=f"{warning}. Otherwise: {restart}", next_steps=[step])

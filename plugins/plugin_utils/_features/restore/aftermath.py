@@ -9,13 +9,13 @@ from __future__ import annotations
 import typing as t
 
 from ....module_utils._base.errors import RaftError
+from ....module_utils._base.next_steps import NextStep, printed
 from ..._plan import command_line
 from ..._plan.changes import result_of
 from ..._plan.inventory.values import Variables
 from ..._plan.plan import Plan
 from ..._plan.playbook import Change
 from ..._plan.run_inputs import RunInputs
-from ..status import next_lines
 from .plan import RestorePlan
 
 NOT_AGAIN = "do not restore again"
@@ -33,12 +33,12 @@ def with_outcome(inputs: RunInputs, plan: RestorePlan, error: str) -> str:
     if not has_worked or inputs.check_mode or inputs.variables.flag("_hf_nested") or NOT_AGAIN in error:
         return error
     commands = [
-        f"{command_line.for_this_inventory('status', inputs.variables)}   # names the cause, and its remedy",
-        f"{command_line.for_this_inventory('rolling_restart', inputs.variables)}   # then finishes the restore",
+        NextStep(command_line.for_this_inventory("status", inputs.variables), "names the cause, and its remedy"),
+        NextStep(command_line.for_this_inventory("rolling_restart", inputs.variables), "then finishes the restore"),
     ]
     if plan.get("schedule") == "present":
-        commands.append(_schedule_command(inputs))
-    return "\n".join([f"{error.rstrip('.')}. {RESTORED}. Run instead:", *next_lines.printed(commands)])
+        commands.append(NextStep(_schedule_command(inputs)))
+    return "\n".join([f"{error.rstrip('.')}. {RESTORED}. Run instead:", *printed(commands)])
 
 
 def of_outcome(inputs: RunInputs) -> t.Iterator[Change]:
@@ -50,7 +50,7 @@ def of_outcome(inputs: RunInputs) -> t.Iterator[Change]:
     if outcome.get("retired_keys"):
         purposes["rekey"] = "retires the keys of the snapshot again"
     for playbook, purpose in purposes.items():
-        yield Change("", next_steps=[f"{command_line.for_this_inventory(playbook, inputs.variables)}   # {purpose}"])
+        yield Change(next_steps=[NextStep(command_line.for_this_inventory(playbook, inputs.variables), purpose)])
 
 
 def of_jobs(inputs: RunInputs, plan: Plan) -> t.Iterator[Change]:
@@ -72,9 +72,8 @@ def of_jobs(inputs: RunInputs, plan: Plan) -> t.Iterator[Change]:
     if not any(result.get("leader") for result in results.values() if not result.get("failed")):
         effect += ", and no snapshot of the restored data was stored"
     yield Change(
-        "",
         warning=f"the snapshot job {', and '.join(causes)}. {effect}. {RESTORED}",
-        next_steps=[f"{_schedule_command(inputs)}   # once {' and '.join(conditions)}"],
+        next_steps=[NextStep(_schedule_command(inputs), f"once {' and '.join(conditions)}")],
     )
 
 

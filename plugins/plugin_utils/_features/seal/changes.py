@@ -22,4 +22,4 @@ def of_unseal(inputs: RunInputs, plan: Plan) -> t.Iterator[Change]:
     waiting = [host for host in sealed if host in plan["before"]["sealed"] and host not in unsealed]
     if waiting and inputs.variables.flag("holdfast_partial") and has_changed(inputs, "_hf_unsealed"):
         yield Change(f"submitted a key to {', '.join(waiting)}")
-    yield Change("", started=sealed)
+    yield Change(started=sealed)

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import typing as t
 
+from ....module_utils._base.next_steps import NextStep
 from ....module_utils._host.pki.certificate import KEY_MODE
 from ..._plan import command_line
 from ..._plan.changes import changed_hosts, has_changed, in_run, result_of, summary_of, unsealed_hosts
@@ -56,7 +57,7 @@ def of_build(inputs: RunInputs, plan: BuildPlan) -> t.Iterator[Change]:
         is_due = plan["members"][host]["url"] in plan["asked"] and host not in plan["waiting"]
         if is_due and not was_unsealed:
             due_hosts.append(host)
-    yield Change("", started=due_hosts, updated=in_run(plan, plan["installing"]))
+    yield Change(started=due_hosts, updated=in_run(plan, plan["installing"]))
 
 
 def _of_seal(inputs: RunInputs, plan: BuildPlan) -> t.Iterator[Change]:
@@ -66,7 +67,7 @@ def _of_seal(inputs: RunInputs, plan: BuildPlan) -> t.Iterator[Change]:
         return
     command = command_line.for_this_inventory("snapshot", inputs.variables)
     if summary.get("seal_migrates") and not inputs.check_mode:
-        yield Change("", next_steps=[f"{command}   # once the seal migration has ended"])
+        yield Change(next_steps=[NextStep(command, "once the seal migration has ended")])
         return
     old_seal = seal_migration.old_seal(inputs, plan)
     new_seal = seal_migration.predicted_seal(inputs, plan) if inputs.check_mode else summary.get("seal_type")
@@ -78,7 +79,7 @@ def _of_seal(inputs: RunInputs, plan: BuildPlan) -> t.Iterator[Change]:
     if any(inputs.registered(host).result("_hf_job").get("leader") for host in hosts):
         yield Change("stored a snapshot with the new seal")
     elif plan["schedule"] != "present" or result_of(inputs, "_hf_unstored").get("msg"):
-        yield Change("", next_steps=[f"{command}   # because earlier snapshots need the old seal"])
+        yield Change(next_steps=[NextStep(command, "because earlier snapshots need the old seal")])
 
 
 def _of_certificates(inputs: RunInputs, plan: BuildPlan) -> t.Iterator[Change]:
@@ -194,4 +195,5 @@ def of_shrink(inputs: RunInputs, plan: ShrinkPlan) -> t.Iterator[Change]:
     has_closed_ports = changed_hosts(inputs, plan["wiped"], "_hf_closed")
     if has_closed_ports or changed_hosts(inputs, plan["pruning"], "_hf_pruned"):
         yield Change("changed firewall rules")
-    yield Change("", warning=plan.get("still_listed", ""), next_steps=plan.get("removal_steps", ()))
+    next_steps = [NextStep(**fields) for fields in plan.get("removal_steps", ())]
+    yield Change(warning=plan.get("still_listed", ""), next_steps=next_steps)

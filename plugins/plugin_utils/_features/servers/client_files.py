@@ -12,6 +12,7 @@ import typing as t
 
 from ....module_utils._base import secret_files
 from ....module_utils._base.errors import KeyStoreError
+from ....module_utils._base.next_steps import NextStep
 from ....module_utils._base.products import HOLDFAST
 from ....module_utils._base.text import utc_time
 from ....module_utils._host.pki import certificate, chain, rotation, x509
@@ -123,12 +124,12 @@ def of_client_files(inputs: RunInputs, plan: Plan, has_updated_jobs: bool = Fals
     for path, deadline in deadlines.items():
         if path == plan["ca"]:
             warning = f"{path} {verb}. Give it to every client {deadline}"
-            yield Change("", warning=warning, next_steps=_ca_commands(inputs, plan, has_updated_jobs))
+            yield Change(warning=warning, next_steps=_ca_commands(inputs, plan, has_updated_jobs))
         else:
-            yield Change("", warning=f"{path} {verb}. Give it and its key to that client {deadline}")
+            yield Change(warning=f"{path} {verb}. Give it and its key to that client {deadline}")
 
 
-def _ca_commands(inputs: RunInputs, plan: Plan, has_updated_jobs: bool) -> list[str]:
+def _ca_commands(inputs: RunInputs, plan: Plan, has_updated_jobs: bool) -> list[NextStep]:
     purposes = {}
     if inputs.schedule_state == "present" and not has_updated_jobs:
         purposes["snapshot_schedule"] = "gives the snapshot job the new CA"
@@ -140,5 +141,5 @@ def _ca_commands(inputs: RunInputs, plan: Plan, has_updated_jobs: bool) -> list[
     commands = []
     for name, purpose in purposes.items():
         if name != inputs.playbook.name:
-            commands.append(f"{command_line.for_this_inventory(name, inputs.variables)}   # {purpose}")
+            commands.append(NextStep(command_line.for_this_inventory(name, inputs.variables), purpose))
     return commands

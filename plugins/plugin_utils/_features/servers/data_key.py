@@ -9,6 +9,7 @@ from __future__ import annotations
 import shlex
 import typing as t
 
+from ....module_utils._base.next_steps import NextStep
 from ....module_utils._base.products import HOLDFAST
 from ....module_utils._base.results import Preflight
 from ....module_utils._base.text import grouped
@@ -115,16 +116,16 @@ def of_second_restarts(inputs: RunInputs, plan: BuildPlan) -> t.Iterator[Change]
     if restarted:
         yield Change(f"restarted {', '.join(restarted)} once more, to load the current data key", started=restarted)
     if in_doubt:
-        yield Change("", note=describe_rotation(in_doubt, rotated_at))
+        yield Change(note=describe_rotation(in_doubt, rotated_at))
     for warning in describe_left_out(left_out, lambda words: command_line.for_this_inventory(words, inputs.variables)):
-        yield Change("", warning=warning)
+        yield Change(warning=warning)
     if left_out:
-        yield Change("", next_steps=[restart_step(inputs, left_out, "once it is unsealed and has caught up")])
+        yield Change(next_steps=[restart_step(inputs, left_out, "once it is unsealed and has caught up")])
 
 
-def restart_step(inputs: RunInputs, hosts: t.Iterable[str], condition: str) -> str:
-    """Return the line below `next:` that restarts these hosts' servers."""
-    return f"{command_line.for_this_inventory(restart_arguments(hosts), inputs.variables)}   # {condition}"
+def restart_step(inputs: RunInputs, hosts: t.Iterable[str], condition: str) -> NextStep:
+    """Return the step below `next:` that restarts these hosts' servers."""
+    return NextStep(command_line.for_this_inventory(restart_arguments(hosts), inputs.variables), condition)
 
 
 def restart_arguments(hosts: t.Iterable[str]) -> str:

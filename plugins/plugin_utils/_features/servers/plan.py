@@ -133,7 +133,7 @@ class ShrinkPlan(NetworkPlan, total=False):
     removed: list[str]  # the hosts in holdfast_remove
     wiped: list[str]  # the hosts whose server is stopped, and also deleted if it is managed
     removal_warnings: list[str]  # the report's lines about what the run has left behind
-    removal_steps: list[str]  # the commands that stop and wipe what the run has left
+    removal_steps: list[dict[str, str]]  # the fields of each NextStep that stops or wipes what the run has left
     departures: Departures  # the servers that leave, as they were before the removal
     sealed_leavers: list[str]  # the removed servers that kept running, and that the run has sealed
     still_listed: str  # the warning about removed hosts that are still in the group

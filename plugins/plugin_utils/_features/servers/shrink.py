@@ -9,6 +9,7 @@ from __future__ import annotations
 import typing as t
 
 from ....module_utils._base.errors import RaftError
+from ....module_utils._base.next_steps import NextStep
 from ....module_utils._base.results import ClusterInfo
 from ....module_utils._cluster.models import ClusterView, Node, Server
 from ....module_utils._cluster.raft import removal
@@ -75,7 +76,7 @@ def shrink(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> ShrinkPlan:
         "wiped": wiped,
         "departures": leaving_servers,
         "removal_warnings": [f"WARNING: {warning}" for warning in steps_by_warning],
-        "removal_steps": [*steps_by_warning.values(), *_rejoin_steps(inputs, replaced)],
+        "removal_steps": [step._asdict() for step in (*steps_by_warning.values(), *_rejoin_steps(inputs, replaced))],
         "still_listed": " ".join(filter(None, [_still_listed(inputs, replaced), _retired_in_vain(inputs)])),
     }
 
@@ -92,14 +93,14 @@ def _replaced_hosts(inputs: RunInputs, leaving_servers: Departures) -> list[str]
     return [host for host in inputs.removed if host in lost and host in inputs.groups[inputs.group]]
 
 
-def _rejoin_steps(inputs: RunInputs, replaced: list[str]) -> list[str]:
+def _rejoin_steps(inputs: RunInputs, replaced: list[str]) -> list[NextStep]:
     if not replaced:
         return []
     note = (
         f"lets {', '.join(replaced)} join again, with an empty data directory. A host that leaves for good keeps any "
         f"data and seal key: repeat shrink with holdfast_wipe=true instead, and take it out of the group {inputs.group}"
     )
-    return [f"{command_line.for_this_inventory('build', inputs.variables)}   # {note}"]
+    return [NextStep(command_line.for_this_inventory("build", inputs.variables), note)]
 
 
 def _retired_in_vain(inputs: RunInputs) -> str:
@@ -122,7 +123,9 @@ def _still_listed(inputs: RunInputs, replaced: list[str]) -> str:
     return f"{hosts}: still in the inventory group {inputs.group}. Take it out of the group, or {otherwise}."
 
 
-def _not_wiped(inputs: RunInputs, info: ClusterInfo, removals: removal.RemovalPlan, done: list[str]) -> dict[str, str]:
+def _not_wiped(
+    inputs: RunInputs, info: ClusterInfo, removals: removal.RemovalPlan, done: list[str]
+) -> dict[str, NextStep]:
     """Map a warning for each removed member that this run does not stop or wipe to the command that does.
 
     The hosts in `done` need none.

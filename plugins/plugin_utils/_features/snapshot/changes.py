@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import typing as t
 
+from ....module_utils._base.next_steps import NextStep
 from ..._plan import command_line
 from ..._plan.changes import changed_hosts, result_of
 from ..._plan.plan import Plan
@@ -26,4 +27,4 @@ def of_missing_snapshot(inputs: RunInputs, plan: Plan) -> t.Iterator[Change]:
     """Yield the command that stores a snapshot, if the run has warned that none of its hosts could."""
     if plan.get("schedule") == "present" and result_of(inputs, "_hf_unstored").get("msg"):
         command = command_line.for_this_inventory("snapshot_schedule", inputs.variables)
-        yield Change("", next_steps=[f"{command}   # stores a snapshot, once the cluster has a leader"])
+        yield Change(next_steps=[NextStep(command, "stores a snapshot, once the cluster has a leader")])

@@ -10,6 +10,7 @@ import time
 import typing as t
 
 from ....module_utils._base.errors import RaftError
+from ....module_utils._base.next_steps import NextStep, new_steps, printed
 from ....module_utils._base.waiter import Waiter
 from ....module_utils._cluster.models import Node
 from ....module_utils._cluster.raft.split_brain import rival_leaders
@@ -25,7 +26,6 @@ from ..._plan.playbook import Change, Repair
 from ..._plan.run_inputs import RunInputs, old_inputs
 from . import seal_migration, verdict
 from .evidence import gather
-from .next_lines import new_steps, printed
 from .show import POLL_INTERVAL_S, STATUS_TIMEOUT_S, as_message, read_cluster, refreshed
 
 # The rules of the diagnosis that find an unsealed server which does not get the leader's log.
@@ -57,7 +57,7 @@ def check_result(
     run_module: RunModule,
     plan: Plan,
     notes: t.Sequence[str] = (),
-    next_steps: t.Sequence[str] = (),
+    next_steps: t.Sequence[NextStep] = (),
 ) -> ModuleResult:
     """Wait until the run has succeeded, and return its report. Raise RaftError if it never does.
 
@@ -90,8 +90,9 @@ def check_result(
     if plan.get("sealing_namespaces") and not summary and not inputs.check_mode:
         lines.append(f"WARNING: the change of leader has sealed {namespaces.describe(plan['sealing_namespaces'])}")
     lines += [*notes, *state_lines]
-    steps = [*new_steps(left_to_do(inputs, changes), lines), *next_steps]
-    if steps and "next:" not in lines:
+    shown_steps = [NextStep(**fields) for fields in summary.get("next_steps", ())]
+    steps = [*new_steps(left_to_do(inputs, changes), shown_steps), *next_steps]
+    if steps and not shown_steps:
         lines.append("next:")
     lines += printed(steps)
     return {"summary": as_message(lines), "fingerprints": fingerprints}

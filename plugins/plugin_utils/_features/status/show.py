@@ -18,6 +18,7 @@ from ansible import constants
 from ansible.errors import AnsibleError
 
 from ....module_utils._base.errors import RaftError
+from ....module_utils._base.next_steps import NextStep, printed
 from ....module_utils._base.products import HOLDFAST, KINDS, Product
 from ....module_utils._base.results import ClusterInfo
 from ....module_utils._base.waiter import Waiter
@@ -34,7 +35,7 @@ from ..._plan.inventory.values import Variables, flag
 from ..._plan.modules import ANONYMOUS, RunModule, cluster_id_of, raft_info
 from ..._plan.plan import ModuleResult, Options, Plan
 from ..._plan.run_inputs import RunInputs
-from . import key_summary, leader_needs, next_lines, reminders, seal_migration, summary
+from . import key_summary, leader_needs, reminders, seal_migration, summary
 from .evidence import gather, missing_files, needed_files, uninspected, unread_elections, unread_snapshots
 from .plan import StatusPlan
 
@@ -111,10 +112,11 @@ def show(inputs: RunInputs, run_module: RunModule, plan: StatusPlan) -> ModuleRe
     problems = summary.problems(findings)
     next_steps = summary.next_steps(info, run, findings, commands)
     if inputs.playbook.creates_cluster and not summary.is_built(info, run) and command_line.is_imported_dry_run():
-        next_steps = ["repeat this command without --check"]  # A direct call would lack the variables of the import.
+        # A direct call would lack the variables of the import.
+        next_steps = [NextStep("repeat this command without --check")]
     lines = summary.lines(info, run, evidence, findings)
     if next_steps:
-        lines += ["next:", *next_lines.printed(next_steps)]
+        lines += ["next:", *printed(next_steps)]
     fails = bool(key_error or plan.get("lost_token") or plan.get("removal_error") or plan.get("standby_error"))
     if fails:
         lines = [*changes.describe(inputs, run_changes), *lines]
@@ -124,6 +126,7 @@ def show(inputs: RunInputs, run_module: RunModule, plan: StatusPlan) -> ModuleRe
     result: ModuleResult = {
         "made": time.time(),
         "said": as_message(lines),
+        "next_steps": [step._asdict() for step in next_steps],
         "ends_run": fails or inputs.playbook.diagnoses,
         "fingerprints": due.fingerprints if summary.is_built(info, run) else [],
         "seal_type": seal.seal_type,
@@ -146,7 +149,7 @@ def show(inputs: RunInputs, run_module: RunModule, plan: StatusPlan) -> ModuleRe
         result["timed_out_at"] = time.time()  # The closing check does not wait a second time.
     if problems:
         causes = "; ".join(problem.cause for problem in problems)
-        advice = f". {next_lines.as_sentence(next_steps[0])}" if next_steps else ""
+        advice = f". {next_steps[0].as_sentence()}" if next_steps else ""
         result["fault"] = f"cluster {inputs.name}: {causes}{advice}"
     if info["initialized"]:
         result["ansible_stats"] = _workflow_stats(info)
@@ -227,8 +230,8 @@ def _new_findings(inputs: RunInputs, findings: t.Sequence[Finding], commands: Sh
     shown = [finding["cause"] for finding in inputs.registered(inputs.play_hosts[0]).summary.get("findings", ())]
     new_findings = [finding for finding in findings if finding.cause not in shown]
     lines = summary.finding_lines(new_findings)
-    if next_steps := commands.lines(new_findings):
-        lines += ["next:", *next_lines.printed(next_steps)]
+    if next_steps := commands.steps(new_findings):
+        lines += ["next:", *printed(next_steps)]
     return lines or ["the full diagnosis, as in the playbook status, finds nothing else"]
 
 

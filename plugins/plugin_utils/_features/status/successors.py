@@ -159,7 +159,7 @@ def _may_repair(inputs: RunInputs, plan: Plan, server: ServerFacts, finding: Fin
         return True
     if server.name not in plan.get("restarting", ()):
         return False
-    needs_only_restart = any(command.text.startswith("rolling_restart") for command in finding.commands)
+    needs_only_restart = any(command.playbook == "rolling_restart" for command in finding.commands)
     if needs_only_restart or inspection.get("changes_leader_setup"):
         return True
     if "holdfast_reboot" not in inputs.playbook.variables:

@@ -910,7 +910,7 @@ def test_each_fault_has_one_cause_and_its_commands(name: str) -> None:
     facts, expected, commands = CASES[name]
     findings = diagnose(evidence(**facts))
     assert [f"{finding.rule} {finding.server}" for finding in findings] == expected
-    lines = Shell(playbook=str).lines(findings)
+    lines = [step.as_line() for step in Shell(playbook=str).steps(findings)]
     assert len(lines) == len(commands), lines
     assert all(line.startswith(start) for line, start in zip(lines, commands)), lines
     assert not any(SHELL_SYNTAX.search(command.note) for finding in findings for command in finding.commands), lines

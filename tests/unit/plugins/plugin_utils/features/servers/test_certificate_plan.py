@@ -12,6 +12,7 @@ import pytest
 from framework.intermediates import Issued
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._base.next_steps import printed
 from ansible_collections.holdfast.raft.plugins.module_utils._base.text import utc_time
 from ansible_collections.holdfast.raft.plugins.module_utils._host.pki import certificate, chain, store
 from ansible_collections.holdfast.raft.plugins.modules import holdfast_pki
@@ -86,7 +87,7 @@ class Cluster:
             "before": {"unsealed": list(HOSTS), "leaders": ["n1"]},
         }
         changes = [change for change in inputs.playbook.changes(inputs, plan) if change.warning]
-        return "\n".join(line for change in changes for line in (change.warning, *change.next_steps))
+        return "\n".join(line for change in changes for line in (change.warning, *printed(change.next_steps)))
 
 
 @pytest.fixture

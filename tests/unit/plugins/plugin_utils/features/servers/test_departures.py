@@ -82,8 +82,8 @@ def test_a_server_that_keeps_running_is_sealed(lab, cluster, retired, variables)
     error, warnings = shrink.finish()
     assert (sealed(lab), error, STOP in warnings) == (["n3"], "", True)
     stop, wipe = shrink.report["removal_steps"]
-    assert stop == f"{STOP}   # on n3"
-    assert ("holdfast_remove=n3" in wipe, "holdfast_wipe=true" in wipe) == (True, bool(variables))
+    assert stop == {"command": STOP, "note": "", "host": "n3"}
+    assert ("holdfast_remove=n3" in wipe["command"], "holdfast_wipe=true" in wipe["command"]) == (True, bool(variables))
     assert shrink.report["wiped_urls"] == []
 
 
@@ -115,7 +115,7 @@ def test_the_failed_login_to_a_dead_host_is_reported_once(lab, cluster):
     assert "the login has failed: ada@n3: Permission denied (publickey). " in warnings
     assert "If it still has its disk, its data (/var/lib/holdfast/default)" in warnings
     assert "Skip that if the host was reinstalled or has joined again" in warnings
-    assert shrink.report["removal_steps"][0].endswith("unless it has joined again")
+    assert shrink.report["removal_steps"][0]["note"].endswith("unless it has joined again")
 
 
 def test_a_host_that_has_lost_its_address_is_asked_at_the_advertised_one(lab, cluster):
@@ -216,7 +216,7 @@ def test_the_next_step_after_a_replacement_under_the_same_name_is_build():
     planned = plan_shrink(False, holdfast_remove="n3", holdfast_wipe=False)
     assert (planned["leaving"], planned["removal_warnings"], planned["still_listed"]) == (["n3"], [], "")
     (next_step,) = planned["removal_steps"]
-    assert "build" in next_step.partition("#")[0]
+    assert "build" in next_step["command"]
 
 
 def test_a_retired_host_that_is_still_in_the_group_is_named():

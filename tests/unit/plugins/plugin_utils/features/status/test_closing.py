@@ -10,6 +10,7 @@ import pytest
 from framework.next_steps import steps_in
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._base.next_steps import NextStep, printed
 from ansible_collections.holdfast.raft.plugins.module_utils._host.pki.certificate import KEY_MODE
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.adopt.steps import ADVICE
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers.changes import of_build
@@ -356,9 +357,14 @@ def test_a_run_reports_its_changes_and_then_the_state(playbook, before, options,
     assert run_step(run, "check_result", planned, Servers(raft_info=HEALTHY))["summary"] == lines
 
 
-@pytest.mark.parametrize("state", [["cluster prod is healthy"], ["cluster prod is healthy", "next:", ". env"]])
-def test_the_check_of_an_adoption_ends_with_its_command(state):
-    registered = {"_holdfast_node_seen": {"adoption": {"differences": []}}, "_hf_summary": {**SUMMARY, "said": state}}
+def summary_with(steps):
+    said = ["cluster prod is healthy", *(["next:"] if steps else []), *printed(steps)]
+    return {**SUMMARY, "said": said, "next_steps": [step._asdict() for step in steps]}
+
+
+@pytest.mark.parametrize("shown", [[], [NextStep(". env")]])
+def test_the_check_of_an_adoption_ends_with_its_command(shown):
+    registered = {"_holdfast_node_seen": {"adoption": {"differences": []}}, "_hf_summary": summary_with(shown)}
     run, planned = begin("adopt", HEALTHY, ADOPTS, registered, check_mode=True, holdfast_cluster_name="prod")
     lines = run_step(run, "check_result", planned, Servers())["summary"]
     assert lines[:4] == ["would have adopted n1, n2, n3", "no setting changes", "cluster prod is healthy", "next:"]
@@ -518,15 +524,15 @@ def test_only_the_servers_that_were_restarted_are_listed(outcomes, line):
     ("shown", "expected"),
     [
         ([], ["# soon:", "wipe n4", "# on n4:", "stop", "wipe n5"]),
-        (["next:", "wipe n4"], ["wipe n4", "# on n4:", "stop", "wipe n5"]),
-        (["next:", "# on n4:", "stop"], ["# on n4:", "stop", "# soon:", "wipe n4", "wipe n5"]),
-        (["next:", "# on n5:", "stop"], ["# on n5:", "stop", "# soon:", "wipe n4", "# on n4:", "stop", "wipe n5"]),
+        ([NextStep("wipe n4")], ["wipe n4", "# on n4:", "stop", "wipe n5"]),
+        ([NextStep("stop", host="n4")], ["# on n4:", "stop", "# soon:", "wipe n4", "wipe n5"]),
+        ([NextStep("stop", host="n5")], ["# on n5:", "stop", "# soon:", "wipe n4", "# on n4:", "stop", "wipe n5"]),
     ],
 )
 def test_the_report_ends_with_each_command_that_is_left_to_do(shown, expected):
-    steps = ["wipe n4   # soon", "stop   # on n4", "wipe n5"]
-    registered = {"_hf_summary": {**SUMMARY, "said": ["cluster prod is healthy", *shown]}}
-    run, planned = begin("shrink", HEALTHY, {"removal_steps": steps}, registered)
+    steps = [NextStep("wipe n4", "soon"), NextStep("stop", host="n4"), NextStep("wipe n5")]
+    registered = {"_hf_summary": summary_with(shown)}
+    run, planned = begin("shrink", HEALTHY, {"removal_steps": [step._asdict() for step in steps]}, registered)
     lines = run_step(run, "check_result", planned, Servers(raft_info=HEALTHY))["summary"]
     assert lines[2:] == ["next:", *expected]
 

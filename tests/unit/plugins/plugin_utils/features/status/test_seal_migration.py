@@ -83,8 +83,8 @@ def report(playbook, summary, registered, restarting=NAMES, **variables):
 def test_a_snapshot_is_stored_or_left_to_the_operator(playbook, summary, registered, variables, lines, note):
     reported, steps = report(playbook, {"seal_type": "static", **summary}, registered, **variables)
     assert reported == lines
-    commands = [step for step in steps if re.search(r"\bsnapshot\b", step.partition("#")[0])]
-    assert [note in command for command in commands] == ([True] if note else [])
+    snapshot_steps = [step for step in steps if re.search(r"\bsnapshot\b", step.command)]
+    assert [note in step.note for step in snapshot_steps] == ([True] if note else [])
 
 
 @pytest.mark.parametrize(

@@ -154,13 +154,13 @@ def test_the_summary_reports_the_state_and_next_steps(name: str) -> None:
     assert all(part in text for part in said), text
     assert len(text.splitlines()) <= 8
     steps = next_steps(info, run, diagnose(found), Shell("play {}".format))
-    assert [step.partition("   #")[0] for step in steps] == commands
+    assert [step.command for step in steps] == commands
 
 
 def test_status_prints_the_commands_that_the_host_has_reported() -> None:
     found = evidence(n3={**REMOVED, "report": {"commands": {"stop": "supervisor stop"}, "data_dir": "/data"}})
     steps = next_steps({"initialized": True}, Run("prod", diagnoses=True), diagnose(found), Shell(str))
-    assert [step.split()[:2] for step in steps] == [["supervisor", "stop"], ["(cd", "/data"], ["build"]]
+    assert [step.command.split()[:2] for step in steps] == [["supervisor", "stop"], ["(cd", "/data"], ["build"]]
 
 
 @pytest.mark.parametrize("content", ['{"root_token": "s.the token"}', "s.the token\n"])
@@ -235,4 +235,4 @@ def test_the_next_step_names_the_servers_own_command(
     client = show._client(run_inputs(holdfast_node_prefix=str(tmp_path)), KINDS[product])
     run = Run("prod", environment="/env", client=client, program=KINDS[product].program)
     (step,) = next_steps({"initialized": True, "nodes": []}, run, [], Shell(str))
-    assert step.startswith(f". /env{hint}")
+    assert step.as_line().startswith(f". /env{hint}")
