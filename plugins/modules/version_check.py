@@ -67,7 +67,7 @@ from ..module_utils._base.errors import RaftError
 from ..module_utils._base.overrides import DIFFERENCES, POSSIBLE_DIFFERENCES
 from ..module_utils._cluster import module_base
 from ..module_utils._cluster.contents.reader import Reader
-from ..module_utils._cluster.contents.version_changes import Findings, certain, examine, not_checked
+from ..module_utils._cluster.contents.version_changes import Findings, Obstacle, examine, not_checked
 
 
 def read(module: AnsibleModule) -> Findings:
@@ -89,24 +89,25 @@ def run(module: AnsibleModule) -> dict[str, object]:
     try:
         obstacles, notes = read(module)
     except RaftError as exc:
-        obstacles = [f"The policies and roles could not be checked: {exc}."]
+        obstacles = [Obstacle(f"The policies and roles could not be checked: {exc}.")]
         notes = []
-    accepts_possible = module.params["accepts_possible"]
-    certain_obstacles = certain(obstacles)
-    possible_obstacles = [obstacle for obstacle in obstacles if obstacle not in certain_obstacles]
-    if obstacles and module.params["overridden"]:
-        notes = [*notes, *obstacles, DIFFERENCES.notice]
-        obstacles = []
-    elif possible_obstacles and accepts_possible:
-        notes = [*notes, *possible_obstacles, POSSIBLE_DIFFERENCES.notice]
-        obstacles = certain_obstacles
+    texts = [obstacle.text for obstacle in obstacles]
+    certain = [obstacle.text for obstacle in obstacles if obstacle.is_certain]
+    possible = [obstacle.text for obstacle in obstacles if not obstacle.is_certain]
+    refused = texts
+    if texts and module.params["overridden"]:
+        notes = [*notes, *texts, DIFFERENCES.notice]
+        refused = []
+    elif possible and module.params["accepts_possible"]:
+        notes = [*notes, *possible, POSSIBLE_DIFFERENCES.notice]
+        refused = certain
     for note in notes:
         module_base.warn(module, note)
-    if obstacles:
-        check = DIFFERENCES if certain_obstacles else POSSIBLE_DIFFERENCES
+    if refused:
+        check = DIFFERENCES if certain else POSSIBLE_DIFFERENCES
         heading = f"The change to version {module.params['version']} could lock clients out or grant them more."
         advice = f"Then run again. To accept all of this instead, set {check.setting}"
-        raise RaftError("\n".join([heading, *obstacles, advice]), notes=notes)
+        raise RaftError("\n".join([heading, *refused, advice]), check.symptom, notes=notes)
     return {"changed": False, "notes": notes}
 
 

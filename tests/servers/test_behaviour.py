@@ -133,7 +133,7 @@ def test_the_check_names_the_random_policies_that_an_upgrade_changes(
                 clients[name] = Api(server.url, token)
         before = {name: statuses_of(client) for name, client in clients.items()}
         with Reader(Client(server.url, Settings(token=server.token, user_urls=(server.url,)))) as reader:
-            obstacles = version_changes.examine(reader, live_server.VERSION).obstacles
+            obstacles = [obstacle.text for obstacle in version_changes.examine(reader, live_server.VERSION).obstacles]
         server.stop()
         server.program = new_program
         server.start()

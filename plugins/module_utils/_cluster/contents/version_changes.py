@@ -2,7 +2,7 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""The consequences of the table of differences for a change of version. It needs only the standard library."""
+"""The search for policies and roles that another version treats differently. It needs only the standard library."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from .source import POLICIES, Json, Source, Unreadable, mounts_of, policy_names
 
 MANUAL = "docs/operate/restart-and-upgrade.md#the-check-of-differences"
 NAMESPACES = "sys/namespaces/"
-# By the name of each row that separates two versions of one product.
+# The advice for each difference between two versions of one product, by the name of its row.
 REMEDIES = {
     rows.REPEATED_ATTRIBUTE.name: "Write the policy again, with each attribute and parameter only once in a block.",
     rows.STRICT_MATCHING.name: "Write the names in the policy's paths in lower case.",
@@ -36,16 +36,18 @@ DEPENDS_ON_CLIENTS = (rows.PARAMETER_LISTS, rows.NAME_CASE, rows.NOT_BEFORE, row
 MAY_MATTER = "This may matter, depending on what clients send."
 
 
+class Obstacle(t.NamedTuple):
+    """A message about objects that would stop working or grant more. It is certain unless clients can avoid it."""
+
+    text: str
+    is_certain: bool = True
+
+
 class Findings(t.NamedTuple):
-    """The messages about objects that would stop working or grant more, and all other messages."""
+    """The obstacles to a change of version, and all other messages."""
 
-    obstacles: list[str]
+    obstacles: list[Obstacle]
     warnings: list[str]
-
-
-def certain(obstacles: t.Iterable[str]) -> list[str]:
-    """Return the obstacles that do not depend on what clients send."""
-    return [obstacle for obstacle in obstacles if not obstacle.startswith(MAY_MATTER)]
 
 
 def differing_rows(source: Server, target: Server) -> list[Difference]:
@@ -71,7 +73,7 @@ def examine(reader: Source, version: str) -> Findings:
         return findings
     search = _Search(reader, target)
     search.examine_namespace("")
-    findings.obstacles.extend(search.refusals)
+    findings.obstacles.extend(Obstacle(refusal) for refusal in search.refusals)
     for row in differing:
         paths = search.affected.get(row, set())
         unchecked = {path for path in paths if path.endswith(acl.UNCHECKED)}
@@ -91,9 +93,9 @@ def examine(reader: Source, version: str) -> Findings:
         elif row in SIZE_LIMITS:  # The data stays readable, and the listener may have a higher limit already.
             findings.warnings.append(f"{text} {REMEDIES[row.name]}")
         elif row in DEPENDS_ON_CLIENTS:
-            findings.obstacles.append(f"{MAY_MATTER} {text} {REMEDIES[row.name]}")
+            findings.obstacles.append(Obstacle(f"{MAY_MATTER} {text} {REMEDIES[row.name]}", is_certain=False))
         else:
-            findings.obstacles.append(f"{text} {REMEDIES[row.name]}")
+            findings.obstacles.append(Obstacle(f"{text} {REMEDIES[row.name]}"))
     if search.unreadable:
         findings.warnings.append(not_checked(str(target), listed(list(search.unreadable))))
     return findings

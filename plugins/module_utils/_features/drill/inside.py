@@ -85,7 +85,7 @@ def drill(order: Order, findings: dict[str, t.Any]) -> None:
         upgraded.check_serving()  # A mount that the upgrade repairs must not stop that upgrade.
         findings["upgrade"] = {"version": server.status["version"], "added": upgraded.missing_in(contents)}
         findings["repaired"] = sorted(contents.broken)
-        is_certain = bool(version_changes.certain(findings.get("obstacles", ())))
+        is_certain = findings.pop("has_certain_obstacle", False)
         is_accepted = order.accepts_differences or (order.accepts_possible and not is_certain)
         if findings.get("obstacles") and not is_accepted:
             override = "version_differences" if is_certain else "possible_differences"
@@ -115,7 +115,9 @@ def _rehearse(order: Order, server: Server, before: Contents, findings: dict[str
     program, version = _install(order)
     if version:  # Only the old version can read a policy that the new one rejects.
         with contextlib.closing(Copy(server.api, order.product, server.status["version"])) as copy:
-            findings["obstacles"], findings["differences"] = version_changes.examine(copy, version)
+            obstacles, findings["differences"] = version_changes.examine(copy, version)
+        findings["obstacles"] = [obstacle.text for obstacle in obstacles]
+        findings["has_certain_obstacle"] = any(obstacle.is_certain for obstacle in obstacles)
     server.reopen(program)
     after = Reader(server.api).read()
     before.check_kept_in(after)

@@ -46,7 +46,7 @@ def policy(text, prefix=""):
 def examine(change, responses):
     product, old, new = change
     obstacles, warnings = version_changes.examine(Server(product, old, responses), new)
-    return " ".join(obstacles), " ".join(warnings)
+    return " ".join(obstacle.text for obstacle in obstacles), " ".join(warnings)
 
 
 def test_each_row_that_separates_two_versions_has_a_remedy():

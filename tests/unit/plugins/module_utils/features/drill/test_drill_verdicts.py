@@ -25,6 +25,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import 
 )
 from ansible_collections.holdfast.raft.plugins.module_utils._base.overrides import DIFFERENCES, POSSIBLE_DIFFERENCES
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup.names import CHECKSUM, SnapshotName
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.contents.version_changes import Obstacle
 from ansible_collections.holdfast.raft.plugins.module_utils._features.drill import host, inside
 from ansible_collections.holdfast.raft.plugins.module_utils._features.drill.contents import Reader
 from ansible_collections.holdfast.raft.plugins.module_utils._features.drill.report import Report
@@ -315,7 +316,7 @@ def test_an_upgrade_that_loses_data_fails_the_drill(restored, upgraded, message)
 
 def test_an_object_that_stops_working_fails_the_drill_unless_that_is_accepted(restored, monkeypatch):
     def examine(copy, version):
-        return [f"web differs between {copy.version} and {version}."], []
+        return [Obstacle(f"web differs between {copy.version} and {version}.")], []
 
     monkeypatch.setattr(inside, "_install", lambda _order: ("new", "2.7.0"))
     monkeypatch.setattr(inside.version_changes, "examine", examine)
@@ -328,14 +329,14 @@ def test_an_object_that_stops_working_fails_the_drill_unless_that_is_accepted(re
 
 
 def test_a_difference_that_may_matter_has_its_own_override(restored, monkeypatch):
-    obstacles = [f"{inside.version_changes.MAY_MATTER} web differs."]
+    obstacles = [Obstacle("web differs.", is_certain=False)]
     monkeypatch.setattr(inside, "_install", lambda _order: ("new", "2.7.0"))
     monkeypatch.setattr(inside.version_changes, "examine", lambda _copy, _version: (obstacles, []))
     with pytest.raises(RaftError, match=POSSIBLE_DIFFERENCES.setting):
         inside.drill(dataclasses.replace(ORDER, package="bao.zip"), {})
     accepting = dataclasses.replace(ORDER, package="bao.zip", accepts_possible=True)
     inside.drill(accepting, {})
-    obstacles.append("billing breaks.")
+    obstacles.append(Obstacle("billing breaks."))
     with pytest.raises(RaftError, match=DIFFERENCES.setting):
         inside.drill(accepting, {})
 
