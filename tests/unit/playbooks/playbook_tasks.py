@@ -8,6 +8,7 @@ import os
 import re
 
 import jinja2
+import jinja2.meta
 import yaml
 from ansible.plugins.test.core import TestModule as AnsibleTests
 from framework import ROOT
@@ -19,6 +20,7 @@ DIRECTORY = ROOT / "playbooks"
 FILES = sorted(
     str(path.relative_to(DIRECTORY).with_suffix("")) for path in DIRECTORY.rglob("*.yml") if path.parent.name != "vars"
 )
+SHARED_VARIABLES = yaml.safe_load((DIRECTORY / "vars/plan.yml").read_text())
 INHERITED = ("hosts", "serial", "run_once", "become", "check_mode", "ignore_errors")
 
 
@@ -36,33 +38,15 @@ def listed(conditions):
     return conditions if isinstance(conditions, list) else [conditions]
 
 
-def named_conditions(variables):
-    """Return the expression of each variable that only names a test such as `is defined`."""
-    matches = {name: re.fullmatch(r"\{\{ (\S+ is [\w ]+) \}\}", str(value)) for name, value in variables.items()}
-    return {name: match[1] for name, match in matches.items() if match}
-
-
-SHARED_CONDITIONS = named_conditions(yaml.safe_load((ROOT / "playbooks/vars/plan.yml").read_text()))
-
-
-def expanded(value, names):
-    """Replace the named conditions in a task's values by their expressions."""
-    if isinstance(value, dict):
-        return {key: expanded(item, names) for key, item in value.items()}
-    if isinstance(value, list):
-        return [expanded(item, names) for item in value]
-    if isinstance(value, str):
-        return re.sub(rf"\b({'|'.join(names)})\b", lambda name: f"({names[name[0]]})", value)
-    return value
-
-
-def flattened(items, conditions, outer_names=SHARED_CONDITIONS, sections=("tasks", "block"), outer=None):
-    """Yield the tasks, each with the conditions and the keywords that it inherits."""
+def flattened(items, conditions, sections=("tasks", "block"), outer=None):
+    """Yield the tasks, each with the conditions, the variables and the keywords that it inherits."""
+    outer = outer or {}
     for item in items:
-        names = {**outer_names, **named_conditions(item.get("vars", {}))}
-        entry = {**inherited(outer or {}), **item, "when": [*conditions, *listed(item.get("when", []))]}
+        entry = {**inherited(outer), **item}
+        entry["when"] = [*conditions, *listed(item.get("when", []))]
+        entry["vars"] = {**outer.get("vars", {}), **item.get("vars", {})}
         inner = [child for section in sections for child in item.get(section, ())]
-        yield from flattened(inner, entry["when"], names, sections, entry) if inner else [expanded(entry, names)]
+        yield from flattened(inner, entry["when"], sections, entry) if inner else [entry]
 
 
 def inherited(entry):
@@ -85,26 +69,58 @@ def module(entry):
     return keyword.rpartition(".")[2], entry[keyword] or {}
 
 
-def task(playbook, name):
-    """Return the only task with this name, or else the only one whose name starts with it."""
-    matches = [one for one in tasks(playbook) if one["name"].startswith(name)]
-    (match,) = [one for one in matches if one["name"] == name] or matches
-    return match
+def does(entry, work):
+    """Return whether a task does some work, such as `raft_data stopped`. Its name does not count.
+
+    The first word is its module, its step or the file that it includes. Any others occur in its arguments, its
+    variables, the name of its result, or its play's hosts.
+    """
+    name, options = module(entry)
+    if name.endswith(("_tasks", "_playbook")):
+        name = os.path.basename(options)
+    elif name.endswith("_role"):
+        name = options["name"].rpartition(".")[2]
+    elif name in ("cluster_plan", "migration_step"):
+        name = options.get("step", "read")
+    action, *details = work.split()
+    words = re.findall(r"\w+", str([options, entry["vars"], entry.get("register"), entry.get("hosts")]))
+    is_preview = entry.get("check_mode", False)
+    return action == name and set(details) <= {*words, "preview" if is_preview else "real"}
 
 
-def holds(conditions, variables):
-    given = {"inventory_hostname": "n1", "ansible_check_mode": False, **variables}
-    return all(
-        JINJA.compile_expression(str(condition), undefined_to_none=False)(given) for condition in listed(conditions)
-    )
+def task(playbook, work):
+    """Return the only task of a file that does this work. The words `preview` and `real` select by `check_mode`."""
+    matches = [entry for entry in tasks(playbook) if does(entry, work)]
+    assert len(matches) == 1, f"{len(matches)} tasks of {playbook} match: {work}"
+    return matches[0]
 
 
-def fails(found, variables):
+def evaluate(template, variables, entry=None):
+    """Return a template's value. Variables that are not given come from the task and from vars/plan.yml."""
+    if not isinstance(template, str):
+        return template
+    values = {"inventory_hostname": "n1", "ansible_check_mode": False, **variables}
+    definitions = {**SHARED_VARIABLES, **(entry or {}).get("vars", {})}
+    for name in jinja2.meta.find_undeclared_variables(JINJA.parse(template)):
+        if name in definitions and name not in values:
+            values[name] = evaluate(definitions[name], variables, entry)
+    return JINJA.from_string(template).render(values)
+
+
+def holds(conditions, variables, entry=None):
+    return all(evaluate(f"{{{{ {condition} }}}}", variables, entry) for condition in listed(conditions))
+
+
+def runs(entry, variables):
+    return holds(entry["when"], variables, entry)
+
+
+def fails(entry, variables):
     """Return whether a task of the module fail or assert ends the run."""
-    assert not {"ignore_errors", "failed_when"} & set(found)
-    if "ansible.builtin.fail" in found or found.get("ansible.builtin.include_tasks") == "tasks/fail.yml":
-        return holds(found["when"], variables)
-    return holds(found["when"], variables) and not holds(found["ansible.builtin.assert"]["that"], variables)
+    assert not {"ignore_errors", "failed_when"} & set(entry)
+    if does(entry, "fail") or does(entry, "fail.yml"):
+        return runs(entry, variables)
+    return runs(entry, variables) and not holds(entry["ansible.builtin.assert"]["that"], variables, entry)
 
 
 def planned(**plan):

@@ -3,6 +3,8 @@
 
 from __future__ import annotations
 
+import collections
+
 import pytest
 import yaml
 from framework import ROOT
@@ -10,15 +12,18 @@ from framework import ROOT
 from ansible_collections.holdfast.raft.plugins.module_utils._features.drill.report import VERDICTS, Report
 from ansible_collections.holdfast.raft.tests.unit.playbooks.playbook_tasks import (
     FILES,
-    JINJA,
+    does,
+    evaluate,
     fails,
     flattened,
     holds,
+    load,
+    module,
     planned,
+    runs,
     task,
     tasks,
 )
-from ansible_collections.holdfast.raft.tests.unit.plugins.guards import all_checks_except
 
 
 def test_no_task_that_can_be_skipped_replaces_the_plan():
@@ -34,18 +39,20 @@ def test_no_task_that_can_be_skipped_replaces_the_plan():
 def test_a_drill_succeeds_only_with_a_good_verdict(verdict):
     result = {"failed": not Report(verdict).is_good, "report": {"verdict": verdict}}
     variables = {**planned(drilling="n1"), "_hf_drill": result}
-    assert not holds(task("drill", "Restore the snapshot")["failed_when"], variables), "the report is shown first"
-    assert fails(task("drill", "Fail unless"), variables) is (verdict not in ("passed", "archive_only"))
+    drill = task("drill", "raft_drill")
+    assert not holds(drill["failed_when"], variables, drill), "the report is shown first"
+    assert fails(task("drill", "fail"), variables) is (verdict not in ("passed", "archive_only"))
 
 
 def test_a_drill_without_a_report_fails_unless_it_was_skipped():
-    assert holds(task("drill", "Restore the snapshot")["failed_when"], {"_hf_drill": {"failed": True}})
-    assert not fails(task("drill", "Fail unless"), {**planned(drilling="n1"), "_hf_drill": {"skipped": True}})
+    drill = task("drill", "raft_drill")
+    assert holds(drill["failed_when"], {"_hf_drill": {"failed": True}}, drill)
+    assert not fails(task("drill", "fail"), {**planned(drilling="n1"), "_hf_drill": {"skipped": True}})
 
 
 @pytest.mark.parametrize("status", ["proven", "unproven", "wrong"])
 def test_the_old_seal_key_is_kept_until_the_new_one_is_proven(status):
-    until = task("steps/rotate_seal_key", "Wait until")["until"]
+    until = task("steps/rotate_seal_key", "raft_keys_info")["until"]
     assert holds(until, {"_hf_new_key": {"seal_key": {"status": status}}}) is (status == "proven")
 
 
@@ -59,414 +66,305 @@ LEAVING = {**planned(service="", removed=["n1"]), "_hf_reached": {}}
 
 
 @pytest.mark.parametrize(
-    ("playbook", "name", "good", "bad"),
+    ("playbook", "work", "good", "bad"),
     [
-        ("migrate", "Refuse the move", {"_hf_reasons": []}, {"_hf_reasons": ["it differs"]}),
-        ("migrate", "Fail if the run had to go back", planned(), planned(fault="it differs")),
-        ("restore", "Fail, unless", {"_hf_restored": {}}, {"_hf_restored": {"msg": "timed out"}}),
+        ("migrate", "fail", {"_hf_reasons": []}, {"_hf_reasons": ["it differs"]}),
+        ("migrate", "fail.yml", planned(), planned(fault="it differs")),
+        ("restore", "fail.yml", {"_hf_restored": {}}, {"_hf_restored": {"msg": "timed out"}}),
         (
             "restore",
-            "Fail, unless",
+            "fail.yml",
             {"_hf_restored": {"msg": "timed out", "opened": True}},
             {"_hf_restored": {"msg": "timed out"}},
         ),
-        ("tasks/restore/report", "Fail if no token", planned(lost_token=False), planned(lost_token=True)),
-        ("seal", "Fail if", {"_hf_report": {"fault": ""}}, {"_hf_report": {"fault": "n3 serves"}}),
-        ("shrink", "Fail if a server was", planned(removal_error=""), planned(removal_error="n3 runs")),
-        ("steps/check_standbys", "Fail if", planned(standby_error=""), planned(standby_error="n3 is stale")),
-        ("tasks/contended_lock", "Refuse", {"_hf_restart_lock": {"rc": 1}}, {"_hf_restart_lock": {"rc": 75}}),
-        ("status", "Fail when", {"_hf_summary": {"fault": ""}}, {"_hf_summary": {"fault": "n3 is sealed"}}),
-        (ROTATION, "Keep the old key", {"_hf_new_key": {"failed": False}}, {"_hf_new_key": {"failed": True}}),
+        ("tasks/restore/report", "assert", planned(lost_token=False), planned(lost_token=True)),
+        ("seal", "fail", {"_hf_report": {"fault": ""}}, {"_hf_report": {"fault": "n3 serves"}}),
+        ("shrink", "fail", planned(removal_error=""), planned(removal_error="n3 runs")),
+        ("steps/check_standbys", "fail", planned(standby_error=""), planned(standby_error="n3 is stale")),
+        ("tasks/contended_lock", "assert", {"_hf_restart_lock": {"rc": 1}}, {"_hf_restart_lock": {"rc": 75}}),
+        ("status", "assert", {"_hf_summary": {"fault": ""}}, {"_hf_summary": {"fault": "n3 is sealed"}}),
+        (ROTATION, "fail", {"_hf_new_key": {"failed": False}}, {"_hf_new_key": {"failed": True}}),
         (
             "tasks/show",
-            "Fail when the stored keys",
+            "fail",
             {"_hf_summary": {"key_fault": ""}},
             {"_hf_summary": {"key_fault": "wrong"}},
         ),
         (
             "rekey",
-            "Fail if the stored keys",
+            "fail",
             {"_hf_key_proof": {"key_fault": ""}},
             {"_hf_key_proof": {"key_fault": "wrong"}},
         ),
         (
             "decommission",
-            "Stop if the stored keys",
+            "assert",
             {"_hf_key_trial": {}},
             {"_hf_key_trial": {"failed": False, "msg": "wrong keys"}},
         ),
-        ("clean", "Stop if a server", {**GROUP, **REMOVED}, {**GROUP, **KEPT}),
-        ("clean", "Stop if a server", {**GROUP, **KEPT, "inventory_hostname": "retired"}, {**GROUP, **KEPT}),
-        ("shrink", "Fail if a removed server", {**LEAVING, **REMOVED}, {**LEAVING, **KEPT}),
+        ("clean", "assert", {**GROUP, **REMOVED}, {**GROUP, **KEPT}),
+        ("clean", "assert", {**GROUP, **KEPT, "inventory_hostname": "retired"}, {**GROUP, **KEPT}),
+        ("shrink", "assert", {**LEAVING, **REMOVED}, {**LEAVING, **KEPT}),
         (
             "shrink",
-            "Fail if a removed server",
+            "assert",
             {**LEAVING, **KEPT, "inventory_hostname": "retired"},
             {**LEAVING, **KEPT},
         ),
     ],
 )
-def test_a_fault_fails_the_run(playbook, name, good, bad):
-    assert [fails(task(playbook, name), variables) for variables in (good, bad)] == [False, True]
-
-
-RECOVERY = planned(
-    stopping=["best", "other", "lost"],
-    recovering=["best"],
-    emptied=["other", "lost"],
-    starting=["best", "other", "joined"],
-    ours=["best"],
-)
+def test_a_fault_fails_the_run(playbook, work, good, bad):
+    assert [fails(task(playbook, work), variables) for variables in (good, bad)] == [False, True]
 
 
 @pytest.mark.parametrize(
-    ("name", "state", "hosts"),
+    ("playbook", "work", "key"),
     [
-        ("Stop and disable", "stopped", ["best", "other", "lost"]),
-        ("Copy the survivor's data", "copied", ["best"]),
-        ("Move the data", "moved", ["other", "lost"]),
-        ("Make the survivor", "recovered", ["best"]),
-        ("Record that", "finished", ["best", "other", "joined"]),
+        ("adopt", "holdfast_node", "returned"),
+        ("recover_quorum", "raft_data stopped _hf_stopped", "stopping"),
+        ("recover_quorum", "raft_data copied", "recovering"),
+        ("recover_quorum", "raft_data moved", "emptied"),
+        ("recover_quorum", "raft_data recovered", "recovering"),
+        ("shrink", "holdfast_node absent", "wiped"),
+        ("steps/rejoin", "raft_data moved", "emptied"),
+        ("steps/roll_back", "holdfast_node previous", "undoing"),
+        ("steps/stop_and_start", "raft_data stopped", "stopping"),
     ],
 )
-def test_each_step_of_a_recovery_acts_on_its_own_hosts(name, state, hosts):
-    found = task("recover_quorum", name)
-    assert found["holdfast.raft.raft_data"]["state"] == state
-    everybody = ("best", "other", "lost", "joined", "unreachable")
-    assert [host for host in everybody if holds(found["when"], {**RECOVERY, "inventory_hostname": host})] == hosts
+def test_a_server_is_stopped_or_loses_data_only_if_the_plan_has_chosen_it(playbook, work, key):
+    entry = task(playbook, work)
+
+    def reaches(plan):
+        def lookup(_plugin, _group, planned="wanted"):
+            return plan[planned]
+
+        plan.update(service="", all_hosts=["n1"], rejoining=["n1"])
+        variables = {"holdfast_plan": plan, "lookup": lookup, "_hf_reached": {}}
+        return "n1" in evaluate(entry["hosts"], variables) and runs(entry, variables)
+
+    assert reaches(collections.defaultdict(list, {key: ["n1"]}))
+    assert not reaches(collections.defaultdict(lambda: ["n1"], {key: ["n2"]}))
+
+
+OTHER_CLUSTER = {"_hf_controller_files": {"saved": [{}], "certified": [{}], "kept": "of another cluster"}}
 
 
 @pytest.mark.parametrize(
-    ("playbook", "name", "variable"),
+    ("playbook", "work", "variables"),
     [
-        ("recover_quorum", "Read the Raft log", "_hf_data"),
-        ("recover_quorum", "Stop and disable", "_hf_stopped"),
-        ("recover_quorum", "Choose the survivor", "holdfast_plan"),
-        ("recover_quorum", "Read the node IDs", "_hf_started"),
-        ("recover_quorum", "Connect to the members", "_hf_started"),
-        ("migrate", "Find the server", "_hf_data"),
-        ("steps/stop_and_start", "Stop and disable", "_hf_stopped"),
-        ("drill", "Find the hosts", "_hf_host"),
-        ("restore", "Find a token that the restored", "holdfast_plan"),
+        ("clean", "on_controller file", OTHER_CLUSTER),
+        ("clean", "on_controller pki", OTHER_CLUSTER),
+        ("restore", "replace_keys.yml", {**planned(other_shares="/old.json"), "ansible_check_mode": True}),
+        ("migrate", "replace_keys.yml", planned(keys_due=False)),
+        (ROTATION, "on_controller copy_key", planned(resumed=True)),
+        (ROTATION, "on_controller seal_key force", planned(resumed=True)),
+        ("shrink", "holdfast_node absent", {**LEAVING, **planned(service="bao")}),
     ],
 )
-def test_results_are_registered_under_the_names_that_the_plan_reads(playbook, name, variable):
-    assert task(playbook, name)["register"] == variable
+def test_keys_and_files_stay_while_they_are_needed(playbook, work, variables):
+    assert not runs(task(playbook, work), variables)
 
 
-CHECK = {"ansible_check_mode": True}
-REST = {"saved": [{}], "certified": [{}]}
-OTHER_KEYS = planned(other_shares="/old.json")
+# Each entry has work of one file in its order. `does` explains the words.
+ORDERS = [
+    (
+        "build",
+        "plan.yml; open_ports.yml; on_controller pki; on_controller seal_key; holdfast_node; raft_bootstrap; "
+        "raft_unseal; check_switchover; join.yml; load_data_key.yml; check_differences.yml; check_types.yml; "
+        "rollback_snapshot.yml; restart.yml; try_successor.yml; roll_back.yml; prune_rules.yml; audit_devices; "
+        "configure.yml; schedule.yml; show.yml; schedule.yml _hf_snapshot_now",
+    ),
+    (
+        "clean",
+        "plan; raft_dump; unschedule.yml; holdfast_node absent; assert; close_ports.yml; list_controller_files; "
+        "on_controller write; on_controller file",
+    ),
+    ("decommission", "snapshot.yml; raft_snapshot checked; assert; on_controller write; clean.yml"),
+    (
+        "migrate",
+        "set_fact; raft_data _hf_data; plan; raft_data _hf_audit; fail; stop_and_start.yml; save; stop_and_start.yml; "
+        "restore; stop_and_start.yml; unseal; prepare.yml; replace_keys.yml; prove; settle; rejoin.yml; "
+        "stop_and_start.yml; release; stop_and_start.yml; end; fail.yml; plan_token; schedule.yml; show.yml",
+    ),
+    (
+        "rebuild",
+        "raft_data; holdfast_node planned; plan; fetch.yml; plan_phases; on_controller file; fork_history.yml; "
+        "reload_standbys.yml; check_standbys.yml; build.yml _hf_replaced; set_fact holdfast_plan; check_empty; "
+        "on_controller write; restore.yml; build.yml _hf_rebuilt; start_history; on_controller file; status.yml",
+    ),
+    (
+        "recover_quorum",
+        "raft_data _hf_data; holdfast_node planned; plan; raft_data stopped; open_ports.yml; prune_rules.yml; "
+        "raft_data stopped _hf_stopped; plan; holdfast_node configured; fork_history.yml; raft_data copied; "
+        "raft_data moved; raft_data recovered; holdfast_node starting; raft_data started; raft_unseal; "
+        "raft_data _hf_started; plan_joins; join.yml; raft_data _hf_started; check_members; start_history; "
+        "snapshot.yml; raft_data finished; prune_rules.yml; schedule.yml; show.yml",
+    ),
+    (
+        "rekey",
+        "raft_rekey preview; create_directories.yml; rotate_seal_key.yml; raft_rekey real; prove_keys; fail; "
+        "schedule.yml",
+    ),
+    ("renew_certificates", "on_controller pki; holdfast_node renewed"),
+    (
+        "restore",
+        "fetch.yml; prepare.yml; begin_restore; raft_unseal; check_standbys.yml; raft_snapshot real; fail.yml; "
+        "raft_dump real; replace_keys.yml; plan_repair.yml; rejoin.yml; keep_history; raft_peer; "
+        "reload_standbys.yml; report.yml; schedule.yml; check_standbys.yml",
+    ),
+    (
+        "rolling_restart",
+        "plan.yml; check_program.yml; raft_gate serving; yield.yml; hand_over.yml; before_host.yml; restart.yml; "
+        "reboot.yml; try_successor.yml; roll_back.yml; show.yml; schedule.yml _hf_snapshot_now",
+    ),
+    ("rotate_certificates", "raft_tls preview; build.yml; raft_tls real"),
+    (
+        "shrink",
+        "plan; try_successor.yml; check_successors; raft_peer absent; unschedule.yml; systemd_service stopped; "
+        "holdfast_node absent; assert; close_ports.yml; plan_report; prune_rules.yml; show.yml; fail",
+    ),
+    ("snapshot", "raft_snapshot; raft_dump; report_snapshot; on_controller file"),
+    ("status", "raft_host_info; show.yml; assert"),
+    ("upgrade", "check_product; raft_upgrade preview; snapshot.yml; build.yml; raft_upgrade real"),
+    ("steps/check_result", "check_result; debug _hf_report"),
+    ("steps/check_successors", "try_successor.yml; check_successors"),
+    (
+        "steps/plan",
+        "holdfast_node planned; systemd_service preview; plan; raft_host_info; check_seals; check_successors.yml; "
+        "check_differences.yml; check_types.yml; rollback_snapshot.yml",
+    ),
+    ("steps/rejoin", "raft_data stopped; raft_data moved; raft_data started; raft_unseal; raft_peer absent; join.yml"),
+    (
+        "steps/reload_standbys",
+        "standby_reload; raft_host_info; plan_standby_restarts; raft_data restarted; raft_unseal; standby_reload",
+    ),
+    (
+        "steps/roll_back",
+        "holdfast_node previous; locate_rolled_back; raft_unseal; raft_gate serving; raft_gate serving; fail.yml",
+    ),
+    (
+        ROTATION,
+        "on_controller write; on_controller copy_key; on_controller seal_key; restart.yml; raft_keys_info; fail; "
+        "on_controller file; restart.yml",
+    ),
+    ("steps/stop_and_start", "raft_data stopped; raft_data started"),
+    ("tasks/before_host", "check_program.yml; yield.yml"),
+    ("tasks/check_types", "mount_info; holdfast_node planned"),
+    ("tasks/fail", "find_logs; raft_host_info; fail"),
+    ("tasks/gate", "raft_gate dispensable; raw; contended_lock.yml"),
+    ("tasks/hand_over", "yield.yml; check_mounts; plan_rollback; meta end_play"),
+    ("tasks/join", "raft_join; try_successor.yml; check_successors_again.yml; raft_peer"),
+    ("tasks/load_data_key", "check_data_key; raft_data restarted; raft_unseal; raft_gate serving"),
+    ("tasks/open_ports", "firewall_rules; port_check listen; port_check connect; port_check end; check_ports"),
+    ("tasks/reboot", "reboot; serve.yml; holdfast_node; serve.yml"),
+    (
+        "tasks/restart",
+        "set_fact _hf_backup_id; holdfast_node restarted; serve.yml; set_fact _hf_reason; holdfast_node previous; "
+        "locate_rolled_back; serve.yml; fail.yml",
+    ),
+    ("tasks/restore/check_standbys", "standby_reload; raft_host_info; warn_of_standbys"),
+    ("tasks/restore/plan_repair", "raft_host_info; plan_repair"),
+    ("tasks/restore/replace_keys", "on_controller write; on_controller write; on_controller copy_key"),
+    ("tasks/restore/report", "show.yml; assert"),
+    ("tasks/rollback_snapshot", "on_controller file; raft_snapshot; report_rollback_snapshot"),
+    ("tasks/serve", "raft_unseal; load_data_key.yml; raft_gate serving"),
+    ("tasks/show", "show; show_with_logs.yml; fail"),
+    ("tasks/show_with_logs", "raft_host_info; try_successor.yml; show"),
+    ("tasks/yield", "gate.yml; raft_step_down; gate.yml"),
+]
 
 
-@pytest.mark.parametrize(
-    ("playbook", "name", "runs", "skips"),
-    [
-        ("drill", "End without", planned(no_drill="PostgreSQL"), planned(no_drill="")),
-        ("clean", "Remove the tables", planned(in_database=True), planned(in_database=False)),
-        ("clean", "Copy the keys", {"_hf_controller_files": REST}, {"_hf_controller_files": REST, **CHECK}),
-        (
-            "clean",
-            "Remove the keys",
-            {"_hf_controller_files": REST},
-            {"_hf_controller_files": {**REST, "kept": "of another cluster"}},
-        ),
-        (
-            "clean",
-            "Remove the certificates",
-            {"_hf_controller_files": REST},
-            {"_hf_controller_files": {**REST, "kept": "of another cluster"}},
-        ),
-        ("decommission", "Save a last snapshot", {}, {"holdfast_backup": "false"}),
-        (
-            "decommission",
-            "Try the keys",
-            planned(in_database=False, leave_sealed=False),
-            planned(in_database=False, leave_sealed=True),
-        ),
-        ("decommission", "Save the keys", {}, CHECK),
-        ("restore", "Replace the stored keys", OTHER_KEYS, planned(other_shares="")),
-        ("restore", "Replace the stored keys", OTHER_KEYS, {**OTHER_KEYS, **CHECK}),
-        ("tasks/restore/replace_keys", "Save the key file", planned(replaces_keys=True), planned(replaces_keys=False)),
-        ("restore", "Plan the repair", {"_hf_restored": {"opened": True}}, {"_hf_restored": {}}),
-        ("steps/rejoin", "Move its data", planned(emptied=["n1"]), planned(emptied=["n2"], reopened=["n1"])),
-        ("migrate", "Replace the stored keys", planned(keys_due=True), planned(keys_due=False)),
-        (ROTATION, "Keep the current key", planned(resumed=False), planned(resumed=True)),
-        (ROTATION, "Write the new key", planned(resumed=False), planned(resumed=True)),
-        ("shrink", "Remove the node", LEAVING, {**LEAVING, **planned(service="bao")}),
-        ("shrink", "Remove the node", LEAVING, {**LEAVING, "_hf_reached": {"unreachable": True}}),
-        (
-            "snapshot",
-            "Save the snapshot",
-            planned(in_database=False, can_save=True),
-            planned(in_database=True, can_save=True),
-        ),
-        (
-            "snapshot",
-            "Save both tables",
-            planned(in_database=True, can_save=True),
-            planned(in_database=False, can_save=True),
-        ),
-    ],
-)
-def test_a_task_runs_only_when_it_is_due(playbook, name, runs, skips):
-    assert [holds(task(playbook, name)["when"], variables) for variables in (runs, skips)] == [True, False]
-
-
-@pytest.mark.parametrize(
-    ("playbook", "name", "option", "on", "off"),
-    [
-        ("tasks/configure", "Apply", "allow_unmount", {"holdfast_confirm": "prod"}, {"holdfast_confirm": "test"}),
-        ("tasks/configure", "Apply", "allow_unmount", {"holdfast_confirm": "prod"}, {}),
-        ("recover_quorum", "Make the survivor", "ignore_quorum", {"holdfast_recover_despite_quorum": "true"}, {}),
-        (
-            "tasks/restore/fetch",
-            "Fetch",
-            "rebuilt",
-            planned(source={"rebuilt": True}),
-            planned(source={"rebuilt": False}),
-        ),
-        *(
-            (
-                "tasks/configure",
-                "Apply",
-                "allow_unmount",
-                {"holdfast_confirm": "prod"},
-                {"holdfast_confirm": "prod", **other_purpose},
-            )
-            for other_purpose in ({"_hf_rebuilt": True}, planned(name="prod", switchover="to zone b"))
-        ),
-        ("restore", "Restore", "leave_sealed", {"holdfast_leave_sealed": "true"}, {}),
-        ("restore", "Restore", "convert", {"holdfast_convert": "true"}, {}),
-        *(
-            (playbook, name, option, planned(**{key: True}), planned(**{key: False}))
-            for playbook, name, option, key in (
-                ("restore", "Restore both", "force", "allows_newer_token"),
-                ("tasks/check_differences", "Find the policies", "overridden", "accepts_differences"),
-                ("tasks/check_differences", "Find the policies", "optional", "differences_optional"),
-                ("tasks/check_program", "Find the policies", "overridden", "accepts_differences"),
-                ("tasks/check_types", "List the mounts", "optional", "mounts_optional"),
-            )
-        ),
-        ("restore", "Restore", "force", planned(forced=True), planned(forced=False)),
-        ("restore", "Restore", "backup", planned(backup=True), planned(backup=False)),
-        ("restore", "Restore", "take_over", {"_hf_take_over": True}, {"_hf_take_over": False}),
-        (
-            "restore",
-            "Restore",
-            "allow_newer_token",
-            planned(allows_newer_token=True),
-            planned(allows_newer_token=False, forced=True),
-        ),
-        *(
-            (playbook, task, option, planned(overrides=[check]), planned(overrides=all_checks_except(check)))
-            for playbook, task, option, check in (
-                ("shrink", "Remove, one safe step", "force", "unhealthy_voters"),
-                ("snapshot", "Save the snapshot", "force", "overwrite_file"),
-                ("snapshot", "Save both tables", "force", "overwrite_file"),
-                ("tasks/gate", "Wait until this server can restart", "allow_damage", "damaged_files"),
-                ("rekey", "Run the rekey", "force", "running_rekey"),
-                ("tasks/check_differences", "Find the policies", "accepts_possible", "possible_differences"),
-                ("tasks/check_program", "Find the policies", "accepts_possible", "possible_differences"),
-            )
-        ),
-    ],
-)
-def test_a_dangerous_option_follows_the_operators_choice(playbook, name, option, on, off):
-    found = next(one for one in tasks(playbook) if one["name"].startswith(name))
-    (options,) = [value for key, value in found.items() if key.startswith("holdfast.raft.")]
-    template = JINJA.from_string(str(options[option]))
-    assert [template.render({**planned(name="prod"), **variables}) for variables in (on, off)] == [True, False]
-
-
-@pytest.mark.parametrize(
-    ("playbook", "names"),
-    [
-        (
-            "recover_quorum",
-            "Plan and check; Stop and disable; Choose the survivor; Copy the survivor; Move the data; Make the "
-            "survivor; Compare the membership; Join the other; Check that every; Save a snapshot; Record that",
-        ),
-        (
-            "migrate",
-            "Plan and check; Refuse the move; Start the servers; Create the canaries; Stop the old; Convert and "
-            "restore; Restart servers; Unseal the new; Replace the stored; Compare the two; Choose the new servers; "
-            "Join the servers; Stop the new; Release the old; Start the old; Remove the canaries; Fail if the run",
-        ),
-        ("restore", "Restore both; Replace the stored keys; Plan the repair; Repair the followers; Report the result"),
-        (
-            "clean",
-            "Find out which; Remove the tables; Remove the node; Stop if a server; Check that no; Copy the keys; "
-            "Remove the keys",
-        ),
-        ("decommission", "Save a last; Try the keys; Stop if the stored; Save the keys; Remove everything"),
-        (
-            "tasks/restore/replace_keys",
-            "Save the key file; Save the command's; Keep the keys that are valid from now on, in",
-        ),
-        ("rekey", "Refuse a rekey; Create the dir; Replace the seal key; Run the rekey; Prove the new keys; Fail if"),
-        (
-            ROTATION,
-            "Save the old key; Keep the current key; Write the new key; Wait until; Keep the old key; Remove the old "
-            "key",
-        ),
-        ("recover_quorum", "Stop the old members; Open and check the ports; Keep the lost hosts; Start the managed"),
-        ("shrink", "Determine the members; Remove, one safe step; Remove the node"),
-        ("snapshot", "Save the snapshot; Save both tables; Read the outcome; Remove the snapshots"),
-        (
-            "build",
-            "Plan and check; Open and check; Manage the CA; Generate the static; Install, configure; Initialize the "
-            "first; Unseal the members; Check whether the votes; Join the servers; Restart the server once; Check the"
-            " differences; Check the types; Save the snapshot; Check the successors; Wait until this; Restart this; "
-            "Try what; Roll back; Prune; Enable the audit; Apply; Schedule; Read the cluster's",
-        ),
-        (
-            "rolling_restart",
-            "Plan and check; Check a program; Check the successors; Check that this; Run the restart check; Let a "
-            "server; Prepare the host; Restart the server; Reboot; Run the tasks; Try what; Roll back; Read the "
-            "cluster's",
-        ),
-        (
-            "steps/plan",
-            "Inspect the hosts; Inspect the service; Plan and check; Try the seal; Refuse a restart; Check that the "
-            "standbys; Check the differences; Check the types; Save the snapshot",
-        ),
-        ("upgrade", "Refuse another; Refuse a token; Save a snapshot; Install the new; Enable the data format"),
-        ("rotate_certificates", "Check that the token; Issue and load; Rotate the cluster"),
-        ("renew_certificates", "Issue; Load"),
-        ("migrate", "Give the old; Find the server; Plan and check"),
-        ("rebuild", "Build an empty; Return to the plan; Check that the cluster is"),
-        ("recover_quorum", "Read the Raft log; Inspect; Plan and check; Join the other; Connect; Check that every"),
-        ("shrink", "Remove the node; Fail if a removed"),
-        ("status", "Inspect; Show; Fail when"),
-        ("steps/check_result", "Wait until; Show the changes"),
-        ("tasks/show", "Read the state; Add what; Fail when"),
-        ("../roles/holdfast_node/tasks/main", "Manage; Set holdfast_node_restart_pending"),
-        ("tasks/reboot", "Reboot; Reinstall; Bring it back into service after"),
-        ("tasks/restore/check_standbys", "Find; Inspect; Warn"),
-        ("tasks/restore/plan_repair", "Inspect; Plan"),
-        ("tasks/restore/report", "Read the cluster's; Fail if"),
-        ("tasks/rollback_snapshot", "Create; Save a snapshot; Warn"),
-        ("tasks/show_with_logs", "Read the logs; Try what; Read the state"),
-        (
-            "rebuild",
-            "Look for data; Check that the old; Fetch; Try the saved; Remove the files; Keep the snapshot jobs; Load "
-            "the data; Check the standbys; Build an empty; Check that the cluster is; Keep them; Restore the "
-            "snapshot; Prove the saved; Record the new; Remove the temporary; Check the rebuilt",
-        ),
-        (
-            "restore",
-            "Fetch; Prepare; Name the backup; Finish the unsealing; Check that the standbys; Restore; Fail, unless; "
-            "Repair the followers; Keep the history; Give the members; Load the restored; Report the result; Run the "
-            "snapshot job; Check the standbys",
-        ),
-        ("rekey", "Fail if; Run the snapshot job"),
-        (
-            "migrate",
-            "Try the old; Refuse the move; Prepare the controller; Replace the stored; Fail if the run; Find a token;"
-            " Run the snapshot job; Read the cluster's",
-        ),
-        (
-            "recover_quorum",
-            "Install and configure; Keep the snapshot jobs; Make the survivor; Start the unmanaged; Unseal; Check "
-            "that every; Record the new; Save a snapshot; Close the cluster port; Schedule; Read the recovered",
-        ),
-        (
-            "shrink",
-            "Try what; Refuse a successor; Remove, one; Stop the scheduled; Stop and disable; Fail if a removed; "
-            "Close the server's; Keep the error; Seal the removed; Prune; Read the cluster's; Fail if a server was",
-        ),
-        ("clean", "Remove the tables; Stop the scheduled; Stop if a server; Close the server's"),
-        ("steps/check_successors", "Try what; Refuse"),
-        ("steps/rejoin", "Stop; Move its data; Start; Unseal; Remove the members; Join"),
-        ("steps/reload_standbys", "Seal and unseal; Inspect; Choose; Restart; Unseal; Wait"),
-        ("steps/roll_back", "Restart; Find; Unseal; Wait for the key; Wait until; Fail"),
-        ("steps/stop_and_start", "Stop; Start"),
-        ("tasks/before_host", "Run the tasks; Check a program; Repeat"),
-        ("tasks/check_types", "List; Ask"),
-        ("tasks/fail", "Find; Read; Report"),
-        ("tasks/gate", "Wait until; Take; Check a restart lock"),
-        ("tasks/hand_over", "Run the restart check; Check that; Find out; Leave"),
-        ("tasks/join", "Let every; Try what; Check the successors; Wait until"),
-        ("tasks/load_data_key", "Check whether; Restart; Unseal; Wait"),
-        ("tasks/open_ports", "Open; Listen; Connect; Stop listening; Check"),
-        (
-            "tasks/restart",
-            "Name the backup; Restart; Remember; Roll back; Find; Bring it back into service after; Fail",
-        ),
-        ("tasks/serve", "Unseal; Let a server; Wait"),
-        ("tasks/yield", "Run the restart check; Move; Take"),
-    ],
-)
-def test_checks_and_copies_come_before_the_steps_that_need_them(playbook, names):
-    places = [tasks(playbook).index(task(playbook, name)) for name in names.split("; ")]
-    assert places == sorted(places)
+@pytest.mark.parametrize(("playbook", "order"), ORDERS, ids=[playbook for playbook, _order in ORDERS])
+def test_checks_and_copies_come_before_the_steps_that_need_them(playbook, order):
+    later_tasks = iter(tasks(playbook))
+    for work in order.split("; "):
+        assert any(does(entry, work) for entry in later_tasks), f"{work} is missing, or comes too early"
 
 
 def test_every_rekey_is_checked_before_its_first_change():
-    check = task("rekey", "Refuse a rekey")
-    assert (check["when"], check["check_mode"]) == ([], True)
+    assert runs(task("rekey", "raft_rekey preview"), {})
 
 
 def restart_events(items, directory, variables):
     """Yield the checks, restarts and hooks that the tasks run on one host, if none of them fails."""
-    for item in flattened(items, []):
-        file = item.get("ansible.builtin.import_tasks") or item.get("ansible.builtin.include_tasks")
-        if file and "holdfast_before_host" in file:
-            events = ["hook"]
-        elif file and file.endswith(".yml"):
-            path = directory / JINJA.from_string(file).render(variables)
+    for entry in flattened(items, []):
+        name, options = module(entry)
+        events = []
+        if name.endswith("_tasks") and options.endswith(".yml"):
+            path = directory / options
             events = list(restart_events(yaml.load(path.read_text(), yaml.CSafeLoader), path.parent, variables))
-        elif "holdfast.raft.raft_gate" in item:
-            events = [item["holdfast.raft.raft_gate"]["state"]]
-        elif "holdfast.raft.standby_reload" in item:
+        elif name == "include_tasks" and "holdfast_before_host" in options:
+            events = ["hook"]
+        elif name == "raft_gate":
+            events = [options["state"]]
+        elif name == "standby_reload":
             events = ["serving"]
-        else:
-            events = ["restart"] if "ansible.builtin.reboot" in item or "state': 'restarted'" in str(item) else []
-        if events and holds(item["when"], variables):
-            assert not {"ignore_errors", "failed_when", "run_once"} & set(item)
+        elif does(entry, "check_successors"):
+            events = ["refusal" if evaluate(options.get("result", {}).get("is_last"), variables) else "warning"]
+        elif restarts(entry):
+            events = ["restart"]
+        if events and runs(entry, variables):
+            assert not {"ignore_errors", "failed_when", "run_once"} & set(entry)
             yield from events
+
+
+def restarts(entry):
+    name, options = module(entry)
+    state = options.get("state") if isinstance(options, dict) else None
+    return name == "reboot" or "restarted" in (state, entry["vars"].get("holdfast_node_state"))
+
+
+def events_of_restarts(playbook, plan, options):
+    """Return the events on one host for each play that restarts the servers in the plan's list."""
+    usual_plan = {"handing_over": [], "members": ["n1", "n2", "n3"], "service": "", "restart_tasks": "restart"}
+    variables = {"_hf_restart_lock": {}, "_hf_stepped": {}, **planned(**usual_plan | plan), **options}
+    plays = [play for play in load(playbook) if "='restarting" in play.get("hosts", "")]
+    assert plays
+    assert all(play["serial"] == 1 and play["any_errors_fatal"] for play in plays)
+    directory = (ROOT / "playbooks" / playbook).parent
+    return [list(restart_events(play["tasks"], directory, variables)) for play in plays]
+
+
+RESTARTS = [
+    ("build", {}, {}),
+    ("build", {"handing_over": ["n1"]}, {}),
+    ("build", {}, {"holdfast_leave_sealed": True}),
+    ("rolling_restart", {}, {}),
+    ("rolling_restart", {"handing_over": ["n1"]}, {}),
+    ("rolling_restart", {"service": "vault", "restart_tasks": "restart_service"}, {}),
+    ("rolling_restart", {}, {"holdfast_reboot": True}),
+    ("rolling_restart", {}, {"holdfast_before_host": "update.yml"}),
+]
 
 
 @pytest.mark.parametrize(
     ("playbook", "plan", "options"),
-    [
-        ("build", {}, {}),
-        ("build", {"handing_over": ["n1"]}, {}),
-        ("build", {}, {"_hf_leave_sealed": True}),
-        ("rolling_restart", {}, {}),
-        ("rolling_restart", {"handing_over": ["n1"]}, {}),
-        ("rolling_restart", {"service": "vault", "restart_tasks": "restart_service"}, {}),
-        ("rolling_restart", {}, {"_hf_reboot": True}),
-        ("rolling_restart", {}, {"holdfast_before_host": "update.yml"}),
-        (ROTATION, {}, {}),
-        ("steps/reload_standbys", {"restarts_all": False}, {}),
-    ],
+    [*RESTARTS, (ROTATION, {}, {}), ("steps/reload_standbys", {"restarts_all": False}, {})],
 )
 def test_a_server_restarts_alone_after_its_check_and_serves_before_the_next(playbook, plan, options):
-    usual_plan = {"handing_over": [], "members": ["n1", "n2", "n3"], "service": "", "restart_tasks": "restart"}
-    variables = {"_hf_reboot": False, "_hf_restart_lock": {}, "_hf_stepped": {}, **planned(**usual_plan | plan)}
-    path = ROOT / f"playbooks/{playbook}.yml"
-    plays = [play for play in yaml.load(path.read_text(), yaml.CSafeLoader) if "='restarting" in play.get("hosts", "")]
-    assert plays
-    for play in plays:
-        assert (play["serial"], play["any_errors_fatal"]) == (1, True)
-        events = list(restart_events(play["tasks"], path.parent, variables | options))
-        check = [] if playbook == "steps/reload_standbys" else ["dispensable"]  # A restore may remove the token.
+    check = [] if playbook == "steps/reload_standbys" else ["dispensable"]  # A restore may remove the token.
+    for events in events_of_restarts(playbook, plan, options):
         assert events[-3:] == [*check, "restart", "serving"]
+        assert events.count("restart") == 1
 
 
-@pytest.mark.parametrize(("restarts", "events"), [(True, ["dispensable", "restart", "serving"]), (False, [])])
-def test_the_restart_for_the_data_key_has_its_own_check(restarts, events):
-    variables = {"_hf_data_key": {"restarts": restarts}, "_hf_restart_lock": {}}
+@pytest.mark.parametrize(("playbook", "plan", "options"), RESTARTS)
+def test_a_successor_that_is_still_unfit_stops_the_run_before_the_leader_yields(playbook, plan, options):
+    successors = {"departing_leader": "n1", "retried_successors": ["n2"]}
+    (events,) = events_of_restarts(playbook, plan | successors, options)
+    assert events[0] == "refusal"
+
+
+def test_no_restart_escapes_these_tests():
+    files = {file for file in FILES for entry in tasks(file) if restarts(entry)}
+    rolling_files = {"tasks/restart", "tasks/restart_service", "tasks/reboot", "steps/reload_standbys"}
+    assert files == {*rolling_files, "tasks/load_data_key"}
+
+
+@pytest.mark.parametrize(("is_due", "events"), [(True, ["dispensable", "restart", "serving"]), (False, [])])
+def test_the_restart_for_the_data_key_has_its_own_check(is_due, events):
+    variables = {"_hf_data_key": {"restarts": is_due}, "_hf_restart_lock": {}}
     assert list(restart_events(tasks("tasks/load_data_key"), ROOT / "playbooks/tasks", variables)) == events
-
-
-def test_a_build_loads_the_data_key_before_it_can_move_the_leadership():
-    plays = yaml.load((ROOT / "playbooks/build.yml").read_text(), yaml.CSafeLoader)
-    keys = [play.get("hosts", "").partition("planned='")[2].partition("'")[0] for play in plays]
-    assert keys.index("unsettled") < keys.index("returning") < keys.index("restarting")
-    assert plays[keys.index("returning")]["serial"] == 1
 
 
 @pytest.mark.parametrize(

@@ -9,9 +9,11 @@ import re
 
 import pytest
 
+from ansible_collections.holdfast.raft.plugins.module_utils._base.overrides import CHECKS
 from ansible_collections.holdfast.raft.tests.unit.playbooks.playbook_tasks import (
     FILES,
-    JINJA,
+    does,
+    evaluate,
     flattened,
     holds,
     inherited,
@@ -130,19 +132,24 @@ def test_a_play_that_runs_once_still_inspects_every_host(file):
     assert check_reaches_all_hosts(flattened([play for play in load(file) if play.get("run_once")], []), "")
 
 
-@pytest.mark.parametrize("option", ["state", "restart", "remove_only", "way_back", "backup_id", "non_voter"])
-def test_the_role_passes_on_what_the_playbooks_ask_for(option):
-    (entry,) = tasks(NODE_ROLE)
-    assert f"holdfast_node_{option}" in module(entry)[1][option]
+def test_each_variable_that_a_playbook_gives_the_role_reaches_its_option():
+    arguments = module(task(NODE_ROLE, "holdfast_node"))[1]
+    calls = [entry for _name, _options, entry in all_tasks() if does(entry, "holdfast_node")]
+    variables = {variable for entry in calls for variable in entry["vars"]}
+    options = {variable: variable.lstrip("_").removeprefix("holdfast_node_") for variable in variables}
+    assert "backup_id" in options.values()
+    for variable, option in options.items():
+        if option in arguments:
+            assert evaluate(arguments[option], {variable: "given", "_hf_non_voter": False}) == "given", variable
 
 
 def test_the_key_of_the_ca_stays_on_the_controller():
-    assert task(PKI_ROLE, "Manage")["delegate_to"] == "localhost"
+    assert task(PKI_ROLE, "holdfast_pki")["delegate_to"] == "localhost"
 
 
 def test_servers_join_one_at_a_time_unless_the_plan_allows_more():
-    throttle = JINJA.from_string(task("tasks/join", "Let every")["throttle"])
-    assert [throttle.render(plan) for plan in (planned(), planned(joins_at_once=True))] == [1, 0]
+    throttle = task("tasks/join", "raft_join")["throttle"]
+    assert [evaluate(throttle, plan) for plan in (planned(), planned(joins_at_once=True))] == [1, 0]
 
 
 def test_every_restart_is_in_a_play_that_takes_one_host_at_a_time():
@@ -153,10 +160,9 @@ def test_every_restart_is_in_a_play_that_takes_one_host_at_a_time():
 
 def test_a_failure_on_one_host_stops_all_hosts():
     """The exceptions clean up, manage snapshot jobs, or read hosts that may be lost."""
+    schedule = load("snapshot_schedule")[0]
     for play in plays():
-        goes_on = (
-            re.search(r"planned='(pruning|scheduled|wiped)'", play["hosts"]) or play["name"] == "Schedule snapshots"
-        )
+        goes_on = re.search(r"planned='(pruning|scheduled|wiped)'", play["hosts"]) or play == schedule
         only_reads = all(entry.get("ignore_unreachable") for entry in play["tasks"])
         assert play.get("any_errors_fatal", False) is not bool(goes_on or only_reads), play["name"]
         assert play["strategy"] == "linear", "other strategies ignore run_once and any_errors_fatal"
@@ -175,8 +181,9 @@ def test_a_task_that_ignores_a_lost_host_leaves_all_errors_to_a_later_one():
 
 
 def test_the_restart_lock_is_on_the_leader_whose_loss_does_not_end_the_play_silently():
-    lock = task("tasks/gate", "Take")
-    assert "_hf_leader_host" in lock["delegate_to"]
+    lock = task("tasks/gate", "raw")
+    variables = {**planned(host_of={"id2": "n2"}), "_hf_gate": {"leader": "id2"}}
+    assert evaluate(lock["delegate_to"], variables, lock) == "n2"
     assert (lock["ignore_unreachable"], lock["any_errors_fatal"]) == (True, False)
 
 
@@ -197,10 +204,73 @@ def test_no_rescue_turns_a_failure_into_success():
             ]
 
 
-def test_only_the_operator_allows_keys_and_backups_on_a_disk_that_vanishes():
-    for _name, options, entry in all_tasks():
-        if "allow_ephemeral" in options:
-            assert re.fullmatch(r"\{\{ \S+allow_ephemeral \}\}", str(options["allow_ephemeral"])), entry["name"]
+# The options that lift a refusal, each with the override, variable or key of the plan that may set it.
+DANGEROUS = re.compile(r"force|take_over|convert|partial|overridden|optional|rebuilt|(allow|accepts|ignore)_\w+")
+CONSENTS = {
+    "accepts_possible": "possible_differences",
+    "allow_damage": "damaged_files",
+    "allow_ephemeral": "holdfast_allow_ephemeral",
+    "allow_newer_token": "allows_newer_token",
+    "allow_unmount": "holdfast_confirm",
+    "convert": "holdfast_convert",
+    "ignore_quorum": "holdfast_recover_despite_quorum",
+    "overridden": "accepts_differences",
+    "partial": "holdfast_partial",
+    "rebuilt": "rebuilt",
+    "take_over": "holdfast_take_over",
+    "holdfast_pki allow_ephemeral": "holdfast_pki_allow_ephemeral",
+    "mount_info optional": "mounts_optional",
+    "version_check optional": "differences_optional",
+    "raft_dump force restored": "allows_newer_token",
+    "raft_dump force": "overwrite_file",
+    "raft_peer force": "unhealthy_voters",
+    "raft_rekey force": "running_rekey",
+    "raft_snapshot force restored": "forced",
+    "raft_snapshot force": "overwrite_file",
+}
+
+
+def with_consents(consents):
+    """Return the variables of a run in which the operator has agreed to exactly these risks."""
+    flags = {name: name in consents for name in CONSENTS.values()}
+    plan = {**flags, "name": "prod", "overrides": [name for name in CHECKS if name in consents]}
+    plan["source"] = {"rebuilt": flags["rebuilt"]}
+    plan["new_cluster"] = {"allow_ephemeral": flags["holdfast_allow_ephemeral"]}
+    variables = {name: True for name in consents if name.startswith("holdfast_")}
+    variables["holdfast_pki_allow_ephemeral"] = flags["holdfast_pki_allow_ephemeral"]  # A role has defaults.
+    if flags["holdfast_confirm"]:
+        variables["holdfast_confirm"] = "prod"
+    return {**variables, "holdfast_plan": plan}
+
+
+def test_a_dangerous_option_is_set_by_its_own_consent_and_by_no_other():
+    unused = set(CONSENTS)
+    for name, options, entry in all_tasks():
+        for option in filter(DANGEROUS.fullmatch, options if isinstance(options, dict) else ()):
+            keys = [f"{name} {option} {options.get('state')}", f"{name} {option}", option]
+            key = next((key for key in keys if key in CONSENTS), None)
+            assert key, f"{entry['name']}: add {option} to CONSENTS"
+            unused.discard(key)
+            all_others = {*CHECKS, *CONSENTS.values()} - {CONSENTS[key]}
+            for consents, is_set in (((), False), (all_others, False), ([CONSENTS[key]], True)):
+                assert evaluate(options[option], with_consents(consents), entry) is is_set, f"{entry['name']}: {option}"
+    assert not unused
+
+
+@pytest.mark.parametrize(
+    "variables", [{"holdfast_confirm": "test"}, {"_hf_rebuilt": True}, planned(name="prod", switchover="to zone b")]
+)
+def test_a_confirmation_for_something_else_removes_no_mount(variables):
+    template = module(task("tasks/configure", "api_objects"))[1]["allow_unmount"]
+    assert evaluate(template, {**with_consents(["holdfast_confirm"]), **variables}) is False
+
+
+@pytest.mark.parametrize("is_wanted", [True, False])
+def test_a_restore_saves_a_backup_and_unseals_unless_the_operator_declines(is_wanted):
+    options = module(task("restore", "raft_snapshot real"))[1]
+    variables = {**planned(backup=is_wanted), "holdfast_leave_sealed": not is_wanted}
+    assert evaluate(options["backup"], variables) is is_wanted
+    assert evaluate(options["leave_sealed"], variables) is not is_wanted
 
 
 def test_new_directories_on_the_controller_are_private():
@@ -213,139 +283,112 @@ def test_only_a_rotation_overwrites_the_seal_key():
     assert ["planned='rotating'" in entry["hosts"] for entry in writers] == [True]
 
 
-@pytest.mark.parametrize(
-    ("file", "name"),
-    [
-        ("decommission", "Save the keys"),
-        ("tasks/restore/replace_keys", "Save the key file"),
-        ("tasks/restore/replace_keys", "Save the command's"),
-    ],
-)
-def test_saved_keys_do_not_overwrite_earlier_ones(file, name):
-    assert module(task(file, name))[1]["write"]["backup"] is True
-
-
-# The defaults would install a server that is to be inspected, or save a snapshot that is to be restored.
-STATES = {
-    "planned": [
-        "steps/plan: Inspect the hosts",
-        "recover_quorum: Inspect",
-        "rebuild: Check the hosts",
-        "tasks/check_types: Ask",
-    ],
-    "checked": ["decommission: Try the keys", "policies: Warn if"],
-    "configured": ["recover_quorum: Install"],
-    "renewed": ["renew_certificates: Load"],
-    "previous": ["steps/roll_back: Restart", "tasks/restart: Roll back"],
-    "restored": ["restore: Restore", "restore: Restore both"],
-    "stopped": [
-        "recover_quorum: Stop the old",
-        "shrink: Stop and disable",
-        "steps/rejoin: Stop",
-        "steps/stop_and_start: Stop",
-    ],
-    "started": ["recover_quorum: Start the unmanaged", "steps/rejoin: Start", "steps/stop_and_start: Start"],
-    "serving": ["steps/roll_back: Wait for the key", "steps/roll_back: Wait until"],
-    "moved": ["steps/rejoin: Move"],
-    "forked": ["tasks/fork_history: Tell"],
-    "pruned": ["tasks/prune_rules: Remove"],
-    "absent": [
-        "clean: Remove the tables",
-        "clean: Remove the node",
-        "shrink: Remove, one",
-        "shrink: Remove the node",
-        "steps/rejoin: Remove",
-        "tasks/close_ports: Remove",
-        "tasks/unschedule: Remove",
-    ],
-}
-
-
-@pytest.mark.parametrize(("state", "place"), [(state, place) for state, places in STATES.items() for place in places])
-def test_a_task_asks_for_the_state_that_its_name_promises(state, place):
-    entry = task(*place.split(": "))
-    assert (module(entry)[1].get("state") or entry["vars"]["holdfast_node_state"]) == state
+@pytest.mark.parametrize("file", ["decommission", "tasks/restore/replace_keys"])
+def test_saved_keys_do_not_overwrite_earlier_ones(file):
+    writers = [entry for entry in tasks(file) if does(entry, "on_controller write")]
+    assert {module(entry)[1]["write"].get("backup") for entry in writers} == {True}
 
 
 @pytest.mark.parametrize(
-    ("file", "name", "settings"),
+    ("file", "work", "settings"),
     [
         # Without these, keys or data would not be saved, or not be encrypted for their holders.
-        ("build", "Initialize the first", "pgp_key_files share_dir peers"),
-        ("build", "Generate the static", "like"),
-        ("build", "Unseal the members", "old_keys_dir"),
-        ("unseal", "Unseal", "old_keys_dir"),
-        ("tasks/serve", "Unseal", "old_keys_dir"),
-        ("rekey", "Run the rekey", "pgp_key_files share_dir backup_dir members"),
-        ("restore", "Restore", "backup_dir backup_name first_backup"),
-        ("restore", "Restore both", "backup_dir backup_name"),
-        ("rebuild", "Build an empty", "_hf_replaced"),
-        ("rebuild", "Restore the snapshot", "_hf_replaced _hf_history"),
-        ("rebuild", "Prove the saved", "_hf_rebuilt _hf_history"),
-        ("restore", "Run the snapshot job", "_hf_snapshot_now _hf_history"),
-        ("rekey", "Run the snapshot job", "_hf_snapshot_now"),
-        ("migrate", "Run the snapshot job", "_hf_snapshot_now"),
-        ("build", "Store a snapshot with the new seal", "_hf_snapshot_now"),
-        ("rolling_restart", "Store a snapshot with the new seal", "_hf_snapshot_now"),
-        ("recover_quorum", "Schedule", "_hf_history"),
-        ("tasks/schedule", "Schedule", "state snapshot_now history"),
-        ("tasks/restore/fetch", "Fetch", "cluster_id lineage delegate_to"),
+        ("build", "raft_bootstrap", "pgp_key_files share_dir peers"),
+        ("build", "raft_unseal", "old_keys_dir"),
+        ("unseal", "raft_unseal", "old_keys_dir"),
+        ("tasks/serve", "raft_unseal", "old_keys_dir"),
+        ("rekey", "raft_rekey real", "pgp_key_files share_dir backup_dir members"),
+        ("restore", "raft_snapshot real restored", "backup_dir backup_name first_backup"),
+        ("restore", "raft_dump real restored", "backup_dir backup_name"),
+        ("rebuild", "restore.yml", "_hf_replaced _hf_history"),
+        ("rebuild", "build.yml _hf_rebuilt", "_hf_history"),
+        ("restore", "schedule.yml", "_hf_snapshot_now _hf_history"),
+        ("rekey", "schedule.yml", "_hf_snapshot_now"),
+        ("migrate", "schedule.yml", "_hf_snapshot_now"),
+        ("recover_quorum", "schedule.yml", "_hf_history"),
+        ("tasks/schedule", "snapshot_job", "state snapshot_now history"),
+        ("tasks/restore/fetch", "snapshot_fetch", "cluster_id lineage delegate_to"),
         # Without these, a member would be locked out, get a vote, or be rolled back to data that it cannot use.
-        ("tasks/open_ports", "Open", "keep"),
-        ("tasks/prune_rules", "Remove", "keep"),
-        ("tasks/join", "Let every", "non_voter keep_role"),
-        ("tasks/join", "Wait until", "non_voters"),
-        ("restore", "Give the members", "non_voters"),
-        ("tasks/restart", "Restart", "holdfast_node_way_back _holdfast_node_backup_id"),
-        ("tasks/restart", "Roll back", "holdfast_node_way_back _holdfast_node_backup_id"),
+        ("tasks/open_ports", "firewall_rules", "keep"),
+        ("tasks/prune_rules", "firewall_rules pruned", "keep"),
+        ("tasks/join", "raft_join", "non_voter keep_role"),
+        ("tasks/join", "raft_peer", "non_voters"),
+        ("restore", "raft_peer", "non_voters"),
+        ("tasks/restart", "holdfast_node restarted", "holdfast_node_way_back _holdfast_node_backup_id"),
+        ("tasks/restart", "holdfast_node previous", "holdfast_node_way_back _holdfast_node_backup_id"),
     ],
 )
-def test_a_task_passes_the_optional_settings_that_protect_the_cluster(file, name, settings):
-    assert set(settings.split()) <= set(re.findall(r"'(\w+)': (?!False)", str(task(file, name))))
+def test_a_task_passes_the_optional_settings_that_protect_the_cluster(file, work, settings):
+    entry = task(file, work)
+    options = module(entry)[1]
+    values = {**entry, **entry["vars"], **(options if isinstance(options, dict) else {})}
+    assert [name for name in settings.split() if not values.get(name)] == []
+
+
+def test_a_new_seal_key_is_protected_like_the_key_file():
+    template = module(task("build", "on_controller seal_key"))[1]["seal_key"]["like"]
+    assert evaluate(template, planned(api={"shares_file": "/keys.json"})) == "/keys.json"
 
 
 @pytest.mark.parametrize(
-    ("file", "name", "variable", "plan", "value"),
+    ("file", "work", "variable", "plan", "value"),
     [
-        ("build", "Install, configure", "holdfast_node_restart", {"fresh": ["n1"]}, True),
-        ("build", "Install, configure", "holdfast_node_restart", {"fresh": ["n2"]}, False),
-        ("recover_quorum", "Start the managed", "holdfast_node_restart", {}, False),
-        ("recover_quorum", "Keep the lost", "_hf_must_prune", {"overrides": []}, True),
-        ("clean", "Remove the node", "holdfast_node_remove_only", {}, "cluster"),
-        ("shrink", "Remove the node", "holdfast_node_remove_only", {"leaving_hosts": ["n1"]}, "removed"),
-        ("shrink", "Remove the node", "holdfast_node_remove_only", {"leaving_hosts": []}, "left"),
+        ("build", "holdfast_node", "holdfast_node_restart", {"fresh": ["n1"]}, True),
+        ("build", "holdfast_node", "holdfast_node_restart", {"fresh": ["n2"]}, False),
+        ("recover_quorum", "holdfast_node starting", "holdfast_node_restart", {}, False),
+        ("recover_quorum", "prune_rules.yml _hf_must_prune", "_hf_must_prune", {"overrides": []}, True),
+        ("clean", "holdfast_node", "holdfast_node_remove_only", {}, "cluster"),
+        ("shrink", "holdfast_node", "holdfast_node_remove_only", {"leaving_hosts": ["n1"]}, "removed"),
+        ("shrink", "holdfast_node", "holdfast_node_remove_only", {"leaving_hosts": []}, "left"),
     ],
 )
-def test_an_import_gets_the_limits_of_the_plan(file, name, variable, plan, value):
-    template = JINJA.from_string(str(task(file, name)["vars"][variable]))
-    assert template.render(planned(**plan), inventory_hostname="n1") == value
+def test_an_import_gets_the_limits_of_the_plan(file, work, variable, plan, value):
+    assert evaluate(task(file, work)["vars"][variable], planned(**plan)) == value
+
+
+@pytest.mark.parametrize(
+    ("file", "work", "state"),
+    [
+        ("policies", "snapshot_token checked", "checked"),
+        ("tasks/fork_history", "snapshot_job", "forked"),
+        ("tasks/close_ports", "firewall_rules", "absent"),
+        ("tasks/unschedule", "snapshot_job", "absent"),
+        ("clean", "raft_dump", "absent"),
+    ],
+)
+def test_a_task_does_not_fall_back_to_a_state_that_installs_or_saves(file, work, state):
+    entry = task(file, work)
+    assert module(entry)[1].get("state") == state
 
 
 def test_a_restore_seals_no_standby_before_the_keys_are_stored():
-    assert module(task("restore", "Restore"))[1]["reseal_standbys"] is False
+    assert module(task("restore", "raft_snapshot real"))[1]["reseal_standbys"] is False
 
 
 @pytest.mark.parametrize(
-    ("file", "name", "details", "stops"),
+    ("file", "work", "details", "stops"),
     [
         # The data has changed, so the keys must still be stored.
-        ("restore", "Restore", {"changed": True}, False),
-        ("restore", "Restore", {"changed": False}, True),
-        ("restore", "Give the members", {}, False),
-        ("seal", "Seal", {}, False),
+        ("restore", "raft_snapshot real", {"changed": True}, False),
+        ("restore", "raft_snapshot real", {"changed": False}, True),
+        ("restore", "raft_peer", {}, False),
+        ("seal", "raft_seal", {}, False),
         # The run may be a repair of a cluster without a leader.
-        ("steps/roll_back", "Wait for the key", {}, False),
-        ("tasks/rollback_snapshot", "Save a snapshot", {}, False),
-        ("tasks/rollback_snapshot", "Create", {}, False),
-        ("tasks/check_policies", "Ask", {"status": 403}, False),
+        ("steps/roll_back", "raft_gate serving", {}, False),
+        ("tasks/rollback_snapshot", "raft_snapshot", {}, False),
+        ("tasks/rollback_snapshot", "on_controller file", {}, False),
+        ("tasks/check_policies", "raft_upgrade", {"status": 403}, False),
         *(
-            (file, name, details, stops)
-            for file, name in (("upgrade", "Refuse a token"), ("rotate_certificates", "Check that the token"))
+            (file, work, details, stops)
+            for file, work in (("upgrade", "raft_upgrade preview"), ("rotate_certificates", "raft_tls preview"))
             for details, stops in (({"status": 403}, True), ({"missing": "token"}, True), ({"status": 503}, False))
         ),
     ],
 )
-def test_a_failure_stops_the_run_unless_the_next_tasks_are_needed(file, name, details, stops):
-    entry = task(file, name)
-    result = {entry.get("register", "unregistered"): {"failed": True, **details}}
-    assert holds(entry.get("failed_when", True), result) is stops
+def test_a_failure_stops_the_run_unless_the_next_tasks_are_needed(file, work, details, stops):
+    outcomes = set()
+    for entry in tasks(file):
+        if does(entry, work):
+            result = {entry.get("register", "unregistered"): {"failed": True, **details}}
+            outcomes.add(holds(entry.get("failed_when", True), result, entry))
+    assert outcomes == {stops}

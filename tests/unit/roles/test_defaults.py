@@ -13,6 +13,7 @@ from framework import ROOT
 
 from ansible_collections.holdfast.raft.plugins.module_utils._host.pki import store
 from ansible_collections.holdfast.raft.plugins.modules import holdfast_node
+from ansible_collections.holdfast.raft.tests.unit.playbooks.playbook_tasks import evaluate, listed
 from tools.generate import role_docs
 
 
@@ -53,8 +54,13 @@ def test_an_empty_string_counts_as_unset(role: str, spec: dict[str, dict[str, t.
 def test_the_task_forwards_each_variable_to_its_option(role: str) -> None:
     (task,) = yaml.safe_load((ROOT / "roles" / role / role_docs.TASK_FILES[role]).read_text())
     arguments = task[f"holdfast.raft.{role}"]
-    for option, variable, _about in role_docs.module_options(role):
-        assert re.search(rf"(?<![.\w]){variable}\b", arguments.get(option, "")), variable
+    variables = {option: variable for option, variable, _about in role_docs.module_options(role)}
+    values = {variable: f"{variable}-value" for variable in variables.values()}
+    values.update(_holdfast_node_local={}, _hf_non_voter=False)
+    for option, variable in variables.items():
+        assert listed(evaluate(arguments[option], values)) == [values[variable]], option
+        local_values = {**values, "_holdfast_node_local": values}  # The defaults of a local cluster.
+        assert listed(evaluate(arguments[option], local_values)) == [values[variable]], option
     defaults = yaml.safe_load((ROOT / "roles" / role / "defaults/main.yml").read_text())
     assert set(defaults) <= set(role_docs.options(role))
 
