@@ -82,8 +82,25 @@ def name_in_all_certificates(inputs: RunInputs) -> str:
     return shared_name([names for names in certificates if names])
 
 
+def _with_unsuitable_certificates(inputs: RunInputs) -> list[str]:
+    """Return the hosts whose certificate would lack their API address after the playbook build too."""
+    if server_name(inputs) or inputs.service:
+        return []
+    hosts = []
+    for host, member in inputs.members.items():
+        names = built_names(inputs, host)
+        if names and not covers(names, host_of(member.url)):
+            hosts.append(host)
+    return hosts
+
+
 def api_change_advice(inputs: RunInputs) -> str:
     """Return the way to new certificates, if the controller rejects the present ones at new API addresses, or ""."""
+    if unsuitable := _with_unsuitable_certificates(inputs):
+        return (
+            f"The certificate of {', '.join(unsuitable)} lacks its API address. Provide one with that address "
+            "(holdfast_tls_cert), or set holdfast_tls_server_name to a name that it has"
+        )
     hosts = with_outdated_certificates(inputs)
     if not hosts:
         return ""

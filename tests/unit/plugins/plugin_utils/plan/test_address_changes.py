@@ -139,7 +139,9 @@ def test_a_server_name_from_the_environment_must_be_in_new_certificates(env, hos
         ("old", {}, "or else stop those servers. Run: .*build.yml$"),
         ("n1", {}, "^$"),
         ("localhost", {"holdfast_tls_server_name": "localhost"}, "^$"),
-        ("localhost", {"holdfast_pki": False}, "^$"),
+        ("localhost", {"holdfast_pki": False}, "certificate of n1 lacks its API address. Provide one"),
+        ("n1", {"holdfast_pki": False}, "^$"),
+        ("localhost", {"holdfast_pki": False, "holdfast_tls_server_name": "localhost"}, "^$"),
     ],
 )
 def test_a_certificate_that_lacks_a_new_api_address_gets_advice(tmp_path, old_name, variables, advice):
