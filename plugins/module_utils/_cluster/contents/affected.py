@@ -42,6 +42,7 @@ class AffectedObjects(abc.ABC):
         self._mounts = mounts
         self._values = templates.Values(reader, mounts)
         self.affected: dict[Difference, set[str]] = {}
+        self.undecided: set[str] = set()  # the entries of `affected` to which their row only may apply
         self.refusals: list[str] = []
 
     @abc.abstractmethod
@@ -54,8 +55,11 @@ class AffectedObjects(abc.ABC):
     def _add(self, path: str, applies: t.Mapping[Difference, object]) -> None:
         for row, value in applies.items():
             if value and self._differs(row):
-                remark = acl.UNCHECKED if value == acl.UNCHECKED else ""
-                self.affected.setdefault(row, set()).add(path + remark)
+                entry = path
+                if value == acl.UNCHECKED:
+                    entry += acl.UNCHECKED
+                    self.undecided.add(entry)
+                self.affected.setdefault(row, set()).add(entry)
 
     @contextlib.contextmanager
     def _reading(self, path: str, *candidates: Difference) -> t.Iterator[None]:
@@ -81,13 +85,13 @@ class AffectedObjects(abc.ABC):
             self._add(POLICIES + name, acl.of_policy(blocks[name]))
             self._add(POLICIES + name, {rows.REPEATED_ATTRIBUTE: parsed.repeats_attribute})
         types = {path: "kv2" if kv.version(mount) == 2 else mount["type"] for path, mount in self._mounts.items()}
-        conflicts: list[tuple[Difference, str]] = []
+        conflicts: list[tuple[Difference, str, object]] = []
         if self._differs(rows.LIST_RULES):
             conflicts += acl.list_conflicts(blocks, types)
         if self._differs(rows.NAME_CASE, rows.IDENTITY_CASE):
             conflicts += acl.name_conflicts(blocks)
-        for row, name in conflicts:
-            self._add(POLICIES + name, {row: True})
+        for row, name, applies in conflicts:
+            self._add(POLICIES + name, {row: applies})
 
     def examine_templates(self, name: str, policy: Json) -> None:
         """Find the affected values of a policy's templates. Raise Unreadable if they cannot be read."""

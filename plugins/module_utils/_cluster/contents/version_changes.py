@@ -10,7 +10,7 @@ import typing as t
 
 from ..._http.bulk.connection import Connection
 from ..._http.bulk.reader import is_transient
-from ..behaviour import acl, rows
+from ..behaviour import rows
 from ..behaviour.model import Difference, Outcome, Server
 from .affected import SIZE_LIMITS, AffectedObjects, listed
 from .source import POLICIES, Json, Source, Unreadable, mounts_of, policy_names
@@ -76,7 +76,7 @@ def examine(reader: Source, version: str) -> Findings:
     findings.obstacles.extend(Obstacle(refusal) for refusal in search.refusals)
     for row in differing:
         paths = search.affected.get(row, set())
-        unchecked = {path for path in paths if path.endswith(acl.UNCHECKED)}
+        unchecked = paths & search.undecided
         if unchecked:
             findings.warnings.append(
                 f"{target} differs for {row.setting}. This may apply to {listed(list(unchecked))}."
@@ -152,6 +152,7 @@ class _Search:
         self._reader = reader
         self._target = target
         self.affected: dict[Difference, set[str]] = {}
+        self.undecided: set[str] = set()
         self.refusals: list[str] = []
         self.unreadable: set[str] = set()
 
@@ -173,6 +174,7 @@ class _Search:
         objects.examine_sizes({})
         for row, paths in objects.affected.items():
             self.affected.setdefault(row, set()).update(prefix + path for path in paths)
+        self.undecided.update(prefix + path for path in objects.undecided)
         place = f"In the namespace {prefix}, " if prefix else ""
         self.refusals += [place + refusal for refusal in objects.refusals]
         for child in self._children(reader):
