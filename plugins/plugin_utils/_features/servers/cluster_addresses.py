@@ -77,9 +77,17 @@ def _advice(inputs: RunInputs, run_module: RunModule, moved: list[str]) -> str:
         return f"{advice}. Otherwise {first_step}remove and wipe {', '.join(moved)}, and join again: {commands}"
     if inputs.in_database:
         return f"{advice}. Otherwise see {MANUAL}"
-    recovery = playbook_arguments("recover_quorum", confirm=inputs.name, recover_despite_quorum="true")
-    command = command_line.for_this_inventory(recovery, inputs.variables)
-    return f"{advice}. Otherwise stop the cluster and recover it at the new addresses, with: {command}"
+    playbooks = [playbook_arguments("recover_quorum", confirm=inputs.name, recover_despite_quorum="true")]
+    if any(node.is_leader for node in leaders.read_nodes(inputs, run_module, list(inputs.members)).values()):
+        playbooks.insert(0, playbook_arguments("seal", **_verification(inputs)))  # The recovery refuses a leader.
+    commands = command_line.in_sequence(playbooks, inputs.variables)
+    return f"{advice}. Otherwise stop the cluster and recover it at the new addresses, with: {commands}"
+
+
+def _verification(inputs: RunInputs) -> dict[str, str]:
+    """Return the option with which a playbook accepts certificates that lack a new API address."""
+    name = addresses.name_in_all_certificates(inputs)
+    return {"tls_server_name": name} if name and addresses.with_outdated_certificates(inputs) else {}
 
 
 def _api_address_changes(inputs: RunInputs, host: str) -> bool:
@@ -93,8 +101,7 @@ def _rejoin(inputs: RunInputs, moved: list[str], leading: list[str]) -> list[str
     A leader goes on leading although nobody can connect to it. It then finds no healthy successor, so it is sealed.
     """
     outdated = addresses.with_outdated_certificates(inputs)
-    name = addresses.name_in_all_certificates(inputs)
-    verification = {"tls_server_name": name} if outdated and name else {}
+    verification = _verification(inputs)
     confirmation = {"confirm": inputs.name} if len(inputs.members) - len(moved) == 1 else {}
     playbooks = [playbook_arguments(f"seal --limit {shlex.quote(host)}", **verification) for host in leading]
     playbooks.append(playbook_arguments("shrink", remove=",".join(moved), **confirmation, **verification))

@@ -88,6 +88,11 @@ def test_the_removal_can_verify_a_leader_that_lacks_its_new_name(tmp_path):
     assert commands == ["shrink -e holdfast_remove=n1 -e holdfast_tls_server_name=localhost", "build"]
 
 
+@pytest.mark.parametrize("hosts", [[OLD], [None, OLD, OLD]])
+def test_a_cluster_with_a_leader_is_sealed_before_its_recovery(hosts):
+    assert plan(hosts, statuses=[{"url": "https://n1:8200", "is_leader": True}])[0] == ["seal", *RECOVERY]
+
+
 def test_a_leader_is_sealed_before_its_removal():
     commands, _warnings = plan([OLD, None, None], statuses=[{"url": "https://n1:8200", "is_leader": True}])
     assert commands == ["seal --limit n1", "shrink -e holdfast_remove=n1", "build"]
