@@ -59,6 +59,7 @@ steps:
 
   # One host gets a new address, and then the API of all. Each refusal has the commands.
   - move: [vault3]
+  - reboot: [vault3]
   - play: build
     fails: cannot change a member's cluster address
     unused: true
@@ -93,6 +94,7 @@ steps:
   - members: [vault2, vault3]
   - members: [vault2, vault3]  # The lost host also leaves the group of retired hosts.
   - move: [vault2]  # The other voter has no quorum alone.
+  - reboot: [vault2]
   - play: build
     fails: cannot change a member's cluster address
     unused: true

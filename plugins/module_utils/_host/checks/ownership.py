@@ -10,6 +10,7 @@ import json
 import typing as t
 
 from ..._base.address import local_endpoint
+from ..._base.products import HOLDFAST, kind_of
 from ..._base.waiter import Waiter
 from ..._http.host_client import CONNECTION_ERRORS, send
 from ..._http.tls import unverified_context
@@ -48,6 +49,8 @@ def reason_to_keep(configuration: str, only: str, cluster: str, running: bool) -
         status = _seal_status(installed)
         if (status or only == REMOVED) and not _is_member(status):
             return ""
+        if only == REMOVED and status.get("sealed") and kind_of(status) != HOLDFAST:
+            return ""  # Like a stopped server, it serves nothing and cannot learn of its removal.
     if not status:
         return (
             "the server on this host runs but does not report its status, so it may be a member of a cluster: it and "

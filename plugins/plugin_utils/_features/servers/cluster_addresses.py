@@ -22,14 +22,17 @@ MANUAL = "docs/operate/change-address.md"
 
 
 def check(inputs: RunInputs, run_module: RunModule, restarting: t.Collection[str]) -> None:
-    """Raise RaftError if a server in `restarting` would not come back, because it gets another cluster address.
+    """Raise RaftError if a stopped server, or one in `restarting`, would start with another cluster address.
 
-    Any other server that gets one may still be reached at the old address, so that is only a warning.
+    An only server that is stopped works at any address, so it gets a warning, like a server that keeps running.
     """
     moved = [host for host in inputs.play_hosts if _has_moved(inputs, host)]
-    if any(host in restarting and _fails_to_return(inputs, host) for host in moved):
-        raise RaftError(f"{_describe(inputs, moved)}. Nothing was changed. {_advice(inputs, run_module, moved)}")
     changing = [host for host in moved if _configuration_changes(inputs, host)]
+    starting = [host for host in moved if host in restarting]
+    if len(inputs.members) > 1:
+        starting += [host for host in changing if not inputs.registered(host).inspection["running"]]
+    if any(_fails_to_return(inputs, host) for host in starting):
+        raise RaftError(f"{_describe(inputs, moved)}. Nothing was changed. {_advice(inputs, run_module, moved)}")
     if changing:
         inputs.warn(f"{_describe(inputs, changing)}. The cluster goes on using the old address. See {MANUAL}")
 
@@ -49,7 +52,7 @@ def _configuration_changes(inputs: RunInputs, host: str) -> bool:
 
 
 def _fails_to_return(inputs: RunInputs, host: str) -> bool:
-    """Return whether a restart is sure to fail. With key holders, the run does not wait for the new address."""
+    """Return whether this or a later restart must fail. With key holders, no run waits for the new address."""
     if not inputs.leave_sealed:
         return True
     _old_host, old_port = endpoint(_stored_address(inputs, host))

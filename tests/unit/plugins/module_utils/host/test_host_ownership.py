@@ -58,6 +58,8 @@ def test_a_member_stays_until_it_has_left(lab: Lab, monkeypatch: pytest.MonkeyPa
         (member, owner.LEFT, False, False),  # Another server has its port.
         (member, owner.CLUSTER, True, False),
         (member, owner.REMOVED, True, True),  # The leader's member only had the same node ID.
+        ({**member, "sealed": True}, owner.REMOVED, True, False),  # A sealed Vault cannot learn of its removal.
+        ({**member, "sealed": True, "commit_date": ""}, owner.REMOVED, True, True),  # holdfast can.
         ({**member, "removed_from_cluster": True}, owner.REMOVED, True, False),
     ):
         monkeypatch.setattr(node, "seal_status", status.copy)

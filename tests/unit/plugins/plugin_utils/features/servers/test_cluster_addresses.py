@@ -13,6 +13,7 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.certificates import is
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import JUDGED, Servers, run_inputs, step
 
 RECOVERY = ["recover_quorum -e holdfast_confirm=holdfast -e holdfast_recover_despite_quorum=true"]
+STOPPED = {"running": False, "restart": False}
 KEY_HOLDERS = {"holdfast_leave_sealed": True}
 
 
@@ -66,7 +67,7 @@ def test_a_restart_at_another_address_is_refused_with_the_way_that_fits(playbook
         pytest.param(None, {}, False, id="unchanged"),
         pytest.param(member("old:8201", raft_address=""), {}, False, id="holdfast, or no data"),
         pytest.param(member("n1:8201", cluster_addr="https://other:8201"), {}, False, id="back to the known address"),
-        pytest.param(member("old:8201", running=False, restart=False), {}, True, id="stopped"),
+        pytest.param(member("old:8201", **STOPPED, cluster_addr="https://n1:8201"), {}, False, id="stopped later"),
         pytest.param(OLD, {"holdfast_restart": False}, True, id="no restart"),
         pytest.param(OLD, KEY_HOLDERS, True, id="key holders"),
         pytest.param(member("old:8201", cluster_addr="https://n1:8201"), KEY_HOLDERS, False, id="moved earlier"),
@@ -76,6 +77,12 @@ def test_what_can_succeed_is_not_refused(host, variables, warns):
     commands, warnings = plan([host, None, None], **variables)
     assert commands is None
     assert any("goes on using the old address" in warning for warning in warnings) == warns
+
+
+def test_a_stopped_server_is_refused_unless_it_is_the_only_one():
+    stopped = member("old:8201", **STOPPED)
+    assert plan([stopped, None, None])[0] == ["shrink -e holdfast_remove=n1", "build"]
+    assert plan([stopped])[0] is None
 
 
 def test_another_port_is_refused_with_key_holders_too():
