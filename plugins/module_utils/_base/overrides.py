@@ -12,6 +12,7 @@ import typing as t
 from ansible.module_utils.common.warnings import warn
 
 from .errors import RaftError
+from .symptoms import Symptom
 
 
 class Check(t.NamedTuple):
@@ -24,6 +25,11 @@ class Check(t.NamedTuple):
     def setting(self) -> str:
         """Return the setting that overrides only this check, for an error's advice."""
         return f"holdfast_override={self.name}"
+
+    @property
+    def symptom(self) -> Symptom:
+        """Return the symptom of an error that this check's override would lift."""
+        return Symptom("override", self.name)
 
     @property
     def notice(self) -> str:
@@ -68,7 +74,8 @@ def checking(check: Check, is_overridden: bool) -> t.Iterator[None]:
     """Run a check in a module. If it is overridden, replace its error with a warning."""
     try:
         yield
-    except RaftError:
+    except RaftError as exc:
         if not is_overridden:
+            exc.own_symptoms.append(check.symptom)
             raise
         warn(check.notice)

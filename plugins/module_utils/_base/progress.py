@@ -11,19 +11,30 @@ from __future__ import annotations
 
 import typing as t
 
+from . import symptoms
+from .errors import RaftError
+
 MAX_LISTED = 12
 
 _changes: list[str] = []
 
 
 def reset() -> None:
-    """Start a module's run without changes."""
+    """Start a module's run without changes and connections."""
     _changes.clear()
+    symptoms.forget_connections()
 
 
 def record(change: str) -> None:
     """Note a change that has just been made. The text must not contain a secret."""
     _changes.append(change)
+
+
+def failure_of(error: RaftError, note: str = "") -> dict[str, t.Any]:
+    """Return the arguments of `fail_json` for an error, with its details and symptoms. `note` ends the message."""
+    result = failure(str(error), **error.details)
+    result["msg"] += note
+    return {**result, **symptoms.as_result([*error.symptoms, *symptoms.of_connections()])}
 
 
 def failure(message: str, **details: t.Any) -> dict[str, t.Any]:

@@ -60,8 +60,8 @@ class Forecast:
             return []
         nodes = read_nodes(urls, settings)
         for node in nodes:
-            if node.untrusted:
-                raise Untrusted(node.error)
+            if node.rejection:
+                raise Untrusted(node.error, node.rejection)
         return [node for node in nodes if self.explains(node)]
 
     def after_start(self, url: str) -> Node:

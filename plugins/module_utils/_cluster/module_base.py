@@ -10,6 +10,7 @@ Each group of options has a matching documentation fragment.
 from __future__ import annotations
 
 import base64
+import functools
 import os
 import time
 import typing as t
@@ -18,7 +19,6 @@ from ansible.module_utils.basic import AnsibleModule, missing_required_lib
 
 from .._base import progress
 from .._base.errors import (
-    TOKEN_USED,
     Forbidden,
     KeyStoreError,
     MissingLibrary,
@@ -30,6 +30,7 @@ from .._base.errors import (
 from .._base.lists import UNKNOWN_HOME, tidy
 from .._base.masking import MaskingModule
 from .._base.secret_files import DECRYPTED
+from .._base.symptoms import DENIED
 from .._base.waiter import Waiter
 from .._http.client import RATE_LIMIT_TIMEOUT_S, Settings
 from .._http.failures import describe_origins
@@ -75,8 +76,13 @@ def mask(module: AnsibleModule, secrets: t.Iterable[str]) -> None:
     """
     values = list(secrets)
     module.no_log_values.update(values)
+    register(values)
+
+
+def register(secrets: t.Sequence[str]) -> None:
+    """Keep secrets out of the output of ansible-core 2.22 and later."""
     if register_secrets:
-        register_secrets(values)
+        register_secrets(secrets)
 
 
 def connection(many: bool = True) -> Spec:
@@ -150,7 +156,18 @@ def settings_of(module: AnsibleModule, needs_token: bool = True, extra_urls: t.I
     Without `needs_token`, a missing token is not an error, because the task itself may create the token file.
     `extra_urls` lists API addresses from options other than `url`.
     """
-    params = module.params
+    hide = functools.partial(mask, module)
+    return read_settings(module.params, module.check_mode, hide, needs_token, extra_urls)
+
+
+def read_settings(
+    params: t.Mapping[str, t.Any],
+    check_mode: bool,
+    hide: t.Callable[[list[str]], None],
+    needs_token: bool = True,
+    extra_urls: t.Iterable[str] = (),
+) -> Settings:
+    """Build the connection settings from validated options, and pass the token to `hide`."""
     origins = sources(params)
     if not params["timeout"] > 0 and "timeout" in origins:
         raise RaftError(f"timeout comes from {origins['timeout']}, and is no duration above 0. Write it like 60s")
@@ -187,7 +204,7 @@ def settings_of(module: AnsibleModule, needs_token: bool = True, extra_urls: t.I
             )
     if token:
         token = word(token, "token")
-        mask(module, [token])
+        hide([token])
     urls = [params["url"]] if isinstance(params["url"], str) else params["url"]
     return Settings(
         token=token,
@@ -204,22 +221,26 @@ def settings_of(module: AnsibleModule, needs_token: bool = True, extra_urls: t.I
         user_urls=(*urls, *extra_urls),
         origins=origins,
         deadline=time.monotonic() + params.get("wait_timeout", RATE_LIMIT_TIMEOUT_S),
-        check_mode=module.check_mode,
+        check_mode=check_mode,
     )
 
 
 def token_source(module: AnsibleModule) -> str:
     """Return a note for a permission error that says where the token came from, or how to give one."""
-    params = module.params
+    return describe_token(module.params)
+
+
+def describe_token(params: t.Mapping[str, t.Any]) -> str:
+    """Return the note of `token_source` for validated options."""
     if params.get("token_command"):
-        return f"; {TOKEN_USED} from the command {params['token_command'][0]}"
+        return f"; the request used the token from the command {params['token_command'][0]}"
     if params.get("token_file") and os.path.exists(params["token_file"]):
-        return f"; {TOKEN_USED} in {params['token_file']}"
+        return f"; the request used the token in {params['token_file']}"
     if not params.get("token"):
         return f"; {NO_TOKEN}"
     if origin := sources(params).get("token"):
-        return f"; {TOKEN_USED} of {origin}"
-    return f"; {TOKEN_USED} of the option token (in the playbooks: holdfast_token)"
+        return f"; the request used the token of {origin}"
+    return "; the request used the token of the option token (in the playbooks: holdfast_token)"
 
 
 def awaited(module: AnsibleModule) -> str:
@@ -382,11 +403,11 @@ def run(module: AnsibleModule, action: Action, assumed: t.Mapping[str, t.Any] | 
     except MissingLibrary as exc:
         module.fail_json(**progress.failure(missing_required_lib(exc.library), exception=exc.trace))
     except Forbidden as exc:
-        failure = progress.failure(str(exc), **exc.details)
-        failure["msg"] += token_source(module)
-        module.fail_json(**failure)
+        if any(module.params.get(name) for name in ("token", "token_file", "token_command")):
+            exc.own_symptoms.append(DENIED)
+        module.fail_json(**progress.failure_of(exc, token_source(module)))
     except RaftError as exc:
-        module.fail_json(**progress.failure(str(exc), **exc.details))
+        module.fail_json(**progress.failure_of(exc))
     except OSError as exc:
         module.fail_json(**progress.failure(f"{exc}. Remove the cause, and run again"))
     else:

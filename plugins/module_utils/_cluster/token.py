@@ -95,7 +95,8 @@ def check_survives_restore(client: Client, path: str, made: int) -> None:
         f"the token of this run {reason}, so it would be invalid after restoring {path} and could not undo the "
         "restore. Nothing was sent. Use an older token, such as the root token (in the playbook restore: "
         "holdfast_token_file). If someone has a token that is valid in the snapshot, set allow_newer_token (with "
-        f"raft_dump: force; in the playbook: {overrides.NEWER_TOKEN.setting})"
+        f"raft_dump: force; in the playbook: {overrides.NEWER_TOKEN.setting})",
+        overrides.NEWER_TOKEN.symptom,
     )
 
 

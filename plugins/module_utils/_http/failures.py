@@ -14,21 +14,28 @@ import contextlib
 import re
 import typing as t
 
-from .._base.connections import PortState, describe_failure, is_timeout, port_state_of
+from .._base.connections import PortState, ProxyFailure, describe_failure, is_timeout, port_state_of
 from .._base.errors import NoConnection, OutcomeUnknown, Stalled, Unreachable, Untrusted
+from .._base.symptoms import Rejection, note_connection
 
 MAX_WRAPPERS = 8
 # A proxy from the environment reports a closed port. PySocks and http.client have its status only in their messages.
 PROXY_REFUSAL = re.compile(r"0x05:|Tunnel connection failed: \d+ Connection refused", re.IGNORECASE)
 TLS_OPTIONS = ("ca_cert", "ca_path", "client_cert", "client_key", "tls_server_name")
-CERTIFICATE_ERRORS = (
-    "certificate required",
-    "certificate verify failed",
-    "bad certificate",
-    "unknown ca",
-    "certificate unknown",
-    "certificate expired",
-)
+# OpenSSL's words, in lower case and with spaces. The first match counts.
+REJECTIONS: dict[str, Rejection] = {
+    "certificate has expired": "expired",
+    "certificate is not yet valid": "not_yet_valid",
+    "certificate expired": "client_expired",
+    "unknown ca": "client_unknown",
+    "certificate required": "client_required",
+    "bad certificate": "client_required",
+    "address mismatch": "other_name",
+    "hostname mismatch": "other_name",
+    "doesn't match": "other_name",  # This is from urllib3, for a certificate that lacks `tls_server_name`.
+    "certificate verify failed": "unknown_ca",
+    "certificate unknown": "unknown_ca",
+}
 
 
 class ConnectFailed(Exception):
@@ -57,6 +64,8 @@ def transport_errors(url: str, origins: t.Mapping[str, str] | None = None, has_c
     try:
         yield
     except ConnectFailed as exc:
+        if not isinstance(exc.error, ProxyFailure):
+            note_connection(url, port_state_of(exc.error))
         raise _no_connection(url, port_state_of(exc.error), describe_failure(exc.error), origins) from None
     except requests.exceptions.SSLError as exc:
         raise _tls_error(url, exc, origins, has_ca) from exc
@@ -73,6 +82,7 @@ def transport_errors(url: str, origins: t.Mapping[str, str] | None = None, has_c
     except (requests.exceptions.RequestException, urllib3.exceptions.HTTPError, OSError) as exc:
         # requests does not wrap every HTTPError, for example the one for an invalid host name.
         raise Unreachable(f"cannot send a request to {url}: {_reason(exc)}", url=url) from exc
+    note_connection(url, "open")
 
 
 def _no_connection(url: str, port_state: PortState, reason: str, origins: t.Mapping[str, str]) -> NoConnection:
@@ -82,8 +92,7 @@ def _no_connection(url: str, port_state: PortState, reason: str, origins: t.Mapp
 
 
 def _stalled(url: str, origins: t.Mapping[str, str]) -> Stalled:
-    message = f"{url} did not respond in time; the request may have taken effect"
-    return Stalled(message + describe_origins(origins, "timeout"), url=url)
+    return Stalled(url, describe_origins(origins, "timeout"))
 
 
 def _connection_error(url: str, error: Exception, origins: t.Mapping[str, str]) -> Unreachable:
@@ -92,8 +101,8 @@ def _connection_error(url: str, error: Exception, origins: t.Mapping[str, str]) 
 
     reason = _reason(error)
     causes = _causes(error)
-    if _is_certificate_error(reason):
-        return _untrusted(url, reason, origins)
+    if rejection := rejection_in(reason):
+        return _untrusted(url, rejection, reason, origins)
     if PROXY_REFUSAL.search(reason):
         return NoConnection(url, "closed", reason)
     # urllib3 also blames the proxy for a connection that ends after the request.
@@ -110,26 +119,26 @@ def _connection_error(url: str, error: Exception, origins: t.Mapping[str, str]) 
 def _tls_error(url: str, error: Exception, origins: t.Mapping[str, str], has_ca: bool) -> Unreachable:
     """Convert an error of OpenSSL, which never translates its messages."""
     reason = _reason(error)
+    rejection = rejection_in(reason)
     if not has_ca and "certificate verify failed" in reason:
         reason += "; name the file of the server's CA with ca_cert (in the playbooks: holdfast_ca_cert)"
     if "WRONG_VERSION_NUMBER" in str(error) or "RECORD_LAYER_FAILURE" in str(error):
         reason += "; the server seems to listen without TLS: set holdfast_node_tls_cert_src, or use an http address"
-    if _is_certificate_error(reason):
-        return _untrusted(url, reason, origins)
+    if rejection:
+        return _untrusted(url, rejection, reason, origins)
     return Unreachable(f"no TLS connection to {url}: {reason}", url=url)
 
 
-def _untrusted(url: str, reason: str, origins: t.Mapping[str, str]) -> Untrusted:
-    return Untrusted(f"no TLS connection to {url}: {reason}{describe_origins(origins, *TLS_OPTIONS)}", url=url)
+def _untrusted(url: str, rejection: Rejection, reason: str, origins: t.Mapping[str, str]) -> Untrusted:
+    note_connection(url, rejection)
+    message = f"no TLS connection to {url}: {reason}{describe_origins(origins, *TLS_OPTIONS)}"
+    return Untrusted(message, rejection, url=url)
 
 
-def _is_certificate_error(reason: str) -> bool:
-    """Return whether OpenSSL's error means that a certificate was rejected or missing, by either side."""
-    # "doesn't match" is how urllib3 rejects a certificate that lacks `tls_server_name`.
-    if "doesn't match" in reason:
-        return True
+def rejection_in(reason: str) -> Rejection | None:
+    """Return why a certificate was rejected or missed, by either side, if that is what OpenSSL's error says."""
     text = reason.lower().replace("_", " ")
-    return any(phrase in text for phrase in CERTIFICATE_ERRORS)
+    return next((rejection for phrase, rejection in REJECTIONS.items() if phrase in text), None)
 
 
 def _reason(exc: BaseException) -> str:

@@ -22,19 +22,23 @@ PARTIAL_CHAIN = getattr(ssl, "VERIFY_X509_PARTIAL_CHAIN", 0x80000)  # OpenSSL's 
 # the file names from `openssl rehash`; OpenSSL ignores others in a CA directory
 HASHED = re.compile(r"[0-9a-f]{8}\.\d+")
 # OpenSSL's words for a server's certificate or CA, and for the alerts with which a server rejects the client's.
-EXPIRED = "certificate has expired"
-NOT_YET_VALID = "certificate is not yet valid"
-CLIENT_EXPIRED = "alert certificate expired"
-CLIENT_UNKNOWN = "alert unknown ca"  # Go sends this for an expired CA too.
+
+
+class BadFile(RaftError):
+    """The file that the option `option` names cannot be used."""
+
+    def __init__(self, option: str, reason: str) -> None:
+        super().__init__(f"{option}: {reason}")
+        self.option = option
 
 
 def check_files(**files: str | None) -> None:
     """Raise RaftError if one of the files is missing or unreadable. The keywords are the option names."""
     for name, path in files.items():
         if path and not os.path.exists(path):
-            raise RaftError(f"{name}: {path} does not exist on the host where the module runs")
+            raise BadFile(name, f"{path} does not exist on the host where the module runs")
         if path and not os.access(path, os.R_OK):
-            raise RaftError(f"{name}: {path} cannot be read by the user that the module runs as")
+            raise BadFile(name, f"{path} cannot be read by the user that the module runs as")
 
 
 def trust(context: ssl.SSLContext, ca_cert: str | None, ca_path: str | None, otherwise: t.Callable[[], str]) -> None:
@@ -45,14 +49,14 @@ def trust(context: ssl.SSLContext, ca_cert: str | None, ca_path: str | None, oth
     name, path = ("ca_cert", ca_cert) if ca_cert else ("ca_path", ca_path)
     if path and os.path.isdir(path):
         if not any(HASHED.fullmatch(file) for file in os.listdir(path)):
-            raise RaftError(
-                f"{name}: {path} has no certificates under the names that OpenSSL looks for; run: openssl rehash {path}"
+            raise BadFile(
+                name, f"{path} has no certificates under the names that OpenSSL looks for; run: openssl rehash {path}"
             )
         context.load_verify_locations(capath=path)
     elif path:
         if not _has_certificates(context, path):
-            raise RaftError(
-                f"{name}: {path} holds no CA certificates in PEM (text that begins with -----BEGIN CERTIFICATE-----)"
+            raise BadFile(
+                name, f"{path} holds no CA certificates in PEM (text that begins with -----BEGIN CERTIFICATE-----)"
             )
     else:
         context.load_default_certs()
@@ -66,27 +70,27 @@ def identify(context: ssl.SSLContext, certificate: str, key: str | None) -> None
     Raises RaftError for unusable files. That includes an encrypted key, because OpenSSL would block on a passphrase
     prompt.
     """
-    place = f"client_key: {key}" if key else f"client_cert: {certificate}"
+    option = "client_key" if key else "client_cert"
+    place = key or certificate
 
     def refuse() -> str:
-        raise RaftError(f"{place} holds an encrypted key; give it without a passphrase: openssl pkey -in FILE -out NEW")
+        remedy = "give it without a passphrase: openssl pkey -in FILE -out NEW"
+        raise BadFile(option, f"{place} holds an encrypted key; {remedy}")
 
     try:
         with plaintext_path(certificate) as certificate_path, plaintext_path(key or certificate) as key_path:
             context.load_cert_chain(certificate_path, key_path, refuse)
     except ssl.SSLError as exc:
         if not _has_certificates(ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT), certificate):
-            reason = (
-                f"client_cert: {certificate} holds no certificate in PEM (text that begins with -----BEGIN "
-                "CERTIFICATE-----)"
-            )
+            option = "client_cert"
+            reason = f"{certificate} holds no certificate in PEM (text that begins with -----BEGIN CERTIFICATE-----)"
         elif exc.reason == "KEY_VALUES_MISMATCH":
             reason = f"{place} holds the key of another certificate than that in {certificate}"
         elif key:
             reason = f"{place} holds no private key in PEM"
         else:
             reason = f"{place} holds no private key in PEM; name the key's file with client_key"
-        raise RaftError(reason) from None
+        raise BadFile(option, reason) from None
 
 
 def verifying_context() -> ssl.SSLContext:

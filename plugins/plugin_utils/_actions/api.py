@@ -10,11 +10,10 @@ import typing as t
 
 from ansible.errors import AnsibleActionFail
 
-from .._plan import expiry
-from .._plan.command_line import with_override_launch
+from ...module_utils._base import symptoms
+from .._plan.advice import with_advice
 from .._plan.inventory.values import RunVariables
 from .._plan.plan import Plan
-from .._plan.policies import UPGRADE_POLICIES, with_config_policy, with_needed_policies
 from .controller import Values
 
 
@@ -46,12 +45,5 @@ def add_advice(result: Values, module: str, plan: object, variables: RunVariable
     error = result.get("msg")
     if not result.get("failed") or not isinstance(error, str) or not isinstance(plan, dict):
         return
-    if module.endswith("api_objects"):
-        error = with_config_policy(error)
-    elif module.endswith("raft_upgrade"):  # Other playbooks also make this check after a change of the version.
-        error = with_needed_policies(error, "upgrade", UPGRADE_POLICIES)
-    elif "policies" in plan:
-        error = with_needed_policies(error, plan["playbook"], plan["policies"])
-    if "has_own_ca" in plan and expiry.is_cause_of(error):
-        error = expiry.with_renewal(error, t.cast(Plan, plan), variables)
-    result["msg"] = with_override_launch(error, plan.get("overridable", ()), variables)
+    short_name = module.rpartition(".")[2]
+    result["msg"] = with_advice(error, symptoms.of_result(result), t.cast(Plan, plan), variables, short_name)

@@ -16,6 +16,8 @@ from ansible.errors import AnsibleUndefinedVariable
 from ansible.module_utils.parsing.convert_bool import boolean
 from ansible.plugins.action import ActionBase
 
+from ...module_utils._base import symptoms
+from ...module_utils._base.connections import PortState
 from ...module_utils._base.errors import RaftError
 from .._ansible import internals
 from .._ansible.forked import fork_modules
@@ -73,7 +75,8 @@ class Action(ActionBase):  # type: ignore[misc]
         try:
             return {**result, **self._run(task_vars or {})}
         except RaftError as exc:
-            return {**result, "failed": True, "msg": str(exc)}
+            failed_with = [*exc.symptoms, *symptoms.of_connections()]
+            return {**result, "failed": True, "msg": str(exc), **symptoms.as_result(failed_with)}
 
     @abc.abstractmethod
     def _run(self, task_vars: Values) -> Values:
@@ -159,6 +162,17 @@ def run_module(action: ActionBase, values: Values, module: str, tolerate: bool =
     arguments = {name: value for name, value in options.items() if value is not None}
     with serve_cipher(action):
         result = action._execute_module(f"holdfast.raft.{module}", arguments, task_vars=values)
+    _note_connections(result)
     if result.get("failed") and not tolerate:
-        raise RaftError(str(result.get("msg") or f"the module {module} failed without a message"))
+        message = str(result.get("msg") or f"the module {module} failed without a message")
+        raise RaftError(message, *symptoms.of_result(result))
     return {name: value for name, value in result.items() if name != "invocation"}
+
+
+def _note_connections(result: Values) -> None:
+    """Record what became of a module's connections, in case the action fails because of that."""
+    for node in result.get("nodes") or ():
+        symptoms.note_connection(node["url"], node["rejection"] or node["port_state"])
+    for kind, url in symptoms.of_result(result):
+        if kind in t.get_args(symptoms.Rejection) + t.get_args(PortState):
+            symptoms.note_connection(url, t.cast(PortState, kind))

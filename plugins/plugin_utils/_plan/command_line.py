@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import json
 import os
-import re
 import shlex
 import shutil
 import sys
@@ -32,7 +31,6 @@ LOCAL_MAKE = "HOLDFAST_LOCAL_MAKE"
 # `make restore` sets this variable to the command that runs it again, without FILE.
 MAKE_RESTORE = "HOLDFAST_MAKE_RESTORE"
 OUTSIDE_AWX = "outside AWX, with a copy of holdfast_home: "
-OVERRIDE_IN_AWX = "To override this in AWX"
 # The variables that say how to log in. None of them can hold a password.
 LOGIN_VARIABLES = (
     "ansible_user",
@@ -115,15 +113,6 @@ def in_sequence(playbooks: t.Sequence[str], variables: RunVariables) -> str:
     return separator.join(for_this_inventory(words, variables) for words in playbooks)
 
 
-def with_this_inventory(error: str, variables: RunVariables) -> str:
-    """Complete the command at the end of a module's error, which has only a placeholder for the inventory."""
-    text, placeholder, words = error.partition(PLAYBOOK_COMMAND)
-    if not placeholder or text.endswith(OUTSIDE_AWX):
-        return error
-    words, *later_sentences = re.split(r"\. |\n", words, maxsplit=1)
-    return "\n".join([text + for_this_inventory(words, variables), *later_sentences])
-
-
 def is_awx_job(variables: RunVariables) -> bool:
     """Return whether AWX has started this run. The files of its inventory and its variables end with it."""
     return variables.has("awx_job_id") or variables.has("tower_job_id")
@@ -146,16 +135,6 @@ def launch(words: str, variables: RunVariables) -> str:
         inputs += [f"{variable}={answer}" for variable, answer in answers.items()]
     launch_text = f"launch {template_name(name.replace('_', ' '), variables)}"
     return f"{launch_text} with {' and '.join(inputs)}" if inputs else launch_text
-
-
-def with_override_launch(error: str, checks: t.Iterable[str], variables: RunVariables) -> str:
-    """Add the template and the answer to a job's error that advises to override one of the playbook's `checks`."""
-    names = [name for name in checks if f"holdfast_override={name}" in error]
-    template = variables.text("awx_job_template_name")
-    if not names or not template or OVERRIDE_IN_AWX in error:
-        return error
-    answer = f"holdfast_override={','.join(names)}"
-    return f"{error.rstrip('.')}. {OVERRIDE_IN_AWX}, launch '{template}' again, and add the answer {answer}"
 
 
 def template_name(job: str, variables: RunVariables) -> str:

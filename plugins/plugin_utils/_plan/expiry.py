@@ -7,29 +7,28 @@
 from __future__ import annotations
 
 import os
+import typing as t
 
-from ...module_utils._http.tls import CLIENT_EXPIRED, CLIENT_UNKNOWN, EXPIRED
+from ...module_utils._base.symptoms import Symptom, subjects
 from .command_line import for_this_inventory
 from .inventory.values import RunVariables
 from .plan import Plan
 
 SERVER_CAUSE = "Unless this controller's clock is wrong, the server's certificate or its CA has expired"
 CLIENT_CAUSE = "The server rejects this controller's client certificate. That or the server's CA for it may be old"
+KINDS = ("expired", "client_expired", "client_unknown")
 
 
-def is_cause_of(error: str) -> bool:
-    """Return whether an error may come from any expired certificate, and has no remedy yet."""
-    has_remedy = SERVER_CAUSE in error or CLIENT_CAUSE in error
-    return any(phrase in error for phrase in (EXPIRED, CLIENT_EXPIRED, CLIENT_UNKNOWN)) and not has_remedy
-
-
-def with_renewal(error: str, plan: Plan, variables: RunVariables) -> str:
-    """Add the remedy to an error that an expired certificate has caused, unless it is another service's."""
-    if not any(f"no TLS connection to {url}" in error for url in plan["api"]["url"]):
-        return error
-    if EXPIRED in error:
-        return f"{error.rstrip('.')}. {SERVER_CAUSE}. {_server_remedy(plan, variables)}"
-    return f"{error.rstrip('.')}. {CLIENT_CAUSE}. For the remedy, run: {for_this_inventory('status', variables)}"
+def renewal(symptoms: t.Sequence[Symptom], plan: Plan, variables: RunVariables) -> str:
+    """Return the remedy if an expired certificate may have caused a failure, unless it is another service's, or ""."""
+    if "has_own_ca" not in plan:
+        return ""
+    of_cluster = [symptom for symptom in symptoms if symptom.subject in plan["api"]["url"]]
+    if subjects(of_cluster, "expired"):
+        return f"{SERVER_CAUSE}. {_server_remedy(plan, variables)}"
+    if subjects(of_cluster, *KINDS):
+        return f"{CLIENT_CAUSE}. For the remedy, run: {for_this_inventory('status', variables)}"
+    return ""
 
 
 def _server_remedy(plan: Plan, variables: RunVariables) -> str:

@@ -6,9 +6,11 @@
 
 from __future__ import annotations
 
+import http
 import typing as t
 
 from ...module_utils._base.results import ClusterInfo, NodeStatus, Preflight
+from ...module_utils._base.symptoms import DENIED, Symptom
 from .plan import Options
 
 # Runs a module on the controller with the given options, and returns its result. It raises RaftError if the module
@@ -22,6 +24,12 @@ ANONYMOUS: Options = {**NO_TOKEN, "ca_cert": "", "validate_certs": False}
 def raft_info(run_module: RunModule, **options: t.Any) -> ClusterInfo:
     """Run the module raft_info."""
     return t.cast(ClusterInfo, run_module("raft_info", **options))
+
+
+def membership_symptoms(info: ClusterInfo) -> list[Symptom]:
+    """Return the symptoms for an error about a membership that raft_info could not read."""
+    is_denied = info.get("observed", {}).get("membership_status") == http.HTTPStatus.FORBIDDEN
+    return [DENIED] if is_denied else []
 
 
 def raft_preflight(run_module: RunModule, **options: t.Any) -> Preflight:

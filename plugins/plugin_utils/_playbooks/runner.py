@@ -8,13 +8,14 @@ from __future__ import annotations
 
 import typing as t
 
+from ...module_utils._base import symptoms
 from ...module_utils._base.ephemeral import in_execution_environment, under_runner
 from ...module_utils._base.errors import RaftError
 from .._ansible.generated import GeneratedFiles
 from .._features.restore import standbys
 from .._features.servers import data_key, failure, ports, restarts, rollback, seal_check, version_change
 from .._features.status import closing, leaders, reminders, show, successors
-from .._plan import cluster_settings, expiry, installed, jobs, lock, written_paths
+from .._plan import advice, cluster_settings, expiry, installed, jobs, lock, written_paths
 from .._plan.inventory.overrides import FORCE_WARNING
 from .._plan.modules import RunModule
 from .._plan.plan import ModuleResult, Plan
@@ -129,14 +130,24 @@ def _call(step: Step[RunInputs], inputs: RunInputs, run_module: RunModule, plan:
     try:
         return dict(step.function(inputs, run_module, plan))
     except RaftError as exc:
-        error = str(exc)
-        if inputs.playbook.explain_error and step.stage not in (Stage.READ, Stage.PLAN):
-            error = inputs.playbook.explain_error(inputs, plan, error)
-        if expiry.is_cause_of(error):
-            error = expiry.with_renewal(error, inputs.described(), inputs.variables)
-        if error == str(exc):
+        explain = inputs.playbook.explain_error
+        if not explain or step.stage in (Stage.READ, Stage.PLAN) or symptoms.RESTORED in exc.symptoms:
             raise
-        raise RaftError(error) from None
+        raise RaftError(explain(inputs, plan, str(exc)), symptoms.RESTORED) from None
+
+
+def advised(error: RaftError, inputs: RunInputs) -> RaftError:
+    """Return a step's error with the advice for its symptoms."""
+    failed_with = [*error.symptoms, *symptoms.of_connections()]
+    playbook = inputs.playbook
+    plan: Plan = {
+        "playbook": playbook.name,
+        "policies": list(playbook.policies),
+        "overridable": [check.name for check in playbook.overrides],
+    }
+    if symptoms.subjects(failed_with, *expiry.KINDS):  # Without a connection, the inventory may be invalid.
+        plan = inputs.described()
+    return RaftError(advice.with_advice(str(error), failed_with, plan, inputs.variables))
 
 
 def _validate(

@@ -20,6 +20,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers im
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import command_line
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.variables import known
 from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.declarations import PLAYBOOKS
+from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.runner import advised
 from ansible_collections.holdfast.raft.tests.unit.plugins.module_utils.features.status.test_rules import CASES, evidence
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import run_inputs
 
@@ -61,15 +62,8 @@ def test_every_playbook_in_a_diagnosis():
 
 
 def test_a_reinstalled_host_is_removed_by_its_name():
-    error = command_line.with_this_inventory(taken("id3", "https://n3:8200", "n3.example.test"), RUN.variables)
-    assert check_command(error)["holdfast_remove"] == "n3.example.test"
-
-
-@pytest.mark.parametrize("separator", [". ", "\n"])
-def test_no_sentence_follows_a_completed_command(separator):
-    error = f"{taken('id3', 'https://n3:8200', 'n3')}{separator}That is all. Really"
-    command, later = command_line.with_this_inventory(error, RUN.variables).splitlines()
-    assert (check_command(command)["holdfast_wipe"], later) == ("false", "That is all. Really")
+    error = advised(taken("id3", "https://n3:8200", "n3.example.test"), RUN)
+    assert check_command(str(error))["holdfast_remove"] == "n3.example.test"
 
 
 def test_the_remedies_for_lost_and_replaced_hosts():

@@ -102,7 +102,15 @@ def check_transfer(view: ClusterView, leader: str, wanted: Wanted | None = None)
 def check_restart(
     view: ClusterView | None, serving: t.Mapping[str, bool | None], node_id: str, alone: bool = False, unknown: str = ""
 ) -> None:
-    """Raise Refused if it is unsafe to restart `node_id` now.
+    """Raise Refused if it is unsafe to restart `node_id` now. The arguments are those of `restart_risk`."""
+    if obstacle := restart_risk(view, serving, node_id, alone, unknown):
+        raise Refused(f"{node_id} is not restarted: {obstacle}")
+
+
+def restart_risk(
+    view: ClusterView | None, serving: t.Mapping[str, bool | None], node_id: str, alone: bool = False, unknown: str = ""
+) -> str:
+    """Return why it is unsafe to restart `node_id` now, or "".
 
     - `view`: the membership, or None if it cannot be read. `unknown` then gives the reason.
     - `serving`: whether each member is unsealed. None or a missing entry means unreachable.
@@ -110,34 +118,31 @@ def check_restart(
     """
     if view is None or view.leader is None:
         if alone and serving.get(node_id) is None:
-            return  # it is unreachable, and no other server depends on it
+            return ""  # it is unreachable, and no other server depends on it
         cause = f" ({unknown})" if unknown else ""
-        raise Refused(
-            f"{node_id} is not restarted: the membership cannot be read, so it is not known whether the others keep a "
-            f"quorum without it{cause}"
-        )
+        return f"the membership cannot be read, so it is not known whether the others keep a quorum without it{cause}"
     server = view.get(node_id)
     if server is None:
-        raise Refused(f"{node_id} is not restarted: {describe_unknown(view, [node_id])}")
+        return describe_unknown(view, [node_id])
     if not server.voter:
-        return
+        return ""
+    if cut_off := view.without(node_id).behind:
+        return cut_off
     others = [other for other in view.voters if other.node_id != node_id]
-    cut_off = view.without(node_id).behind
-    if cut_off:
-        raise Refused(f"{node_id} is not restarted: {cut_off}")
     unable = inabilities(others, serving)
     able_count = len(others) - len(unable)
     # With one or two voters, a restart always interrupts the service. All other voters must be able to resume after it.
     needed = view.majority if len(view.voters) > 2 else len(others)
     if able_count < needed:
         health_note = f"; {view.silence}" if view.unknown else ""
-        raise Refused(
-            f"{node_id} is not restarted: {able_count} of the {len(others)} other voters would be left, "
-            f"and {needed} are needed ({', '.join(unable)}){health_note}{_unmatched_note(view, serving)}"
+        return (
+            f"{able_count} of the {len(others)} other voters would be left, and {needed} are needed "
+            f"({', '.join(unable)}){health_note}{_unmatched_note(view, serving)}"
         )
     if len(view.voters) > 2 and server.healthy and (view.failure_tolerance or 0) < 1:
         pairs = "".join(f"; {one} and {other} are not connected" for one, other in view.disconnected)
-        raise Refused(f"{node_id} is not restarted: autopilot does not report a failure tolerance of at least 1{pairs}")
+        return f"autopilot does not report a failure tolerance of at least 1{pairs}"
+    return ""
 
 
 def _unmatched_note(view: ClusterView, serving: t.Mapping[str, bool | None]) -> str:
@@ -248,7 +253,8 @@ def _check(view: ClusterView, step: Step, wanted: Wanted, force: bool) -> None:
         raise Refused(
             f"after {step.action} of {step.node_id} only {rest.healthy_voters} of {len(rest.voters)} voters would be "
             f"known to be healthy{reason}, which is not a quorum; bring servers back or remove the dead ones first, "
-            f"or use force (in the playbook shrink: {overrides.UNHEALTHY_VOTERS.setting})"
+            f"or use force (in the playbook shrink: {overrides.UNHEALTHY_VOTERS.setting})",
+            overrides.UNHEALTHY_VOTERS.symptom,
         )
 
 

@@ -11,6 +11,7 @@ import typing as t
 from ..._base import progress
 from ..._base.errors import ApiError, KeyStoreError, RaftError, SharesRefused, Unreachable
 from ..._base.products import HOLDFAST
+from ..._base.symptoms import SERVER_FAULT
 from ..._base.waiter import Waiter
 from ..._http.client import Client
 from ..models import Node
@@ -140,4 +141,6 @@ def _unseal_error(url: str, error: ApiError) -> RaftError:
         f"{url} accepted the unseal keys but could not be unsealed: {reason}; look at the log of that server, "
         "remove the cause, and run again"
     )
-    return ApiError(message, error.status, error.url, error.errors)
+    failure = ApiError(message, error.status, error.url, error.errors)
+    failure.own_symptoms.append(SERVER_FAULT)  # Its status may be below 500.
+    return failure

@@ -105,7 +105,8 @@ def protect(path: str, old: SnapshotContents | None, new: SnapshotContents, forc
         raise Refused(
             f"{path} holds the state of another cluster, which may be its only copy, so it was left as it is and "
             "nothing was saved. Name another file, or move that one away; to replace it, set force (in the playbooks: "
-            f"{overrides.OVERWRITE_FILE.setting})"
+            f"{overrides.OVERWRITE_FILE.setting})",
+            overrides.OVERWRITE_FILE.symptom,
         )
     destination = unused_path(f"{path}.replaced")
     os.rename(path, destination)

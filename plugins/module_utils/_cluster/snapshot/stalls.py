@@ -13,6 +13,7 @@ import typing as t
 
 from ..._base.errors import RaftError
 from ..._base.products import HOLDFAST, OPENBAO, Product
+from ..._base.symptoms import SERVER_FAULT
 from ..models import Node
 
 FOLLOWER_WAIT_S = 30.0  # after the leader has opened, for a follower to seal
@@ -95,7 +96,8 @@ def silent_leader(url: str, seconds: float) -> RaftError:
     return RaftError(
         f"{url} has accepted the snapshot, and has not responded for {seconds:.0f} s. If its log ends with 'stopping "
         "raft active node', Vault is in a deadlock, and its data is probably unchanged: kill it, start it, unseal it "
-        "with its own keys, and restore again"
+        "with its own keys, and restore again",
+        SERVER_FAULT,
     )
 
 

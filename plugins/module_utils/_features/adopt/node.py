@@ -12,7 +12,7 @@ from __future__ import annotations
 import typing as t
 
 from ..._base import hcl, versions
-from ..._base.errors import RaftError, Refused
+from ..._base.errors import NothingChanged, RaftError, Refused
 from ..._base.results import Adoption, Inspection, Stage
 from ..._host import changes, facts
 from ..._host.checks import conflicts
@@ -183,7 +183,7 @@ class AdoptingNode(_TransferredNode):
         except Refused as exc:
             if not self.instance.changes.dry:
                 raise
-            report["obstacles"].append(str(exc).replace(". Nothing was changed", ""))
+            report["obstacles"].append(exc.reason if isinstance(exc, NothingChanged) else str(exc))
             return self._unchanged(report)
         # Every file is new, so only the settings tell what changes.
         self.instance.changes.diff = comparison.as_diff(report["differences"]) if switch or always else []

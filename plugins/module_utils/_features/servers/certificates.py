@@ -13,11 +13,11 @@ from ansible.module_utils.parsing.convert_bool import boolean
 
 from ..._base import overrides
 from ..._base.errors import MissingLibrary, RaftError, Refused
+from ..._base.symptoms import ADVISED
 from ..._cluster.models import Node
 from ..._host.pki import ca_checks, store
 from ..._http.client import Settings
 from ..._http.failures import TLS_OPTIONS, describe_origins
-from ..._http.tls import CLIENT_EXPIRED, EXPIRED
 from .work import UNCHANGED
 
 
@@ -43,12 +43,13 @@ def _ca_origin(settings: Settings) -> str:
 
 def check_rejections(nodes: t.Iterable[Node], settings: Settings, address_advice: str) -> None:
     """Raise Refused if a certificate has expired, lacks a new address, or fails with the environment's TLS options."""
-    errors = [node.error for node in nodes if node.untrusted]
-    for error in errors:
-        if EXPIRED in error or CLIENT_EXPIRED in error:
-            raise Refused(f"this run needs the API to join or restart servers, but there is {error}; {UNCHANGED}")
+    rejected = [node for node in nodes if node.untrusted]
+    for node in rejected:
+        if node.rejection in ("expired", "client_expired"):
+            raise Refused(f"this run needs the API to join or restart servers, but there is {node.error}; {UNCHANGED}")
+    errors = [node.error for node in rejected]
     if errors and address_advice:
-        raise Refused(f"{errors[0].rstrip('.')}; {UNCHANGED}. {address_advice}")
+        raise Refused(f"{errors[0].rstrip('.')}; {UNCHANGED}. {address_advice}", ADVISED)
     if errors and describe_origins(settings.origins, *TLS_OPTIONS):
         raise Refused(f"{errors[0]}; {UNCHANGED}. If that value is for another cluster, unset it. Otherwise correct it")
 

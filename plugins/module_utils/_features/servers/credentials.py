@@ -12,6 +12,7 @@ import typing as t
 from ansible.module_utils.basic import AnsibleModule
 
 from ..._base.errors import KeyStoreError, RaftError, Refused
+from ..._base.symptoms import DENIED, HAS_KEYS
 from ..._cluster import module_base
 from ..._cluster.seal import init as seal_init
 from ..._cluster.seal import pgp
@@ -40,7 +41,7 @@ def check_shares(work: Work, leave_sealed: bool, problem: str) -> None:
         )
 
 
-def check_token(work: Work, leave_sealed: bool, problem: str) -> None:
+def check_token(work: Work, leave_sealed: bool, problem: str, is_denied: bool) -> None:
     """Raise Refused, with advice, if no available token can read the cluster's membership.
 
     `problem` is the reason, or "" if a token can.
@@ -52,7 +53,8 @@ def check_token(work: Work, leave_sealed: bool, problem: str) -> None:
         raise Refused(
             f"{work.described(leave_sealed) or _named(work)}: this needs a token that may read the membership, and "
             f"{problem}; {UNCHANGED}. {_advice(work, leave_sealed)}{alternative}. If you have no valid token, see "
-            "docs/operate/tokens-and-policies.md#if-you-have-no-token-left"
+            "docs/operate/tokens-and-policies.md#if-you-have-no-token-left",
+            *([DENIED] if is_denied else []),
         )
 
 
@@ -98,7 +100,8 @@ def check_init(params: dict[str, t.Any], hosts: list[Host]) -> None:
     if stored_shares and not params["ha_storage"]:
         raise Refused(
             f"no server is initialised, and {params['shares_command'][0]} holds unseal keys already, which are never "
-            f"overwritten. {CHECK_MOUNTS}. Otherwise the keys may be another cluster's; {UNCHANGED}"
+            f"overwritten. {CHECK_MOUNTS}. Otherwise the keys may be another cluster's; {UNCHANGED}",
+            HAS_KEYS,
         )
     if params["shares_file"] and all(host.present for host in hosts):
         key_store = FileKeyStore(params["shares_file"], params["allow_ephemeral"])
@@ -106,7 +109,7 @@ def check_init(params: dict[str, t.Any], hosts: list[Host]) -> None:
             return  # the keys may belong to the database, which cannot be checked until a server runs
         obstacle = key_store.obstacle()
         if obstacle:
-            raise Refused(f"no server is initialised, and {obstacle}; {UNCHANGED}")
+            raise Refused(f"no server is initialised, and {obstacle}; {UNCHANGED}", HAS_KEYS)
 
 
 def read_settings(module: AnsibleModule) -> tuple[Settings, str]:

@@ -14,11 +14,11 @@ from __future__ import annotations
 import contextlib
 import typing as t
 
-from ..._base.errors import ApiError, Forbidden, Refused, Unreachable
+from ..._base.errors import ApiError, Forbidden, Unreachable
 from ..._base.products import HOLDFAST, OPENBAO
 from ..._base.waiter import Waiter
 from ..._cluster.models import ClusterView, Node
-from ..._cluster.raft.planner import check_restart
+from ..._cluster.raft.planner import restart_risk
 from ..._cluster.raft.replication import REPLICATION_TIMEOUT_S
 from ..._cluster.raft.restart_check import ClusterObservation, name_of, observe
 from ..._cluster.session import Cluster, read_nodes, try_node
@@ -162,11 +162,7 @@ def _is_always_needed(view: ClusterView | None, node_id: str) -> bool:
 
 
 def _refusal(observed: ClusterObservation, node_id: str) -> str:
-    try:
-        check_restart(observed.view, observed.serving, node_id, unknown=observed.unknown)
-    except Refused as exc:
-        return str(exc).replace(f"{node_id} is not restarted: ", "", 1)
-    return ""
+    return restart_risk(observed.view, observed.serving, node_id, unknown=observed.unknown)
 
 
 def find_absent(cluster: Cluster, leader: Client, members: t.Mapping[str, str]) -> dict[str, str]:

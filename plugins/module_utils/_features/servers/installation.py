@@ -13,6 +13,7 @@ import typing as t
 
 from ..._base.errors import Refused
 from ..._base.products import HOLDFAST, KINDS, UNMANAGED_PLAYBOOKS, version_numbers
+from ..._base.symptoms import ADVISED
 from ..._cluster.models import Node
 from ..._http.proxy import connect
 from .work import UNCHANGED, Host, leader_among
@@ -116,4 +117,4 @@ def check_reachable(
         )
         if not connect.has_routes():
             remedy += f". {connect.ADVICE}"
-        raise Refused(f"this controller cannot reach {', '.join(failures)}; {outcome}. {remedy}{commands}")
+        raise Refused(f"this controller cannot reach {', '.join(failures)}; {outcome}. {remedy}{commands}", ADVISED)

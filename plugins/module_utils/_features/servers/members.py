@@ -34,7 +34,7 @@ def check_joins(work: Work, observed: ClusterObservation, leave_sealed: bool) ->
     for host in work.joining:
         server = observed.view.get(host.node_id) if observed.view else None
         if server is not None and server.voter:
-            raise Refused(taken(host.node_id, host.url, host.host))
+            raise taken(host.node_id, host.url, host.host)
 
 
 def check_identities(hosts: t.Sequence[Host], nodes: t.Mapping[str, Node], observed: ClusterObservation) -> None:

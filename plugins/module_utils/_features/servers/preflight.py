@@ -98,6 +98,7 @@ class PlannedRun:
         # The steps fill these in.
         self.nodes: dict[str, Node] = {}
         self.certificates_due = False
+        self.is_denied = False
         self.work = Work(initialized=False)
         self.keys = credentials.Keys([])
         self.shares_problem = ""
@@ -169,6 +170,7 @@ class PlannedRun:
             self.observed = _observe_cluster(self._cluster(), self.hosts, patient)
         except Forbidden as exc:
             self.token_problem = f"{exc}{module_base.token_source(self.module)}"
+            self.is_denied = True
 
     def check_token(self) -> None:
         needs_token = self.work.restarting or self.work.joining or self.params["recovery"]
@@ -177,7 +179,7 @@ class PlannedRun:
         problem = self.token_problem
         if not problem and not self.settings.token:
             problem = f"there is no token in {credentials.key_source(self.module)}"
-        credentials.check_token(self.work, self.leave_sealed, problem)
+        credentials.check_token(self.work, self.leave_sealed, problem, self.is_denied)
 
     def test_seal(self) -> None:
         """Test the auto-unseal before a restart. The leader of OpenBao or Vault stands in for its standbys."""

@@ -50,7 +50,8 @@ def check_seal(module: AnsibleModule, nodes: list[Node], settings: Settings) -> 
     for wanted in changed:
         problem = blocks.change_error(wanted, configured, protection, force)
         if problem:
-            raise Refused(f"{problem}. Nothing was changed")
+            is_certain = blocks.change_error(wanted, configured, protection, force=True)
+            raise Refused(f"{problem}. Nothing was changed", *([] if is_certain else [overrides.SEAL_CHANGE.symptom]))
         if force and blocks.change_error(wanted, configured, protection):
             module.warn(overrides.SEAL_CHANGE.notice)
     if leader and leader_node and leader_node.product == HOLDFAST.name:

@@ -6,7 +6,6 @@
 
 from __future__ import annotations
 
-import re
 import time
 import typing as t
 
@@ -15,7 +14,6 @@ from ..._base.text import utc_time
 from ..._cluster.session import CANNOT_DECRYPT
 from ..._host.log import EXIT_LINES, MAX_QUOTE, SETUP_FAILED
 from ..._http.proxy import connect
-from ..._http.tls import CLIENT_EXPIRED, CLIENT_UNKNOWN, NOT_YET_VALID
 from . import certificate_names, remedies
 from .evidence import Evidence, ServerFacts
 from .finding import Diagnosis, on_host, only_if, playbook
@@ -123,13 +121,14 @@ def certificate_rejected(evidence: Evidence, server: ServerFacts) -> Diagnosis |
     """Find a server that this controller does not trust, and say which side has to change."""
     expiry = server.probe.certificate_expiry
     error = server.node.error
+    rejection = server.node.rejection
     if not server.node.untrusted:
         return None
     if expiry is not None and expiry <= evidence.observed.time:
         date = time.strftime("%Y-%m-%d", time.gmtime(expiry))
         cause = f"the certificate of {server.label} expired on {date} ({error})"
         return Diagnosis(server.name, cause, *remedies.renew_certificate(evidence, server))
-    if NOT_YET_VALID in error:
+    if rejection == "not_yet_valid":
         cause = f"the certificate of {server.label} or its CA is not valid yet ({error})"
         remedy = (
             f"This controller's clock says {utc_time(evidence.observed.time)}. If that is right, a wrong clock has "
@@ -139,21 +138,21 @@ def certificate_rejected(evidence: Evidence, server: ServerFacts) -> Diagnosis |
         return Diagnosis(server.name, cause, remedy, only_if("the clock of this controller is right", [command]))
     # These come from the server.
     restart = only_if("it has an old CA, and rejects all clients", remedies.restart_together(evidence, [server]))
-    if CLIENT_EXPIRED in error:
+    if rejection == "client_expired":
         cause = f"{server.label} rejects this controller's client certificate or its CA as expired ({error})"
         remedy = f"Renew the certificate in BAO_CLIENT_CERT. {OLD_CLIENT_CA}"
         commands = [playbook("renew_certificates")] if evidence.controller.own_ca else []
         return Diagnosis(server.name, cause, remedy, [*commands, *restart])
-    if re.search("certificate required|bad certificate|unknown ca", error.lower().replace("_", " ")):
+    if rejection in ("client_required", "client_unknown"):
         remedy = (
             "Name a client certificate that it accepts, and its key, in the environment variables BAO_CLIENT_CERT and "
             "BAO_CLIENT_KEY"
         )
-        if CLIENT_UNKNOWN in error:
+        if rejection == "client_unknown":
             cause = f"{server.label} does not trust this controller's client certificate ({error})"
             return Diagnosis(server.name, cause, f"{remedy}. {OLD_CLIENT_CA}", restart)
         return Diagnosis(server.name, f"{server.label} demands a client certificate ({error})", remedy)
-    if "mismatch" in error.lower() or "doesn't match" in error:
+    if rejection == "other_name":
         return certificate_names.for_another_name(evidence, server)
     return Diagnosis(
         server.name,
@@ -370,7 +369,7 @@ def not_responding(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
     """Find a server that accepts connections and does not report its status."""
     if server.node.reachable:
         return None
-    error = server.node.error.partition("; the request may")[0]  # Reading a status has no effect.
+    error = server.node.error
     if CANNOT_DECRYPT in error:
         cause = f"{server.label} cannot read its data, probably because it has its keys from before a restore ({error})"
         return Diagnosis(server.name, cause, RELOAD_DATA, remedies.restart(evidence, server))

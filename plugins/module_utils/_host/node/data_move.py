@@ -9,7 +9,7 @@ from __future__ import annotations
 import json
 import os
 
-from ..._base.errors import Refused
+from ..._base.errors import NothingChanged
 from ..._base.results import Inspection
 from .. import facts
 from .instance import Instance
@@ -33,13 +33,13 @@ def check(instance: Instance, inspection: Inspection, restarts: bool) -> None:
         error = f"{cause}, which has no data. {advice}"
         joins_by_itself = bool(instance.options["retry_join"])
         if inspection["running"] and restarts and not joins_by_itself:
-            raise Refused(f"{error}. Nothing was changed")
+            raise NothingChanged(error)
         inspection["data_dir_error"] = error
         inspection["joins_by_itself"] = joins_by_itself
         if instance.module.params["state"] != "planned":
             instance.module.warn(f"{cause}, which has no data. It must then join its cluster again; see {MANUAL}")
     elif _owner(old) and _owner(old) != _owner(new):
-        raise Refused(f"{cause}, whose data is not this server's. {advice}. Nothing was changed")
+        raise NothingChanged(f"{cause}, whose data is not this server's. {advice}")
     elif inspection["running"]:
         instance.module.warn(f"{cause}. That copy lacks the writes since it was made; see {MANUAL}")
 

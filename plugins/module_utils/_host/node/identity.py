@@ -9,7 +9,7 @@ from __future__ import annotations
 import typing as t
 
 from ..._base.address import endpoint
-from ..._base.errors import Refused
+from ..._base.errors import NothingChanged
 from .. import facts
 from ..configuration import config, rendering, unit_file
 from ..configuration.config_file import ConfigFile
@@ -43,7 +43,7 @@ def check(instance: Instance, read_stored: t.Callable[[str], Stored], waits: boo
         f"server never changes: set holdfast_node_id={own_id} for it"
     )
     if not waits:
-        raise Refused(f"{error}. Nothing was changed")
+        raise NothingChanged(error)
     instance.module.warn(error)
 
 

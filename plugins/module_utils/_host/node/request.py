@@ -9,7 +9,7 @@ from __future__ import annotations
 import os
 import typing as t
 
-from ..._base.errors import Refused
+from ..._base.errors import NothingChanged, Refused
 from ..._base.products import OPENBAO
 from ..._base.results import Inspection
 from .. import facts
@@ -39,10 +39,10 @@ def check_request(instance: Instance, inspection: Inspection, find_conflict: t.C
     wanted_configuration = ConfigFile(rendering.configuration(options, instance.paths, []))
     wanted = wanted_configuration.storage
     if inspection["has_data"] and current not in ("", UNKNOWN_STORAGE, wanted):
-        raise Refused(
+        raise NothingChanged(
             f"holdfast_storage: this server's cluster has its data in {_describe_storage(current)}, and the "
             f"inventory says {_describe_storage(wanted)}. Data does not move from one storage to another: build a "
-            "new cluster for that, under another name. Nothing was changed"
+            "new cluster for that, under another name"
         )
     if instance.only_inspects:
         return
@@ -52,7 +52,7 @@ def check_request(instance: Instance, inspection: Inspection, find_conflict: t.C
         or startup_error(options, instance.paths, instance.service.pid)
     )
     if error:
-        raise Refused(f"{error}. Nothing was changed")
+        raise NothingChanged(error)
 
 
 def _storage_path_error(instance: Instance, wanted: str) -> str:
@@ -82,10 +82,10 @@ def check_damage(instance: Instance, digest: str, has_data: bool) -> None:
     had_database = any(name.startswith(DATABASE_VARIABLES) for name in read_environment([instance.paths.environment]))
     stays_in_raft = has_data and instance.options["storage"] == "raft" and not had_database
     if (has_data or last_start) and not (is_legible or is_unchanged or stays_in_raft or instance.only_inspects):
-        raise Refused(
+        raise NothingChanged(
             f"{damage}, so it is unknown whether the server would keep its storage. Correct the file, or first "
             "run with the settings and the version of the server's last start. If you are sure that the storage "
-            "is the same, empty the file. Nothing was changed"
+            "is the same, empty the file"
         )
     instance.module.warn(f"{damage}. Only its legible settings were compared with the new ones")
 

@@ -18,6 +18,7 @@ import typing as t
 from ansible import constants
 from ansible.errors import AnsibleError
 
+from ....module_utils._base import symptoms
 from ....module_utils._base.errors import ProxyError, RaftError, Unreachable
 from ....module_utils._http.proxy.connect import SOCKET_VARIABLE
 from ..._ansible import internals
@@ -28,7 +29,7 @@ from ..._plan.inventory.values import RunVariables, Variables
 from ..._plan.run_inputs import RETIRED
 from ..controller import Templated, Values
 from .login import log_in
-from .routes import SSH, VARIABLE, Route, find, with_advice
+from .routes import SSH, VARIABLE, Route, advice_for, find
 from .tunnels import Tunnels
 
 Run = t.TypeVar("Run", bound=t.Callable[..., Values])
@@ -47,8 +48,8 @@ def uses_proxy(run: Run) -> Run:
             with router.serving():
                 return run(action, tmp, task_vars)
         result = run(action, tmp, task_vars)
-        if result.get("failed") and isinstance(result.get("msg"), str):
-            result["msg"] = with_advice(result["msg"])
+        if advice := advice_for(symptoms.of_result(result)):
+            result["msg"] = f"{result['msg']}\n{advice}"
         return result
 
     return t.cast(Run, run_with_routes)

@@ -7,12 +7,11 @@
 from __future__ import annotations
 
 import dataclasses
-import re
 import typing as t
 
 from ....module_utils._base.address import Endpoint, endpoint
-from ....module_utils._base.connections import REFUSAL
 from ....module_utils._base.errors import ProxyError
+from ....module_utils._base.symptoms import ADVISED, Rejection, Symptom, subjects
 from ....module_utils._host.network.routes import is_loopback
 from ....module_utils._http.proxy.connect import ADVICE
 from ....module_utils._http.proxy.stream import authority
@@ -22,7 +21,6 @@ from ..._plan.inventory.values import Variables
 
 VARIABLE = "holdfast_proxy"
 SSH = "ssh"
-NO_CONNECTION = re.compile(rf"no connection to (\S+): ({REFUSAL})?")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -62,11 +60,13 @@ def find(routes: t.Sequence[Route], host: str, port: int) -> Route | None:
     return next(iter(exact or same_machine), None)
 
 
-def with_advice(message: str) -> str:
-    """Add the suggestion of holdfast_proxy to an error about a remote address that cannot be reached."""
-    refusals = [refusal for url, refusal in NO_CONNECTION.findall(message) if not is_loopback(endpoint(url)[0])]
-    if VARIABLE in message or "the proxy " in message or not refusals:
-        return message
-    if all(refusals):
-        return f"{message}\nThe server is stopped, or a firewall rejects the connection. {ADVICE}"
-    return f"{message}\n{ADVICE}"
+def advice_for(symptoms: t.Sequence[Symptom]) -> str:
+    """Return the suggestion of holdfast_proxy if a task has reached no server, and they are remote, or ""."""
+    if ADVISED in symptoms or subjects(symptoms, "open", "stalled", *t.get_args(Rejection)):
+        return ""
+    remote = [symptom for symptom in symptoms if not is_loopback(endpoint(symptom.subject)[0])]
+    if subjects(remote, "silent", "unreachable"):
+        return ADVICE
+    if subjects(remote, "closed"):
+        return f"The server is stopped, or a firewall rejects the connection. {ADVICE}"
+    return ""

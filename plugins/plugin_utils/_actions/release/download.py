@@ -22,7 +22,7 @@ from ansible.module_utils import urls
 from ansible.utils.display import Display
 
 from ....module_utils._base import durable
-from ....module_utils._base.errors import RaftError, Refused
+from ....module_utils._base.errors import NothingChanged, RaftError
 from ....module_utils._base.lists import UNKNOWN_HOME
 from ....module_utils._base.reading import file_digest
 from ....module_utils._host.facts import text_of
@@ -36,7 +36,6 @@ LARGEST_LIST = 4 * MIB
 LARGEST_ARCHIVE = 4096 * MIB
 TIMEOUT_S = 30
 PROGRESS_INTERVAL_S = 5
-UNCHANGED = ". Nothing was changed"
 
 
 class Source(t.NamedTuple):
@@ -136,17 +135,16 @@ def _sharing_failure(path: pathlib.Path, earlier_failure: str) -> t.Iterator[Non
 def _refusing() -> t.Iterator[None]:
     try:
         yield
+    except NothingChanged:
+        raise
     except RaftError as exc:
-        if str(exc).endswith(UNCHANGED):
-            raise Refused(str(exc)) from None
-        raise Refused(f"holdfast_release: {exc}{UNCHANGED}") from None
+        raise NothingChanged(f"holdfast_release: {exc}") from None
     except OSError as exc:
-        raise Refused(
-            f"holdfast_release: {exc.filename or 'the cache'} cannot be used: {exc.strerror}{UNCHANGED}"
-        ) from None
+        place = exc.filename or "the cache"
+        raise NothingChanged(f"holdfast_release: {place} cannot be used: {exc.strerror}") from None
     except ValueError:
-        raise Refused(
-            f"holdfast_release: a URL is malformed. Percent-encode the special characters of a password{UNCHANGED}"
+        raise NothingChanged(
+            "holdfast_release: a URL is malformed. Percent-encode the special characters of a password"
         ) from None
 
 

@@ -12,7 +12,7 @@ import typing as t
 
 from ....module_utils._base import durable, versions
 from ....module_utils._base.ephemeral import in_execution_environment
-from ....module_utils._base.errors import RaftError
+from ....module_utils._base.errors import NothingChanged, RaftError
 from ....module_utils._base.products import OPENBAO
 from ....module_utils._base.results import Adoption, ClusterInfo
 from ....module_utils._cluster import audit
@@ -111,7 +111,7 @@ def setting_errors(server: Variables, variables: Values) -> list[str]:
         try:
             node_options.validate(options, package, auto_join=None, pgp=False)
         except RaftError as exc:
-            errors.append(str(exc).replace(". Nothing was changed", ""))
+            errors.append(exc.reason if isinstance(exc, NothingChanged) else str(exc))
     return errors
 
 
@@ -123,7 +123,8 @@ def _cluster_errors(inputs: RunInputs, run_module: RunModule, info: ClusterInfo,
             versions={_named_version(variables.get("holdfast_release")) for variables in hosts.values()} - {""},
             audit={host: variables.get("holdfast_audit", []) for host, variables in hosts.items()},
         )
-        return steps.cluster_errors(inputs, run_module, info, inventory, has_begun=False)
+        errors = steps.cluster_errors(inputs, run_module, info, inventory, has_begun=False)
+        return [*errors, *steps.status_errors(inputs, info)]
     except RaftError as exc:
         return [str(exc)]
 

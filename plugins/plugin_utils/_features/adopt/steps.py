@@ -77,13 +77,16 @@ def adopt(inputs: RunInputs, run_module: RunModule, plan: AdoptionPlan) -> Adopt
         if report["outdated"] and not is_finished:
             errors.append((host, "it was adopted with other settings. Restore the inventory, or undo the adoption"))
     reasons = _lines_by_message(errors)
+    problems = []
     if direction == "adopt" and not is_finished:
         node_ids = {member.node_id for member in inputs.members.values()}
         wanted = {inputs.registered(host).inspection["server"].partition(" ")[2] for host in inputs.wanted}
         devices = {host: inputs.hostvars[host].get("holdfast_audit") or [] for host in inputs.wanted}
         reasons += cluster_errors(inputs, run_module, info, NewInventory(node_ids, wanted, devices), has_begun)
-    if reasons:
-        raise RaftError("\n".join(["Nothing was changed, because of:", *reasons]))
+        problems = [] if has_begun else status_errors(inputs, info)
+    if reasons or problems:
+        symptoms = [overrides.STATUS_PROBLEMS.symptom] if problems else []
+        raise RaftError("\n".join(["Nothing was changed, because of:", *reasons, *problems]), *symptoms)
 
     build_plan = build.grow(inputs, run_module, plan)
     if build_plan["waiting"]:
@@ -152,7 +155,7 @@ def cluster_errors(
         )
     errors += _audit_errors(inventory.audit, run_module("audit_devices", devices=[])["present"])
     if not has_begun:
-        errors += _key_errors(inputs, run_module) + _status_errors(inputs, info)
+        errors += _key_errors(inputs, run_module)
     return errors
 
 
@@ -185,9 +188,9 @@ def _key_errors(inputs: RunInputs, run_module: RunModule) -> list[str]:
     return []
 
 
-def _status_errors(inputs: RunInputs, info: ClusterInfo) -> list[str]:
+def status_errors(inputs: RunInputs, info: ClusterInfo) -> list[str]:
     """Return the problems that the playbook status would report for the old servers."""
-    if inputs.use_override(overrides.STATUS_PROBLEMS):
+    if not info["members"] or inputs.use_override(overrides.STATUS_PROBLEMS):
         return []
     diagnosing = dataclasses.replace(inputs, playbook=dataclasses.replace(inputs.playbook, diagnoses=True))
     problems = summary.problems(diagnose(gather(diagnosing, info, inputs.described())))

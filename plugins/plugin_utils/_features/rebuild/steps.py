@@ -136,6 +136,7 @@ def plan_phases(inputs: RunInputs, run_module: RunModule, plan: RebuildPlan) -> 
         shares_command=keys.shares_command,
         seal_key_file=inputs.seal_key or None,
     )
+    _check_seal(inputs, snapshot)
     if error := _mismatch(inputs, snapshot):
         raise RaftError(f"{error}. Nothing was changed")
 
@@ -187,15 +188,20 @@ def _confirmations(inputs: RunInputs) -> dict[str, str]:
     return {"confirm": inputs.name, **take_over}
 
 
+def _check_seal(inputs: RunInputs, snapshot: ModuleResult) -> None:
+    """Raise RaftError if the inventory lacks the snapshot's seal."""
+    seals = [name for name in inputs.variables.value("holdfast_seal") or () if name not in inputs.disabled_seals]
+    if snapshot["seal_type"] not in (seals or ["shamir"]) and not inputs.use_override(overrides.SNAPSHOT_SEAL):
+        raise RaftError(
+            f"The snapshot has the seal {snapshot['seal_type']}. Set holdfast_seal as it was then, or set "
+            f"{overrides.SNAPSHOT_SEAL.setting} if the servers get that seal in another way. Nothing was changed",
+            overrides.SNAPSHOT_SEAL.symptom,
+        )
+
+
 def _mismatch(inputs: RunInputs, snapshot: ModuleResult) -> str:
     """Return why the cluster that the inventory describes would refuse the snapshot, or an empty string."""
     variables = inputs.variables
-    seals = [name for name in variables.value("holdfast_seal") or () if name not in inputs.disabled_seals]
-    if snapshot["seal_type"] not in (seals or ["shamir"]) and not inputs.use_override(overrides.SNAPSHOT_SEAL):
-        return (
-            f"The snapshot has the seal {snapshot['seal_type']}. Set holdfast_seal as it was then, or set "
-            f"{overrides.SNAPSHOT_SEAL.setting} if the servers get that seal in another way"
-        )
     if variables.flag("holdfast_convert") or variables.value("holdfast_leave_behind") or not snapshot["product"]:
         return ""
     is_holdfast = snapshot["product"] == HOLDFAST.name

@@ -83,6 +83,7 @@ def hosts_to_fence(
         raise Refused(
             f"If the lost servers return, they take {', '.join(exposed)} back, and all writes since the failover are "
             f"lost. Give these hosts another port in {setting}, or let the playbooks manage their firewalls "
-            f"(docs/operate/sites.md). If the lost servers can never reach them again, set {overrides.FENCING.setting}"
+            f"(docs/operate/sites.md). If the lost servers can never reach them again, set {overrides.FENCING.setting}",
+            overrides.FENCING.symptom,
         )
     return [] if inputs.check_mode else list(firewalled)

@@ -9,7 +9,7 @@ from __future__ import annotations
 import time
 
 from ....module_utils._base.errors import RaftError
-from ..._plan.modules import NO_TOKEN, RunModule, raft_info
+from ..._plan.modules import NO_TOKEN, RunModule, membership_symptoms, raft_info
 from ..._plan.plan import ModuleResult, Plan
 from ..._plan.run_inputs import RunInputs
 from ..servers.build import rolling_restart
@@ -94,7 +94,8 @@ def _rotation(inputs: RunInputs, run_module: RunModule, plan: RekeyPlan) -> Reke
     if not info["members"]:
         raise RaftError(
             f"The members cannot be read, so some might not get the new seal key: {info['membership_error']}. "
-            "Nothing was changed. Run the playbook status"
+            "Nothing was changed. Run the playbook status",
+            *membership_symptoms(info),
         )
     if unnamed := leaving(info, map(vars, inputs.members.values()), ()).unnamed:
         raise RaftError(

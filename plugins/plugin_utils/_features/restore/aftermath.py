@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import typing as t
 
+from ....module_utils._base import symptoms
 from ....module_utils._base.errors import RaftError
 from ....module_utils._base.next_steps import NextStep, printed
 from ..._plan import command_line
@@ -18,8 +19,7 @@ from ..._plan.playbook import Change
 from ..._plan.run_inputs import RunInputs
 from .plan import RestorePlan
 
-NOT_AGAIN = "do not restore again"
-RESTORED = f"The data is restored, so {NOT_AGAIN}"
+RESTORED = "The data is restored, so do not restore again"
 
 
 def with_outcome(inputs: RunInputs, plan: RestorePlan, error: str) -> str:
@@ -30,7 +30,7 @@ def with_outcome(inputs: RunInputs, plan: RestorePlan, error: str) -> str:
     restored = result_of(inputs, "_hf_loaded" if inputs.in_database else "_hf_restored")
     # The plan has that key once any followers that were left behind are repaired.
     has_worked = restored.get("changed") and (not restored.get("msg") or "has_stale_standbys" in plan)
-    if not has_worked or inputs.check_mode or inputs.variables.flag("_hf_nested") or NOT_AGAIN in error:
+    if not has_worked or inputs.check_mode or inputs.variables.flag("_hf_nested"):
         return error
     commands = [
         NextStep(command_line.for_this_inventory("status", inputs.variables), "names the cause, and its remedy"),
@@ -86,7 +86,7 @@ def check_jobs(inputs: RunInputs, plan: Plan) -> None:
     if errors and not inputs.check_mode:
         errors.append(f"{RESTORED}. Remove the cause, and run:\n{_schedule_command(inputs)}")
     if errors:
-        raise RaftError(". ".join(errors))
+        raise RaftError(". ".join(errors), symptoms.RESTORED)
 
 
 def _job_results(inputs: RunInputs, plan: Plan) -> dict[str, Variables]:

@@ -42,7 +42,8 @@ def check(periods: t.Mapping[str, Period], offsets: t.Mapping[str, float], is_ov
         else:
             raise RaftError(
                 f"{cause}. Clients would reject that certificate, so it was not installed. Correct the controller's "
-                f"clock, and run again. Only if that clock is right, set {overrides.CONTROLLER_CLOCK.setting}"
+                f"clock, and run again. Only if that clock is right, set {overrides.CONTROLLER_CLOCK.setting}",
+                overrides.CONTROLLER_CLOCK.symptom,
             )
     return warning
 

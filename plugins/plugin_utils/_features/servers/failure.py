@@ -6,9 +6,9 @@
 
 from __future__ import annotations
 
-import re
 import typing as t
 
+from ....module_utils._base import symptoms
 from ....module_utils._base.errors import RaftError
 from ....module_utils._features.status.rules import diagnose
 from ....module_utils._host.log import UNKNOWN_KEY
@@ -24,7 +24,7 @@ from . import rollback
 from .plan import BuildPlan
 
 # A refusal explains itself. These failures do not, because only the server knows their cause.
-UNEXPLAINED = re.compile(r"timed out|no leader|no server is active|answered 5\d\d|has not responded|log of that server")
+UNEXPLAINED = ("timed_out", "server_fault")
 
 
 def find_logs(inputs: RunInputs, _run_module: RunModule, plan: Plan) -> ModuleResult:
@@ -32,11 +32,21 @@ def find_logs(inputs: RunInputs, _run_module: RunModule, plan: Plan) -> ModuleRe
 
     Without `result`, it is the error of the rescued task.
     """
-    results = [inputs.result, *(inputs.registered(host).failure for host in inputs.initial_hosts)]
+    results = [inputs.result, *_failures(inputs)]
     messages = [str(result["msg"]) for result in results if result.get("msg")]
     error = messages[0] if messages else "The task above has failed"
-    reads_logs = UNEXPLAINED.search(error) and inputs.variables.flag("holdfast_status_hosts", True)
+    # Outside a rescue, the error is that of a restore, a migration or a configuration that the servers did not take.
+    is_unexplained = not any(_failures(inputs)) or symptoms.subjects(_symptoms(inputs), *UNEXPLAINED)
+    reads_logs = is_unexplained and inputs.variables.flag("holdfast_status_hosts", True)
     return {"fault": error, "inspecting": _suspects(inputs, plan, results) if reads_logs else []}
+
+
+def _failures(inputs: RunInputs) -> list[t.Mapping[str, t.Any]]:
+    return [inputs.registered(host).failure for host in inputs.initial_hosts]
+
+
+def _symptoms(inputs: RunInputs) -> list[symptoms.Symptom]:
+    return [symptom for failure in _failures(inputs) for symptom in symptoms.of_result(failure)]
 
 
 def _suspects(inputs: RunInputs, plan: Plan, results: t.Sequence[t.Mapping[str, t.Any]]) -> list[str]:
@@ -56,12 +66,13 @@ def fail(inputs: RunInputs, run_module: RunModule, plan: BuildPlan) -> ModuleRes
     notes += _describe_lockouts(inputs, run_module, plan)
     notes += _describe_key_holders(inputs, run_module, plan)
     notes += _describe_lost_hosts(inputs) or _describe_new_addresses(inputs)  # Each ends with a command.
-    raise RaftError(". ".join([message, *notes]))
+    restored = [symptom for symptom in _symptoms(inputs) if symptom == symptoms.RESTORED]
+    raise RaftError(". ".join([message, *notes]), symptoms.ADVISED, *restored)
 
 
 def _describe_new_addresses(inputs: RunInputs) -> list[str]:
     """Return the remedy if the failed task has rejected a certificate that lacks a new API address."""
-    is_rejection = any(inputs.registered(host).failure.get("untrusted") for host in inputs.initial_hosts)
+    is_rejection = symptoms.subjects(_symptoms(inputs), "other_name")
     advice = addresses.api_change_advice(inputs) if is_rejection else ""
     return [advice] if advice else []
 

@@ -81,7 +81,7 @@ def check_ports(inputs: RunInputs, _run_module: RunModule, plan: NetworkPlan) ->
             "addresses that the other hosts reach. If only this check cannot connect, set "
             f"{overrides.CLOSED_PORTS.setting}"
         )
-        raise RaftError("\n".join([*messages, advice]))
+        raise RaftError("\n".join([*messages, advice]), overrides.CLOSED_PORTS.symptom)
     # raft_preflight could not try these hosts from the controller, because they had no rules yet.
     waiting = [inputs.members[host] for host in opened if host not in predicted and not _is_running(inputs, host)]
     if waiting:

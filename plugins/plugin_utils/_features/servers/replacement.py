@@ -10,6 +10,7 @@ import contextlib
 import typing as t
 
 from ....module_utils._base.errors import RaftError
+from ....module_utils._base.symptoms import Symptom
 from ..._plan import command_line
 from ..._plan.modules import RunModule
 from ..._plan.run_inputs import RunInputs
@@ -32,12 +33,12 @@ def _advice(inputs: RunInputs) -> str:
 
 
 @contextlib.contextmanager
-def explained(inputs: RunInputs, run_module: RunModule, symptom: str = "") -> t.Iterator[None]:
-    """Explain an error that contains `symptom`, if hosts leave and none of the others has a cluster."""
+def explained(inputs: RunInputs, run_module: RunModule, symptom: Symptom | None = None) -> t.Iterator[None]:
+    """Explain an error if hosts leave and none of the others has a cluster. With `symptom`, the error needs that."""
     try:
         yield
     except RaftError as exc:
-        if not inputs.leavers or symptom not in str(exc):
+        if not inputs.leavers or (symptom and symptom not in exc.symptoms):
             raise
         nodes = leaders.read_nodes(inputs, run_module, [*inputs.wanted, *inputs.leavers])
         initialized_hosts = [host for host, node in nodes.items() if node.initialized]

@@ -12,6 +12,7 @@ from __future__ import annotations
 import http
 import typing as t
 
+from ....module_utils._base import symptoms
 from ....module_utils._base.errors import RaftError
 from ....module_utils._base.results import ClusterInfo
 from ..._plan.modules import RunModule, raft_info
@@ -69,7 +70,8 @@ def plan_rollback(inputs: RunInputs, run_module: RunModule, plan: BuildPlan) -> 
     info = raft_info(run_module, probe=False)
     serves = info["members"] or info["observed"]["membership_status"] == http.HTTPStatus.FORBIDDEN
     # A server that fails as the leader may give leadership back.
-    came_back = stepping_down and "timed out" in error and not (info["sealed"] or info["not_answering"])
+    has_timed_out = symptoms.TIMED_OUT in symptoms.of_result(inputs.registered(inputs.play_hosts[0]).failure)
+    came_back = stepping_down and has_timed_out and not (info["sealed"] or info["not_answering"])
     if serves and not came_back and not inputs.result.get("checking_mounts"):
         raise RaftError(error)
     message = (

@@ -12,6 +12,7 @@ from ....module_utils._base import overrides
 from ....module_utils._base.errors import RaftError
 from ....module_utils._base.products import HOLDFAST
 from ....module_utils._base.results import HostInfo, Preflight
+from ....module_utils._host.probing import Probes
 from ....module_utils._host.seal.key_service import KEY_SERVICES
 from ..._plan.modules import RunModule
 from ..._plan.plan import ModuleResult
@@ -58,8 +59,8 @@ def check_seals(inputs: RunInputs, _run_module: RunModule, plan: BuildPlan) -> M
 
 def _other_error(report: HostInfo) -> str:
     """Return why a static key's file is unusable, or the unknown error that has ended the test, or ""."""
-    causes = [obstacle["cause"] for obstacle in report.get("obstacles", ()) if "seal key" in obstacle["cause"]]
-    failures = [text for text in report.get("failed_probes", ()) if text.startswith(("the key service", "the host"))]
+    causes = [obstacle["cause"] for obstacle in report.get("obstacles", ()) if obstacle.get("is_seal_key")]
+    failures = [str(check) for check in Probes.from_result(report).failed if check.kind in ("key_service", "host")]
     return "; ".join([*causes, *failures])
 
 
@@ -69,5 +70,6 @@ def _refuse(errors: t.Mapping[str, str]) -> None:
         raise RaftError(
             f"{', '.join(errors)}: the seal does not work, so a restart would leave the server sealed ({reasons}). "
             "Nothing was restarted. Repair the key service, or give the seal new credentials. If the restart brings "
-            f"the repair in another way, set {overrides.SEAL_TEST.setting}"
+            f"the repair in another way, set {overrides.SEAL_TEST.setting}",
+            overrides.SEAL_TEST.symptom,
         )

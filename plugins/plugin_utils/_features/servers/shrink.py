@@ -14,7 +14,7 @@ from ....module_utils._base.results import ClusterInfo
 from ....module_utils._cluster.models import ClusterView, Node, Server
 from ....module_utils._cluster.raft import removal
 from ..._plan import command_line
-from ..._plan.modules import RunModule, raft_info
+from ..._plan.modules import RunModule, membership_symptoms, raft_info
 from ..._plan.plan import Plan
 from ..._plan.run_inputs import RETIRED, RunInputs
 from ..status import leaders
@@ -42,7 +42,7 @@ def shrink(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> ShrinkPlan:
     with replacement.explained(inputs, run_module):
         info = raft_info(run_module, probe=False, url=urls)
         if not info["members"]:
-            raise RaftError(f"The membership cannot be read: {info['membership_error']}")
+            raise RaftError(f"The membership cannot be read: {info['membership_error']}", *membership_symptoms(info))
     removals = leaving(info, map(vars, inputs.members.values()), map(vars, leavers.values()), only=bool(inputs.removed))
     if rivals and removals.leave:  # The old side still lists the recovered servers, but not the other way round.
         raise leaders.two_leaders_error(rivals)

@@ -7,8 +7,8 @@
 from __future__ import annotations
 
 from ..._plan import validation, written_paths
+from ..._plan.advice import UPGRADE_POLICIES
 from ..._plan.playbook import Playbook, Repair, Step
-from ..._plan.policies import UPGRADE_POLICIES
 from ..._plan.run_inputs import RunInputs
 from ..servers import build
 from ..servers.playbooks import BUILD, BUILD_RULES, BUILD_VARIABLES

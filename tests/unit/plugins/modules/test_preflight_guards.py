@@ -28,7 +28,7 @@ def use_openbao(build, seal_type="shamir"):
     ("host", "server", "options", "error"),
     [
         ({"present": False}, {"sealed": True}, {}, "n3 is sealed"),
-        ({"state": False}, {"cluster": None, "sealed": True}, {}, "holdfast_remove=n3"),
+        ({"state": False}, {"cluster": None, "sealed": True}, {}, "n3 is a voter of this cluster already"),
         ({"node_id": "renamed"}, {}, {}, "the inventory calls it renamed"),
         ({"node_id": "renamed", "state": False}, {}, {}, "the inventory calls it renamed"),
         ({}, {"holdfast": False}, {}, "this playbook installs servers of holdfast"),

@@ -309,7 +309,7 @@ def test_servers_without_data_are_restarted_at_once(build: Build) -> None:
 def test_a_voter_that_lost_its_disk_is_refused_with_instructions(build: Build) -> None:
     build.lab.nodes["n3"].cluster, build.lab.nodes["n3"].sealed = None, True
     build.hosts["n3"].update(state=False)
-    assert "-e holdfast_remove=n3 -e holdfast_wipe=false" in build.refused()
+    assert "remove the old member with this command" in build.refused()
 
 
 def test_a_server_joins_without_shares_where_others_unseal(build: Build) -> None:

@@ -10,7 +10,7 @@ import json
 import typing as t
 
 from .....module_utils._base import hcl
-from .....module_utils._base.errors import RaftError
+from .....module_utils._base.errors import NothingChanged, RaftError
 from .....module_utils._base.products import HOLDFAST
 from .....module_utils._host.configuration import unit_file
 from ...._actions.controller import Values
@@ -37,19 +37,19 @@ def validate(options: Values, package: Package, auto_join: t.Any, pgp: bool) -> 
             options["storage"], options["postgresql_url"], variables, [stanzas, auto_join]
         )
     if errors:
-        raise RaftError(f"the configuration cannot be used: {'; '.join(errors)}. Nothing was changed")
+        raise NothingChanged(f"the configuration cannot be used: {'; '.join(errors)}")
     server = package.release.server if package.release else HOLDFAST.name
     error = validation.seal_or_audit_error(
         json.loads(options["seal"]), json.loads(options["audit"]), server, package.version
     )
     if error:
-        raise RaftError(f"{error}. Nothing was changed")
+        raise NothingChanged(error)
     if package.release:
         error = validation.release_error(package.release, options["storage"], options["non_voter"])
         names = [*options["settings"], *(item.name for item in hcl.parse(options["hcl"]))]
         error = error or validation.seal_plugin_error(package.release, json.loads(options["seal"]), names)
         if error:
-            raise RaftError(f"{error}. Nothing was changed")
+            raise NothingChanged(error)
         return  # OpenBao and Vault need no extras.
     expressions = [str(stanza.get("auto_join") or "") for stanza in stanzas] + [str(auto_join or "")]
     missing = validation.needed_extras(expressions, options["storage"], package.extras, json.loads(options["seal"]))

@@ -48,7 +48,7 @@ def test_tolerates_only_what_it_is_told_to() -> None:
         return "here"
 
     assert Waiter(5).until(read, bool, "it", tolerate=(Unreachable,)) == "here"
-    answers = iter([Untrusted("a certificate")])
+    answers = iter([Untrusted("a certificate", "expired")])
     with pytest.raises(Untrusted):
         Waiter(5).until(read, bool, "it", tolerate=(Unreachable,))
     with pytest.raises(RaftError, match="no"):

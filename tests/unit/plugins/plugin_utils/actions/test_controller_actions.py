@@ -10,7 +10,6 @@ from unittest import mock
 import pytest
 from ansible.errors import AnsibleActionFail
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import TOKEN_USED
 from ansible_collections.holdfast.raft.plugins.plugin_utils._actions import api, files
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.migrate import action as migration
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status import host_info
@@ -63,32 +62,14 @@ def test_only_a_delegated_call_may_be_asynchronous():
 
 
 @pytest.mark.parametrize(
-    ("module", "advice"),
-    [("raft_peer", "holdfast-members"), ("api_objects", "holdfast_config"), ("raft_upgrade", "holdfast-upgrade")],
-)
-def test_a_denied_call_in_a_playbook_names_its_policy(module, advice):
-    inputs = run_inputs("build")
-    result = {"failed": True, "msg": TOKEN_USED}
-    api.add_advice(result, module, None, inputs.variables)
-    assert result["msg"] == TOKEN_USED
-    api.add_advice(result, module, inputs.described(), inputs.variables)
-    assert advice in result["msg"]
-
-
-def test_a_refused_call_in_a_job_names_the_launch_that_overrides_it():
-    inputs = run_inputs("restore", awx_job_template_name="east - restore")
-    result = {"failed": True, "msg": "Set holdfast_override=newer_token"}
-    api.add_advice(result, "raft_snapshot", inputs.described(), inputs.variables)
-    assert "launch 'east - restore' again" in result["msg"]
-
-
-@pytest.mark.parametrize(
     ("result", "error"),
     [({}, "no reason was given"), ({"msg": "a", "module_stderr": "b\n c"}, "b c"), ({"msg": "a" * 300}, "a" * 200)],
 )
 def test_a_failed_inspection_returns_its_cause(result, error):
     assert host_info.without_failure(result) == result
-    assert host_info.without_failure({**result, "failed": True}) == {
+    inspection = host_info.without_failure({**result, "failed": True})
+    assert [check["kind"] for check in inspection.pop("probes")["not_checked"]] == ["host"]
+    assert inspection == {
         "changed": False,
         "error": error,
         "failed_probes": [],

@@ -9,9 +9,10 @@ import pytest
 
 from ansible_collections.holdfast.raft.plugins.action import holdfast_node
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import ProxyError
+from ansible_collections.holdfast.raft.plugins.module_utils._base.symptoms import ADVISED, Symptom
 from ansible_collections.holdfast.raft.plugins.module_utils._http.proxy.connect import has_routes
 from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.proxy import action
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.proxy.routes import Route, find, with_advice
+from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.proxy.routes import Route, advice_for, find
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import command_line
 
 
@@ -49,19 +50,22 @@ def test_an_address_belongs_to_its_host(host, port, owner):
 
 
 @pytest.mark.parametrize(
-    ("message", "advised"),
+    ("outcomes", "advised"),
     [
-        ("no leader found: no connection to https://a:8200/v1/sys/leader: timed out", True),
-        ("no connection to https://a:8200/v1/sys/leader: Name or service not known", True),
-        ("no connection to https://a:8200/v1/sys/leader: Connection refused", True),
-        ("no connection to https://127.0.0.1:8200/v1/sys/leader: Connection refused", False),
-        ("no connection to https://127.0.0.1:8200/v1/sys/leader: timed out", False),
-        ("no connection to https://a:8200/v1/sys/leader: timed out, through the proxy p:1", False),
-        ("permission denied", False),
+        ({"a": "silent"}, True),
+        ({"a": "unreachable", "b": "closed"}, True),
+        ({"a": "closed"}, True),
+        ({"a": "silent", "b": "open"}, False),
+        ({"a": "silent", "b": "expired"}, False),
+        ({"127.0.0.1": "closed"}, False),
+        ({"a": "route_failed"}, False),
+        ({}, False),
     ],
 )
-def test_the_variable_is_suggested_where_it_may_help(message, advised):
-    assert ("holdfast_proxy: ssh" in with_advice(message)) == advised
+def test_the_variable_is_suggested_where_it_may_help(outcomes, advised):
+    symptoms = [Symptom(kind, f"https://{host}:8200") for host, kind in outcomes.items()]
+    assert ("holdfast_proxy: ssh" in advice_for(symptoms)) == advised
+    assert not advice_for([*symptoms, ADVISED])
 
 
 @pytest.mark.parametrize(("value", "options"), [("ssh", " -e holdfast_proxy=ssh"), ("http://me:secret@p:1", "")])

@@ -153,7 +153,9 @@ def test_a_certificate_that_lacks_a_new_api_address_gets_advice(tmp_path, old_na
 @pytest.mark.parametrize("is_untrusted", [True, False])
 def test_unseal_gives_that_advice_only_after_a_rejected_certificate(tmp_path, is_untrusted):
     issued(tmp_path / "pki", "DNS:localhost")
-    hosts = {"n1": {"ansible_failed_result": {"untrusted": is_untrusted}}}
+    hosts = {
+        "n1": {"ansible_failed_result": {"symptoms": [["other_name" if is_untrusted else "closed", "https://n1:8200"]]}}
+    }
     inputs = run_inputs("unseal", hosts=hosts, holdfast_home=str(tmp_path), result={"fault": "no", "inspecting": []})
     with pytest.raises(RaftError) as raised:
         step("unseal", "fail")(inputs, None, {})

@@ -3,7 +3,6 @@
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import overrides
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import command_line
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.values import RunVariables
 
@@ -54,26 +53,6 @@ def test_only_the_local_cluster_is_given_make_targets(monkeypatch, environment, 
 def test_a_job_names_the_template_and_the_answers(words, running_template, remedy):
     variables = RunVariables({"awx_job_id": 7, "awx_job_template_name": running_template})
     assert command_line.for_this_inventory(words, variables) == remedy
-
-
-@pytest.mark.parametrize(
-    ("error", "template", "is_extended"),
-    [
-        ("Set holdfast_override=newer_token", "east - restore", True),
-        ("Set holdfast_override=newer_token", "", False),
-        ("Run rotate_certificates with holdfast_override=young_certificates", "east - restore", False),
-        ("The file is damaged", "east - restore", False),
-    ],
-)
-def test_a_refusal_in_a_job_names_the_launch_that_overrides_it(error, template, is_extended):
-    variables = RunVariables({"awx_job_template_name": template})
-    checks = (overrides.NEWER_TOKEN.name, overrides.MISSING_KEYS.name)
-    advice = (
-        ". To override this in AWX, launch 'east - restore' again, and add the answer holdfast_override=newer_token"
-    )
-    message = command_line.with_override_launch(error, checks, variables)
-    assert message == (error + advice if is_extended else error)
-    assert command_line.with_override_launch(message, checks, variables) == message
 
 
 @pytest.mark.parametrize(("installed", "expected"), [(["usr"], "usr"), (["local"], "local"), ([], "")])

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests that the error for a denied request names the token's source and the playbook's policies."""
+"""Tests of the token's source in the error for a denied request, and of the policies that the playbooks name."""
 
 from __future__ import annotations
 
@@ -11,10 +11,6 @@ import pytest
 from framework import ROOT
 
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.module_base import token_source
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.policies import (
-    with_config_policy,
-    with_needed_policies,
-)
 from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.declarations import PLAYBOOKS
 
 
@@ -30,32 +26,9 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.declarati
         ({"token": "b"}, "of the environment variable BAO_TOKEN"),
     ],
 )
-def test_the_source_and_the_policy_are_named(
-    options: dict[str, t.Any], source: str, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_the_source_is_named(options: dict[str, t.Any], source: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("BAO_TOKEN", "b")
-    message = with_needed_policies(
-        f"permission denied{token_source(types.SimpleNamespace(params=options))}",
-        "snapshot",
-        PLAYBOOKS["snapshot"].policies,
-    )
-    assert f"the token {source}. The playbook snapshot needs a valid token with the policy holdfast-snapshot" in message
-
-
-@pytest.mark.parametrize(
-    ("message", "playbook"),
-    [
-        ("open /var/log/audit: permission denied", "build"),
-        ("the request used the token in /a", "policies"),
-        ("which the policy holdfast-seal gives it; the request used the token in /a", "seal"),
-    ],
-)
-def test_other_errors_stay_as_they_are(message: str, playbook: str) -> None:
-    assert with_needed_policies(message, playbook, PLAYBOOKS[playbook].policies) == message
-
-
-def test_the_configuration_needs_a_policy_of_the_users_own() -> None:
-    assert "with a policy for its paths" in with_config_policy("the request used the token in /a")
+    assert token_source(types.SimpleNamespace(params=options)).endswith(f"the token {source}")
 
 
 def test_the_policies_are_those_of_the_manual() -> None:

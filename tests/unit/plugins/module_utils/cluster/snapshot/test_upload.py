@@ -21,7 +21,7 @@ MB = 1_000_000
 URL = "https://n1:8200"
 EOF = Unreachable("no TLS connection: EOF occurred in violation of protocol")
 RESET = OutcomeUnknown("closed the connection unexpectedly: Connection reset by peer")
-STALL = Stalled("did not respond in time; the request may have taken effect")
+STALL = Stalled(URL)
 READ_TIMEOUT = api_error(URL, 500, ["read tcp 127.0.0.1:8200: i/o timeout"])
 
 
@@ -55,7 +55,11 @@ def test_holdfast_has_no_limit_to_raise():
 
 @pytest.mark.parametrize(
     ("error", "sent"),
-    [(api_error(URL, 403, ["permission denied"]), 20 * MB), (Untrusted("bad certificate"), MB), (EOF, 0)],
+    [
+        (api_error(URL, 403, ["permission denied"]), 20 * MB),
+        (Untrusted("bad certificate", "client_required"), MB),
+        (EOF, 0),
+    ],
 )
 def test_other_errors_are_unchanged(error, sent):
     assert explain(error, Attempt(20 * MB, sent, 30), URL, has_time_limit=True) is error

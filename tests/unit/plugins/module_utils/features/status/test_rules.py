@@ -25,6 +25,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._features.status.evi
 from ansible_collections.holdfast.raft.plugins.module_utils._features.status.finding import Shell, playbook
 from ansible_collections.holdfast.raft.plugins.module_utils._features.status.rules import RULES, diagnose
 from ansible_collections.holdfast.raft.plugins.module_utils._features.status.tolerance import failure_tolerance
+from ansible_collections.holdfast.raft.plugins.module_utils._http.failures import rejection_in
 from ansible_collections.holdfast.raft.tests.unit.plugins.clusters import (
     DAY,
     DEAD,
@@ -79,7 +80,7 @@ def with_ca(days_left, lifetime=3650, **controller):
 
 
 def untrusted(error: str, **probe: object) -> dict[str, object]:
-    return {"node": {**DOWN, "error": error, "untrusted": True}, "probe": probe}
+    return {"node": {**DOWN, "error": error, "untrusted": True, "rejection": rejection_in(error)}, "probe": probe}
 
 
 def exited(error: str) -> dict[str, object]:
@@ -755,7 +756,7 @@ CASES = {
     "the CA for client certificates has expired": (
         with_ca(-1, requires_client_certificates=True),
         ["api_ca_expired "],
-        ["renew_certificates", *["systemctl stop"] * 3, "build"],
+        [*["systemctl stop"] * 3, "renew_certificates", "build"],
     ),
     "an expired CA spoils the next start too": (
         {

@@ -16,7 +16,6 @@ from ansible_collections.holdfast.raft.plugins.module_utils._base.next_steps imp
 from ansible_collections.holdfast.raft.plugins.module_utils._base.text import utc_time
 from ansible_collections.holdfast.raft.plugins.module_utils._host.pki import certificate, chain, store
 from ansible_collections.holdfast.raft.plugins.modules import holdfast_pki
-from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.api import add_advice
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers import clocks
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers.options import pki_options
 from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.runner import find_step
@@ -27,7 +26,6 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans imp
     URLS,
     Servers,
     run_inputs,
-    run_step,
 )
 
 HOUR = 3600
@@ -237,25 +235,3 @@ def test_a_renewal_accepts_other_changes_only_after_the_expiry(cluster):
         cluster.plan("renew_certificates", holdfast_pki_client_names=["new"])
     cluster.age("ca", -2)
     assert "every client now" in cluster.plan("renew_certificates", holdfast_pki_client_names=["new"])
-
-
-@pytest.mark.parametrize(
-    ("error", "variables", "advice"),
-    [
-        (EXPIRED, {}, "Renew it before you repeat this run: .*renew_certificates.yml$"),
-        (EXPIRED, {"holdfast_pki_dir": "/missing"}, "the controller that has the CA's key"),
-        (EXPIRED, {"holdfast_pki": False}, "holdfast_ca_cert.*build.yml -e holdfast_restart=false$"),
-        (EXPIRED, {"holdfast_service": "vault"}, "reload its server"),
-        (f"no TLS connection to {URLS[1]}: sslv3 alert certificate expired", {}, "client certificate.*status.yml$"),
-        ("no TLS connection to https://kms:8200: certificate has expired", {}, "certificate has expired$"),
-    ],
-)
-def test_an_error_from_an_expired_certificate_gets_its_remedy_once(cluster, error, variables, advice):
-    inputs = run_inputs("unseal", **cluster.variables, **variables)
-    result = {"failed": True, "msg": error}
-    add_advice(result, "raft_unseal", inputs.described(), inputs.variables)
-    assert re.search(advice, result["msg"])
-    for message in (error, result["msg"]):
-        with pytest.raises(RaftError) as raised:
-            run_step(inputs, "fail", inputs.described(), Servers(), result={"fault": message, "inspecting": []})
-        assert str(raised.value) == result["msg"]

@@ -18,18 +18,18 @@ TIMEOUT = "timed out after 9 s waiting for n2"
 
 
 @pytest.mark.parametrize(
-    ("message", "variables", "inspecting"),
+    ("symptom", "variables", "inspecting"),
     [
-        (TIMEOUT, {}, ["n1", "n2", "n3"]),
-        ("https://n1:8200/v1/sys/unseal answered 500: internal error", {}, ["n1", "n2", "n3"]),
-        (TIMEOUT, {"holdfast_status_hosts": "false"}, []),
-        ("https://n1:8200 refused the unseal keys", {}, []),
+        ("timed_out", {}, ["n1", "n2", "n3"]),
+        ("server_fault", {}, ["n1", "n2", "n3"]),
+        ("timed_out", {"holdfast_status_hosts": "false"}, []),
+        ("denied", {}, []),
     ],
 )
-def test_logs_are_read_only_if_they_may_explain_the_failure(message, variables, inspecting):
-    hosts = {"n1": {}, "n2": {"ansible_failed_result": {"msg": message}}, "n3": {}}
+def test_logs_are_read_only_if_they_may_explain_the_failure(symptom, variables, inspecting):
+    hosts = {"n1": {}, "n2": {"ansible_failed_result": {"msg": "failed", "symptoms": [[symptom, ""]]}}, "n3": {}}
     assert step("build", "find_logs")(run_inputs(hosts=hosts, **variables), None, {}) == {
-        "fault": message,
+        "fault": "failed",
         "inspecting": inspecting,
     }
 

@@ -6,6 +6,7 @@ from __future__ import annotations
 import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._base.symptoms import HAS_KEYS
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import Node
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import (
     URLS,
@@ -28,7 +29,7 @@ ERROR = "no server is initialised, and init.json holds unseal keys already"
 def test_the_error_says_to_grow_first(playbook, leader_urls, message):
     def run_module(_module, **options):
         if not options.get("nodes_only"):
-            raise RaftError(ERROR)
+            raise RaftError(ERROR, HAS_KEYS)
         return {"nodes": [Node(url, initialized=True, is_leader=True).as_dict() for url in leader_urls]}
 
     with pytest.raises(RaftError, match=message):

@@ -87,10 +87,12 @@ STEP_DOWN = {"msg": "timed out", "stepping_down": True, "denied": False}
     ],
 )
 def test_when_the_change_is_undone(playbook, failure, info, undoing):
+    symptoms = [["timed_out", ""]] if failure["msg"] == STEP_DOWN["msg"] else []
+    hosts = {"n1": {"ansible_failed_result": {"symptoms": symptoms}}, "n2": {}, "n3": {}}
+
     def run():
-        return step(playbook, "plan_rollback")(
-            run_inputs(playbook, result=failure), Servers(raft_info={**SERVING, **info}), {"undoable": ["n2"]}
-        )
+        inputs = run_inputs(playbook, hosts=hosts, result=failure)
+        return step(playbook, "plan_rollback")(inputs, Servers(raft_info={**SERVING, **info}), {"undoable": ["n2"]})
 
     if undoing is None:
         with pytest.raises(RaftError, match=f"^{failure['msg']}$"):
