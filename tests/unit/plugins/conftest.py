@@ -21,6 +21,7 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.fake_clock import Cloc
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import Lab, make_tls
 
 FIXTURES = pathlib.Path(__file__).parent / "fixtures"
+KEY_STORE_MODULES = ("raft_bootstrap", "raft_rekey")  # They take keys from a key store, which masks nothing.
 CACHED_SCRYPT = functools.lru_cache(hashlib.scrypt)
 CONNECTION = ("BAO_ADDR", "VAULT_ADDR", "BAO_TOKEN", "VAULT_TOKEN", "BAO_CACERT", "VAULT_CACERT", "BAO_SKIP_VERIFY")
 
@@ -60,13 +61,25 @@ def run_module(main: t.Callable[[], None], params: dict[str, t.Any], check: bool
         raise
 
 
+def _check_masked(main: t.Callable[[], None], module: basic.AnsibleModule) -> None:
+    """Assert that a module masks each token and unseal key that it has sent to a fake server."""
+    if main.__module__.endswith(KEY_STORE_MODULES):
+        return
+    for lab in Lab.running:
+        assert lab.secrets <= module.no_log_values, "the module has sent a secret that it does not mask"
+
+
 def _run_once(main: t.Callable[[], None], params: dict[str, t.Any], check: bool = False) -> dict[str, t.Any]:
     def end(self: basic.AnsibleModule, **result: t.Any) -> t.NoReturn:
+        _check_masked(main, self)
         raise ModuleEnded(basic.remove_values(result, self.no_log_values))
 
     def fail(self: basic.AnsibleModule, msg: str, **result: t.Any) -> t.NoReturn:
+        _check_masked(main, self)
         raise ModuleFailed(basic.remove_values({"msg": msg, **result}, self.no_log_values))
 
+    for lab in Lab.running:
+        lab.secrets.clear()
     arguments = {"ANSIBLE_MODULE_ARGS": {**params, "_ansible_check_mode": check, "_ansible_diff": True}}
     with ExitStack() as stack:
         stack.enter_context(mock.patch.object(basic, "_ANSIBLE_ARGS", json.dumps(arguments).encode()))

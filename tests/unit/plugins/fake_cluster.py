@@ -227,6 +227,7 @@ class FakeNode:
         if path in self.responses:
             return self.responses[path]
         body = json.loads(raw) if raw[:1] == b"{" else {}
+        self.lab.secrets.update(filter(None, (token, body.get("key"))))
         update = method in ("PUT", "POST")
         if path == "sys/seal-status":
             return 200, self.seal_status()
@@ -615,6 +616,7 @@ class Lab:
         self.tls = tls
         self.clock = clock
         self.nodes: dict[str, FakeNode] = {}
+        self.secrets: set[str] = set()  # The tokens and unseal keys that the servers have received.
 
     def node(self, node_id: str, certificate: str = "server", mutual: bool = False) -> FakeNode:
         """Start an uninitialised server. With `mutual`, it requires a client certificate."""

@@ -7,6 +7,7 @@ import json
 
 import pytest
 
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster import module_base
 from ansible_collections.holdfast.raft.plugins.modules import raft_rekey
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import FakeNode
@@ -156,3 +157,10 @@ def test_vault_cannot_rotate_only_its_root_key(rekeying):
     rekeying.cluster.vault = True
     rekeying.leader.seal_type = "transit"
     rekeying.run("Vault cannot replace only its root key", rotate_root_key=True, **OVERRIDES)
+
+
+def test_the_new_keys_are_masked(rekeying, monkeypatch):
+    masked = set()
+    monkeypatch.setattr(module_base, "register_secrets", masked.update)
+    rekeying.run("")
+    assert masked >= set(rekeying.new_keys)
