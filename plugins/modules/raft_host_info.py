@@ -16,7 +16,7 @@ description:
   - It tries everything that the server's unit and configuration name with the server's account. If the server is
     stopped, or a file has changed since it started, its program validates the configuration.
   - It runs on the server's host, usually with C(become). If the host cannot be reached or inspected, the task succeeds
-    and returns only RV(error), RV(failed_probes) and RV(not_checked).
+    and returns only RV(error), RV(failed_probes), RV(not_checked) and RV(probes).
 options:
   connect_to:
     description: URLs to which the host tries to open a TCP connection, such as the other servers' cluster addresses.
@@ -176,6 +176,12 @@ obstacles:
       type: list
       elements: str
       sample: [systemctl unmask vault]
+    is_seal_key:
+      description: Private. Whether the fault is in the key file of a static seal.
+      returned: if that is so
+      type: bool
+      sample: true
+      version_added: 0.9.0
 next_start:
   description: The settings of the next start, to compare with the running cluster. Empty if they cannot be read.
   returned: unless there is an RV(error)
@@ -258,6 +264,12 @@ not_checked:
   elements: str
   sample: ["the log: journalctl is not installed"]
   version_added: 0.5.0
+probes:
+  description: Private. The entries of RV(failed_probes) and RV(not_checked), each as a dictionary.
+  returned: always
+  type: dict
+  sample: {failed: [], not_checked: []}
+  version_added: 0.9.0
 """
 
 import os
@@ -378,7 +390,7 @@ def inspect(module: AnsibleModule, probes: Probes) -> HostInfo:
         inspect_data(server.data_dir, info)
     with probes.attempt("the open files"):
         inspect_open_files(info["pid"], info)
-    with probes.attempt("the key service"):
+    with probes.attempt("the key service", kind="key_service"):
         inspect_seal(server, info)
     with probes.attempt("the log"):
         inspect_log(module, server, info)
@@ -398,11 +410,10 @@ def main() -> None:
     module = AnsibleModule(argument_spec=options, supports_check_mode=True)
     probes = Probes()
     info = HostInfo(changed=False)
-    with probes.attempt("the host"):
+    with probes.attempt("the host", kind="host"):
         info = inspect(module, probes)
-    info.setdefault("error", "; ".join(probes.failed + probes.not_checked))
-    info["failed_probes"] = probes.failed
-    info["not_checked"] = probes.not_checked
+    info.setdefault("error", "; ".join(str(check) for check in probes.failed + probes.not_checked))
+    info.update(probes.as_result())
     module.exit_json(**info)
 
 

@@ -2,7 +2,7 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""The comparison of the data key of OpenBao's standbys with the leader's. Only one that answers reads shows its own."""
+"""The search for standbys of OpenBao with an outdated data key. Only those that answer reads report their key."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ def examine(observed: Observation, leader: Client, standbys: t.Sequence[Node], p
     """Mark the standbys that keep an older data key than the leader."""
     for node in standbys:
         if observed.probes[node.url].serves_reads and not node.lacks_data_key:
-            with probes.attempt(f"{SUBJECT} of {node.url}"):
+            with probes.attempt(SUBJECT, of=node.url, kind="data_key"):
                 observed = observed.with_probe(node.url, has_old_data_key=_lags(node, leader))
     return observed
 

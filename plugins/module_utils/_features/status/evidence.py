@@ -18,6 +18,7 @@ from ..._cluster.audit import Table
 from ..._cluster.backup.record import Record
 from ..._cluster.models import ClusterView, Node, Server
 from ..._cluster.raft.split_brain import still_lost
+from ..._host.probing import Check
 from .host_report import HostReport
 
 Port = t.Literal["open", "refused", "silent"]
@@ -115,8 +116,8 @@ class Observation:
       started, or None if its metrics do not say.
     - `token_ttl`: seconds until this run's token expires, unless it is periodic or never expires.
     - `snapshots`: the record of the scheduled snapshots, which is empty if the cluster has none. If it was not read, it
-      is None, and `snapshots_error` names the missing permission.
-    - `failed_probes`, `not_checked`: the probes that have failed or were not possible, each as "what: reason".
+      is None. `is_record_denied`: the token may not read it.
+    - `failed_probes`: the message of each probe that has failed. `not_checked`: the probes that were not possible.
     - `validities`: of the CAs and CRLs in the PKI mounts. `login_crls`: the CRLs of the cert auth methods.
     - `plugins`: the SHA-256 of the external plugin that serves a mount, by the mount's path. `has_all_mounts`: the
       token may list the mounts of the root namespace.
@@ -139,8 +140,8 @@ class Observation:
     leases: int = 0
     token_ttl: int | None = None
     snapshots: Record | None = None
-    snapshots_error: str = ""
-    not_checked: t.Sequence[str] = ()
+    is_record_denied: bool = False
+    not_checked: t.Sequence[Check] = ()
     failed_probes: t.Sequence[str] = ()
     validities: t.Sequence[Validity] = ()
     login_crls: t.Sequence[LoginCrl] = ()
@@ -170,6 +171,7 @@ class Observation:
         if data["snapshots"]:
             fields["snapshots"] = Record(**data["snapshots"])
         fields["probes"] = {url: Probe(**probe) for url, probe in data["probes"].items()}
+        fields["not_checked"] = tuple(Check(**row) for row in data["not_checked"])
         fields["validities"] = tuple(Validity(**row) for row in data["validities"])
         fields["login_crls"] = tuple(LoginCrl(**row) for row in data["login_crls"])
         fields["dead_mounts"] = tuple(DeadMount(**row) for row in data["dead_mounts"])

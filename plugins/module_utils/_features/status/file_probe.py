@@ -45,7 +45,7 @@ def _examine(view: ClusterView, settings: Settings, url: str) -> tuple[verificat
     client = Client(url, settings)
     probes = Probes()
     result = verification.Verification()
-    with probes.attempt(f"the files of {node_id or url}"):
+    with probes.attempt("the files", of=node_id or url):
         result = verification.read_last(client, node_id)
         if result.size > LARGE_BYTES and not result.damage:
             raise NotPossible(_describe_age(result))

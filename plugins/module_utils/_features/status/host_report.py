@@ -11,6 +11,7 @@ import typing as t
 
 from ..._base.results import NextStart, Obstacle
 from ..._host.log import entries_of, names_address, one_line
+from ..._host.probing import Check
 
 
 @dataclasses.dataclass(frozen=True)
@@ -38,7 +39,7 @@ class HostReport:
     next_start: NextStart = dataclasses.field(default_factory=NextStart)
     connections: t.Mapping[str, str] = dataclasses.field(default_factory=dict)
     failed_probes: t.Sequence[str] = ()
-    not_checked: t.Sequence[str] = ()
+    not_checked: t.Sequence[Check] = ()
 
     def logged(self, *phrases: str, last: int = 0) -> str:
         """Return the last log entry that contains one of the lower-case phrases, or "".

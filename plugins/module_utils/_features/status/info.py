@@ -22,7 +22,7 @@ from ..._cluster.raft.membership import patient_view
 from ..._cluster.raft.split_brain import after_election
 from ..._cluster.session import RAFT, Cluster, read_nodes, try_node
 from ..._cluster.workers import for_each
-from ..._host.probing import Probes
+from ..._host.probing import Check, Probes
 from ..._http.client import Client, Settings
 from . import mounts, probes
 from .evidence import Evidence, Expected, Observation, Probe
@@ -130,7 +130,7 @@ def read(
     if probe:
         observed = probes.examine(observed, cluster, nodes, short.timeout, read_metrics, outcomes, mount_scope)
     if probe and settings.use_proxy:
-        outcomes.not_checked.append("certificates and advertised addresses: use_proxy is set")
+        outcomes.not_checked.append(Check("certificates and advertised addresses", "use_proxy is set"))
     elif probe:
         outcomes.not_checked += probes.unread_certificates(nodes, ports)
     stored_keys = {}
@@ -140,8 +140,9 @@ def read(
                 raise NotPossible(probes.NO_MEMBERSHIP)
             stored_keys = verify_keys(_leader_client(leader.url, nodes, observed, settings))
             if stored_keys["snapshot_error"]:
-                outcomes.failed.append(f"a snapshot: {stored_keys['snapshot_error']}")
-    observed = dataclasses.replace(observed, failed_probes=outcomes.failed, not_checked=outcomes.not_checked)
+                outcomes.failed.append(Check("a snapshot", stored_keys["snapshot_error"]))
+    failures = [str(check) for check in outcomes.failed]
+    observed = dataclasses.replace(observed, failed_probes=failures, not_checked=outcomes.not_checked)
     evidence = Evidence(observed, nodes, [Expected(node.url) for node in nodes])
     findings = diagnose(evidence)
 
@@ -167,7 +168,7 @@ def read(
         "membership_error": observed.membership_error,
         "findings": [finding.as_dict(Shell()) for finding in findings],
         "problems": [finding.cause for finding in findings if finding.severity == "problem"],
-        "not_checked": list(observed.not_checked),
+        "not_checked": [str(check) for check in observed.not_checked],
         "observed": dataclasses.asdict(observed),
     }
     if stored_keys:
@@ -286,7 +287,7 @@ def _read_membership(
     with outcomes.attempt("the token's lifetime"):
         token_ttl = api_token.time_left(client)
     outcomes.not_checked += _denied_parts(view)
-    outcomes.failed += [f"the members: {error}" for error in view.errors]
+    outcomes.failed += [Check("the members", error) for error in view.errors]
     return dataclasses.replace(observed, leader=leader_url, view=view, token_ttl=token_ttl), leader
 
 
@@ -306,11 +307,11 @@ def _ask_through_standbys(nodes: t.Sequence[Node], settings: Settings) -> dict[N
     return dict(zip(standbys, for_each(standbys, ask)))
 
 
-def _denied_parts(view: ClusterView) -> list[str]:
+def _denied_parts(view: ClusterView) -> list[Check]:
     """Describe the parts of the membership that the token may not read."""
     parts = []
     if view.unread:
-        parts.append(f"autopilot's view: {view.unread}")
+        parts.append(Check("autopilot's view", view.unread))
     if view.unlisted:
-        parts.append(f"the members' API addresses: {view.unlisted}")
+        parts.append(Check("the members' API addresses", view.unlisted))
     return parts

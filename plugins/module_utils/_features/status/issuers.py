@@ -11,7 +11,7 @@ import typing as t
 from ..._base import kv
 from ..._base.errors import NotPossible, Unreachable
 from ..._host.pki import x509
-from ..._host.probing import Probes
+from ..._host.probing import Check, Probes
 from ..._http.client import Client
 from .evidence import Validity
 
@@ -20,11 +20,11 @@ def examine(leader: Client, mounts: t.Sequence[str], probes: Probes) -> list[Val
     """Return the lifetimes in the PKI mounts, and record what cannot be read."""
     validities: list[Validity] = []
     for mount in mounts:
-        with probes.attempt(f"the CAs and CRLs of {mount}"):
+        with probes.attempt("the CAs and CRLs", of=mount):
             try:
                 validities += _of_mount(leader, mount, probes)
             except Unreachable as exc:  # Each further mount would wait as long.
-                probes.failed.append(f"the CAs and CRLs of {mount} and later mounts: {exc}")
+                probes.failed.append(Check("the CAs and CRLs", str(exc), of=f"{mount} and later mounts"))
                 break
     return validities
 
@@ -38,7 +38,7 @@ def _of_mount(leader: Client, mount: str, probes: Probes) -> list[Validity]:
     for reference, issuer in sorted((listing.get("key_info") or {}).items()):
         path = kv.quoted(f"{mount}issuer/{reference}")
         name = issuer.get("issuer_name") or reference
-        with probes.attempt(f"the certificate or CRL of {mount}issuer/{name}"):
+        with probes.attempt("the certificate or CRL", of=f"{mount}issuer/{name}"):
             pem = leader.get(f"{path}/json").data["certificate"]
             validities.append(Validity("ca", mount, name, *_period(pem, is_crl=False)))
             if issuer.get("key_id") == "":

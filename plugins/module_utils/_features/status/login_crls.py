@@ -16,7 +16,7 @@ import typing as t
 
 from ..._base import kv
 from ..._base.errors import Forbidden, NotFound, Unreachable
-from ..._host.probing import Probes
+from ..._host.probing import Check, Probes
 from ..._http.client import Client
 from . import metrics
 from .evidence import LoginCrl
@@ -36,19 +36,19 @@ def examine(leader: Client, is_holdfast: bool, mount_probe: MountProbe, probes: 
     ]
     crls: list[LoginCrl] = []
     for namespace, mount in mounts:
-        subject = f"{mount}crls of {namespace}" if namespace else f"{mount}crls"
-        with probes.attempt(subject):
+        with probes.attempt(f"{mount}crls", of=namespace, namespace=namespace):
             client = in_namespace(leader, namespace) if namespace else leader
             try:
                 in_metrics = _from_metrics(leader, mount) if is_holdfast else []
                 crls.extend(in_metrics or _from_api(client, mount, mount_probe.pause))
             except Unreachable as exc:  # Each further mount would wait as long.
-                probes.failed.append(f"{subject} and later mounts: {exc}")
+                subject = f"{mount}crls of {namespace}" if namespace else f"{mount}crls"
+                probes.failed.append(Check(f"{subject} and later mounts", str(exc)))
                 break
     crls.sort(key=lambda crl: crl.path)
     for crl in crls:
         if not crl.next_update:
-            probes.not_checked.append(f"the CRL {crl.path}: {UNKNOWN_TIME}")
+            probes.not_checked.append(Check(f"the CRL {crl.path}", UNKNOWN_TIME))
     return [crl for crl in crls if crl.next_update]
 
 

@@ -18,7 +18,7 @@ import typing as t
 from ..._base import kv
 from ..._base.errors import ApiError, Forbidden, NotFound, NotPossible, Sealed, Unreachable
 from ..._cluster import plugin_catalog
-from ..._host.probing import RATE_LIMITED, Probes, is_rate_limit
+from ..._host.probing import RATE_LIMITED, Check, Probes, is_rate_limit
 from ..._http.client import Client
 from .evidence import DeadMount
 
@@ -30,7 +30,8 @@ JUST_REMOVED = ("route entry not found", "tainted")
 QUOTAS = "sys/quotas/rate-limit"
 MAX_PAUSE_S = 1.0
 RATE_LIMIT_WAIT_S = 2.5  # for each mount, whose own quota may last for hours
-# Except with `all`, only the mounts of external plugins get a request. `root_tables` also leaves out the namespaces.
+# `all` sends a request to every mount, and `tables` only to those of external plugins. `root_tables` is like `tables`,
+# but stays in the root namespace.
 Scope = t.Literal["all", "tables", "root_tables"]
 
 
@@ -67,7 +68,7 @@ class MountProbe:
         namespace = leader.settings.namespace or ""
         types = {}
         for subject, table, prefix in TABLES:
-            with self._probes.attempt(f"{subject} of {namespace}" if namespace else subject):
+            with self._probes.attempt(subject, of=namespace, namespace=namespace):
                 for path, mount in _read(leader, table).items():
                     if not path.endswith("/"):
                         continue
@@ -87,7 +88,7 @@ class MountProbe:
                 continue
             del serving[path]
             if error == RATE_LIMITED:
-                self._probes.not_checked.append(f"the mount {namespace}{path}: {error}")
+                self._probes.not_checked.append(Check(f"the mount {namespace}{path}", error))
             else:
                 self.dead.append(DeadMount(namespace + path, types[path], error))
                 self.plugins.pop(namespace + path, None)
@@ -98,8 +99,11 @@ class MountProbe:
         """Try the mounts of all namespaces below that of the client."""
         parent_path = parent.settings.namespace or ""
         names: list[str] | None = None
-        subject = f"the namespaces in {parent_path}" if parent_path else "the namespaces"
-        with self._probes.attempt(subject):
+        if parent_path:
+            attempt = self._probes.attempt(f"the namespaces in {parent_path}", namespace=parent_path)
+        else:
+            attempt = self._probes.attempt("the namespaces", kind="namespace_seal")
+        with attempt:
             names = _read(parent, "sys/namespaces?list=true").get("keys") or []
         if names is None:
             self.has_all_namespaces = False

@@ -27,7 +27,8 @@ def examine(observed: Observation, leader: Node, client: Client, mounts: MountPr
     own_seals = {}
     unread = list(mounts.namespaces)
     for path in mounts.namespaces:
-        with probes.attempt(f"the seal of {path}"):
+        parent, _name = _split(path)
+        with probes.attempt("the seal", of=path, kind="namespace_seal", namespace=parent):
             is_sealed = _is_sealed(impatient(client), path)
             if is_sealed is not None:
                 own_seals[path] = is_sealed
@@ -37,11 +38,17 @@ def examine(observed: Observation, leader: Node, client: Client, mounts: MountPr
     return dataclasses.replace(observed, own_seals=own_seals, has_all_seals=has_all_namespaces and not unread)
 
 
+def _split(path: str) -> tuple[str, str]:
+    """Return the path of a namespace's parent, and its own name."""
+    parent, slash, name = path.rstrip("/").rpartition("/")
+    return parent + slash, name
+
+
 def _is_sealed(leader: Client, path: str) -> bool | None:
     """Return whether a namespace is sealed, or None if it has no seal of its own."""
-    parent, slash, name = path.rstrip("/").rpartition("/")
+    parent, name = _split(path)
     try:
-        status = in_namespace(leader, parent + slash).get(f"sys/namespaces/{kv.quoted(name)}/seal-status")
+        status = in_namespace(leader, parent).get(f"sys/namespaces/{kv.quoted(name)}/seal-status")
     except Forbidden:
         if _refuses_as_sealed(in_namespace(leader, path)):
             return True

@@ -17,7 +17,7 @@ import time
 import typing as t
 
 from ..._base import kv
-from ..._base.errors import ApiError, NotPossible, Unreachable
+from ..._base.errors import ApiError, NotPossible, Stalled, Unreachable
 from ..._base.products import HOLDFAST, VAULT
 from ..._base.versions import is_other_edition
 from ..._base.waiter import Waiter
@@ -27,7 +27,7 @@ from ..._cluster.models import Node
 from ..._cluster.session import RAFT
 from ..._cluster.workers import for_each
 from ..._host.log import MAX_QUOTE
-from ..._host.probing import RATE_LIMITED, Probes, is_rate_limit
+from ..._host.probing import RATE_LIMITED, Check, Probes, is_rate_limit
 from ..._http.client import Client
 from . import mounts
 from .evidence import Observation
@@ -92,7 +92,7 @@ def examine(
 
     def compare(standby: Node) -> Fault | None:
         comparison = _Comparison(Client(leader.url, settings), Client(standby.url, settings), pause, probes)
-        with probes.attempt(f"the responses of {standby.url}"):
+        with probes.attempt("the responses", of=standby.url):
             return comparison.first_fault(comparison.reads(standby, serving, object_reads))
         return None
 
@@ -135,7 +135,7 @@ class _Comparison:
     def reads(
         self, standby: Node, serving: t.Mapping[str, t.Mapping[str, str]], object_reads: t.Sequence[Read]
     ) -> t.Iterator[Read]:
-        """Yield the reads to compare. Of the mounts in `serving`, these are the ones that fail a quick request."""
+        """Yield the reads to compare. A mount in `serving` is compared only if it fails a quick request."""
         yield Read("status", "auth/token/lookup-self")
         yield Read("status", f"{RAFT}/configuration")
         if standby.product == VAULT.name and not is_other_edition(standby.version):
@@ -177,7 +177,11 @@ class _Comparison:
             reason = RATE_LIMITED
         if expected.status == NO_RESPONSE:  # Each further read would wait as long.
             raise Unreachable(reason)
-        self._probes.not_checked.append(f"{read.subject} at the standbys: {reason}")
+        if read.kind == "help":
+            check = Check(f"{read.subject} at the standbys", reason)
+        else:
+            check = Check("a read", reason, of=f"{read.namespace}{read.path} at the standbys")
+        self._probes.not_checked.append(check)
         return {}
 
     def _send(self, server: Client, read: Read) -> Outcome:
@@ -195,7 +199,7 @@ class _Comparison:
         except Unreachable as exc:
             if not exc.details.get("url", "").startswith(f"{server.url}/"):
                 raise NotPossible(f"this controller cannot follow its redirect ({exc})") from None
-            return Outcome(NO_RESPONSE, {}, str(exc).partition("; the request may")[0])
+            return Outcome(NO_RESPONSE, {}, exc.reason if isinstance(exc, Stalled) else str(exc))
         return Outcome(http.HTTPStatus.OK, _objects(read, data))
 
 

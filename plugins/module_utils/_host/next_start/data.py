@@ -17,6 +17,7 @@ from ..._base.errors import NotPossible
 from ..._base.results import Obstacle
 from ..._base.text import shortened
 from ..facts import has_state
+from ..probing import HiddenFiles
 from . import permissions
 from .launch import Launch, obstacle
 
@@ -38,7 +39,6 @@ READ = ("node-id", "identity", *IDENTITY, "raft/*.state")
 # The files that a running server keeps open. The first group is its data directory. That is empty if the
 # unit's mount of it has been detached, because the directory was deleted.
 OPEN_DATA = re.compile(r"(.*)/(vault\.db|raft/raft\.db|raft/newest|raft/wal-\d+\.seg)( \(deleted\))?")
-SUBJECT = "the data files"
 HIDDEN_FILES = "this account may not see which files the server has open"
 REPLACEMENT_S = 0.3  # A server closes a file within this time after it has replaced it itself.
 
@@ -67,7 +67,7 @@ def check_data(launch: Launch) -> t.Iterator[Obstacle]:
             yield obstacle("host", f"its storage path {path} is missing or empty", "Restore the path or the data")
         if launch.is_edited:  # It may name other files than those that the server uses and verifies.
             raise NotPossible(f"the configuration has changed, and {HIDDEN_FILES}")
-        raise NotPossible(HIDDEN_FILES)
+        raise HiddenFiles(HIDDEN_FILES)
 
 
 def _is_displaced(link: str, target: str, path: str) -> bool:

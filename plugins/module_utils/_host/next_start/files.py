@@ -66,8 +66,11 @@ def _is_visible(launch: Launch, path: str) -> bool:
 def check_inputs(launch: Launch) -> t.Iterator[Obstacle]:
     """Find the files that the server could not read or use."""
     readable = []
+    seal_keys = [launch.absolute(path) for path in seal_key_files(launch)]
     for path, name in inputs(launch).items():
-        yield from permissions.check_readable(launch, name, path)
+        yield from permissions.check_parents(launch, path)
+        faults = permissions.check_file(launch, name, path)
+        yield from map(_of_seal_key, faults) if path in seal_keys else faults
         if not os.access(path, os.R_OK):
             continue
         readable.append(path)
@@ -81,9 +84,13 @@ def check_inputs(launch: Launch) -> t.Iterator[Obstacle]:
     for _key_id, source in _seal_sources(launch):
         if _seal_key(launch, source) == b"" and source.startswith("file://"):
             cause = f"its seal key file {source[len('file://') :]} does not hold a key of {SEAL_KEY_BYTES} bytes"
-            yield obstacle("host", cause, "Copy the key file from another server")
+            yield _of_seal_key(obstacle("host", cause, "Copy the key file from another server"))
         elif _seal_key(launch, source) == b"" and launch.is_edited:
             yield launch.misconfigured(f"the key of its static seal does not have {SEAL_KEY_BYTES} bytes")
+
+
+def _of_seal_key(fault: Obstacle) -> Obstacle:
+    return {**fault, "is_seal_key": True}
 
 
 def _ca_error(path: str) -> str:

@@ -51,6 +51,11 @@ def is_missing(path: str) -> bool:
 def check_readable(launch: Launch, role: str, path: str) -> t.Iterator[Obstacle]:
     """Find out why the server could not read a file or a directory."""
     yield from check_parents(launch, path)
+    yield from check_file(launch, role, path)
+
+
+def check_file(launch: Launch, role: str, path: str) -> t.Iterator[Obstacle]:
+    """Find a file that is missing, or that the server may not read. Its parent directories are not checked."""
     if is_missing(path):
         yield obstacle(launch.repair_of(path), f"its {role} {path} is missing", f"Restore {path}")
     elif not launch.identity.may(path, READ):

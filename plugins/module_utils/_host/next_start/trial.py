@@ -16,7 +16,7 @@ from ..._base.errors import NotPossible
 from ..._base.results import NextStart, Obstacle, PluginTrial
 from ..._cluster.audit import Table
 from ..location import Installation
-from ..probing import Probes
+from ..probing import Check, Kind, Probes
 from . import audit, configuration, data, files, permissions, plugins, required_units, service
 from .launch import Launch, obstacle
 
@@ -32,13 +32,13 @@ class Trial:
         self.obstacles: list[Obstacle] = []
         self.next_start = NextStart()
         self._probes = probes
-        with probes.attempt("the next start"):
+        with probes.attempt("the next start", kind="next_start"):
             self._launch = Launch.of(server)
             self._run()
 
-    def _passes(self, subject: str, check: t.Callable[[Launch], t.Iterable[Obstacle]]) -> bool:
+    def _passes(self, subject: str, check: t.Callable[[Launch], t.Iterable[Obstacle]], kind: Kind = "") -> bool:
         """Run one check, and return whether it has ended without finding anything."""
-        with self._probes.attempt(subject):
+        with self._probes.attempt(subject, kind=kind):
             has_passed = True
             for fault in check(self._launch):
                 has_passed = has_passed and fault["kind"] == "warning"
@@ -50,15 +50,15 @@ class Trial:
     def _run(self) -> None:
         launch = self._launch
         # A check that ends the trial has the whole trial as its subject, so that no skipped one seems to have passed.
-        if not self._passes("the next start", service.check_unit):
+        if not self._passes("the next start", service.check_unit, "next_start"):
             return
         self._passes("the required units", required_units.check)
         launch.require_same_view()
-        if not self._passes("the next start", _check_account):
+        if not self._passes("the next start", _check_account, "next_start"):
             return
         self._passes("the service", service.check_directories)
         can_run = os.path.isdir(launch.absolute(".")) and self._passes("the program", service.check_program)
-        if not self._passes("the next start", configuration.check_files):
+        if not self._passes("the next start", configuration.check_files, "next_start"):
             return
         has_inputs = self._passes("the configured files", files.check_inputs)
         has_changed = launch.is_edited or launch.has_changed(launch.settings.program, *files.inputs(launch))
@@ -66,14 +66,15 @@ class Trial:
         if can_run and has_inputs and has_changed:
             is_valid = self._passes("the configuration", configuration.validate)
         elif has_changed and all(fault["kind"] == "warning" for fault in self.obstacles):
-            self._probes.not_checked.append("the changed configuration: its program or its files could not be tried")
+            reason = "its program or its files could not be tried"
+            self._probes.not_checked.append(Check("the changed configuration", reason))
         if launch.settings.errors and is_valid:
             raise NotPossible(f"this module cannot read {launch.settings.errors[0]}")
         if launch.settings.errors:
             return
-        if launch.is_edited and not self._passes("the next start", configuration.check_settings):
+        if launch.is_edited and not self._passes("the next start", configuration.check_settings, "next_start"):
             return
-        self._passes(data.SUBJECT, data.check_data)
+        self._passes("the data files", data.check_data)
         self._passes("the audit log", files.check_outputs)
         self._passes("the plugins", plugins.check_plugins)
         self._passes("the ports", configuration.check_ports)
@@ -87,7 +88,7 @@ class Trial:
             seal_keys=files.seal_key_checksums(launch),
             seal_keys_edited=launch.has_changed(*map(launch.absolute, files.seal_key_files(launch))),
         )
-        with self._probes.attempt("the audit devices"):
+        with self._probes.attempt("the audit devices", kind="audit_devices"):
             self.next_start["audit_devices"] = audit.try_devices(launch, self._audit_devices)
         if plugin_files is not None:
             with self._probes.attempt("the plugins of a leader"):

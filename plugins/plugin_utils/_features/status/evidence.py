@@ -18,15 +18,16 @@ from ....module_utils._base.errors import RaftError
 from ....module_utils._base.hcl import means_true
 from ....module_utils._base.results import ClusterInfo, HostInfo, NextStart
 from ....module_utils._cluster import audit
+from ....module_utils._cluster.backup import record
 from ....module_utils._cluster.models import Node
 from ....module_utils._features.status.connections import can_test, cluster_url
 from ....module_utils._features.status.evidence import Controller, Evidence, Expected, Observation
 from ....module_utils._features.status.host_report import HostReport
 from ....module_utils._host.configuration import standby_reads
 from ....module_utils._host.facts import certificates
-from ....module_utils._host.next_start import data
 from ....module_utils._host.pki import rotation
 from ....module_utils._host.pki.x509 import describe_certificate
+from ....module_utils._host.probing import Check, Probes, denied
 from ..._plan import addresses, restore_record
 from ..._plan.inventory.values import RunVariables
 from ..._plan.plan import MemberEntry, Options, Plan
@@ -42,8 +43,8 @@ def gather(
 ) -> Evidence:
     """Return the evidence about the servers that `info` describes.
 
-    The results of raft_host_info are current in the playbook status, or if `with_reports` says so. The hosts in
-    `successors` have just tried what a leader needs.
+    The registered results of raft_host_info are used only in the playbook status or with `with_reports`, because they
+    may be outdated otherwise. The hosts in `successors` have just tried their audit devices and plugins.
     """
     nodes = {node["url"]: from_mapping(Node, node) for node in info["nodes"]}
     members = [member for member in plan["members"].values() if member["url"] in nodes]
@@ -93,7 +94,7 @@ def gather(
 
 
 def _audit_devices(inputs: RunInputs) -> audit.Table:
-    """Return the devices of holdfast_audit. It may be invalid, or need a variable that this playbook lacks."""
+    """Return the devices of holdfast_audit, or none if it is invalid or needs a variable that this playbook lacks."""
     try:
         devices = audit.devices_in(inputs.variables.value("holdfast_audit") or [])
     except (AnsibleError, RaftError):
@@ -142,7 +143,8 @@ def _expected(inputs: RunInputs, member: MemberEntry, with_report: bool) -> Expe
     certificate = "" if service else certificates(addresses.certificate_file(inputs, host))
     report = inputs.registered(host).host_info if with_report else HostInfo()
     installed = report.get("certificate", "")
-    installed_facts = {
+    parsed_fields = {
+        "not_checked": Probes.from_result(report).not_checked,
         "certificate_expiry": describe_certificate(installed)[0],
         "certificate_names": addresses.names_in(installed),
     }
@@ -157,42 +159,41 @@ def _expected(inputs: RunInputs, member: MemberEntry, with_report: bool) -> Expe
         certificate_expiry=describe_certificate(certificate)[0],
         certificate_names=addresses.names_in(certificate),
         built_names=None if service else addresses.built_names(inputs, host),
-        report=from_mapping(HostReport, {**report, **installed_facts}),
+        report=from_mapping(HostReport, {**report, **parsed_fields}),
     )
 
 
-def uninspected(inputs: RunInputs, evidence: Evidence) -> list[str]:
-    """Return the checks on the hosts that were not possible, each with the reason."""
+def uninspected(inputs: RunInputs, evidence: Evidence) -> list[Check]:
+    """Return the checks on the hosts that were not possible."""
     if not inputs.variables.flag("holdfast_status_hosts", True):
-        return ["the hosts and their connections: holdfast_status_hosts is false"]
+        return [Check("the hosts and their connections", "holdfast_status_hosts is false")]
     checks = []
     for server in evidence.servers:
         for check in server.report.not_checked:
-            is_done_by_server = server.probe.files_verified and check == f"{data.SUBJECT}: {data.HIDDEN_FILES}"
+            is_done_by_server = check.kind == "hidden_files" and server.probe.files_verified
             if not is_done_by_server:
-                checks.append(check.replace(": ", f" of {server.name}: ", 1))
+                checks.append(dataclasses.replace(check, of=server.name))
         if server.name not in inputs.play_hosts:
-            checks.append(f"the host of {server.name}: not in this run")
+            checks.append(Check("the host", "not in this run", of=server.name))
         elif server.probe.port == "silent":
-            checks.append(f"the host of {server.name}: its server cannot be reached")
+            checks.append(Check("the host", "its server cannot be reached", of=server.name))
         elif cluster_url(server) in server.report.connections and not can_test(server):
-            checks.append(f"the connections of {server.name}: the server was not found in the network of its host")
+            reason = "the server was not found in the network of its host"
+            checks.append(Check("the connections", reason, of=server.name))
     return checks
 
 
-def unread_snapshots(evidence: Evidence) -> list[str]:
-    """Return the reason why the scheduled snapshots were not checked.
-
-    A cluster without a schedule needs no such check.
-    """
-    error = evidence.observed.snapshots_error
-    return [f"the scheduled snapshots: {error}"] if error and evidence.controller.has_schedule else []
+def unread_snapshots(evidence: Evidence) -> list[Check]:
+    """Return the check of the scheduled snapshots, if the cluster has a schedule and the token may not read them."""
+    if evidence.observed.is_record_denied and evidence.controller.has_schedule:
+        return [denied("the scheduled snapshots", record.PATH)]
+    return []
 
 
-def unread_elections(evidence: Evidence) -> list[str]:
-    """Return the reason why the elections were not counted."""
+def unread_elections(evidence: Evidence) -> list[Check]:
+    """Return the check of the elections, if they could not be counted."""
     if evidence.observed.lost_elections is None:
-        return ["frequent elections: the leader offers no Prometheus metrics"]
+        return [Check("frequent elections", "the leader offers no Prometheus metrics")]
     return []
 
 

@@ -9,6 +9,7 @@ from __future__ import annotations
 import errno
 import os
 
+from ....module_utils._host.probing import Check, Probes
 from ..._actions.controller import Values
 
 MAX_ERROR_LENGTH = 200
@@ -37,9 +38,13 @@ def without_failure(module_result: Values) -> Values:
     if TRACEBACK in reason:
         reason = reason.strip().splitlines()[-1]
     error = " ".join(reason.split())[:MAX_ERROR_LENGTH]
-    result: Values = {"changed": False, "error": error, "failed_probes": [], "not_checked": []}
-    result["failed_probes" if has_crashed else "not_checked"] = [f"the host: {error}"]
-    return result
+    check = Check("the host", error, kind="host")
+    probes = Probes()
+    if has_crashed:
+        probes.failed.append(check)
+    else:
+        probes.not_checked.append(check)
+    return {"changed": False, "error": error, **probes.as_result()}
 
 
 def _shows_crash(output: str) -> bool:

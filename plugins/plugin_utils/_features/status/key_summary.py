@@ -11,6 +11,7 @@ import os
 import typing as t
 
 from ....module_utils._base.text import grouped
+from ....module_utils._host.probing import Check
 
 
 @dataclasses.dataclass(frozen=True)
@@ -96,32 +97,40 @@ def after_migration(disabled_seals: t.Iterable[str], seal_type: str) -> list[str
 
 def wrong_keys(stored: StoredKeys, proofs: t.Mapping[str, t.Any], held_by_others: bool) -> list[str]:
     """Return the stored keys that the cluster has rejected. Keys that were handed out to key holders do not count."""
-    descriptions = []
-    for name, place, proof in _key_proofs(stored, proofs):
-        is_handed_out = held_by_others and name != "seal key"
-        if proof["status"] == "wrong" and not is_handed_out:
-            descriptions.append(f"the {name} in {place}")
-    return descriptions
+    keys = _key_proofs(stored, proofs, held_by_others)
+    return [f"the {key.name} in {key.place}" for key in keys if key.status == "wrong" and not key.is_handed_out]
 
 
-def _key_proofs(stored: StoredKeys, proofs: t.Mapping[str, t.Any]) -> list[tuple[str, str, t.Mapping[str, str]]]:
-    """Return the name, the place and the proof of each kind of key in the result of raft_keys_info."""
+class _KeyProof(t.NamedTuple):
+    """One kind of stored key, and the result of trying it. `is_handed_out` means that key holders have it."""
+
+    name: str
+    place: str
+    status: str
+    reason: str
+    is_handed_out: bool = False
+
+
+def _key_proofs(stored: StoredKeys, proofs: t.Mapping[str, t.Any], held_by_others: bool = False) -> list[_KeyProof]:
+    """Return each kind of key in the result of raft_keys_info."""
     name = "unseal keys" if proofs["seal_type"] == "shamir" else "recovery keys"
-    key_proofs = [(name, stored.shares, proofs["shares"])]
+    shares = proofs["shares"]
+    keys = [_KeyProof(name, stored.shares, shares["status"], shares["reason"], held_by_others)]
     if stored.seal_key and proofs["seal_type"] == "static":
-        key_proofs.append(("seal key", stored.seal_key, proofs["seal_key"]))
-    return key_proofs
+        seal_key = proofs["seal_key"]
+        keys.append(_KeyProof("seal key", stored.seal_key, seal_key["status"], seal_key["reason"]))
+    return keys
 
 
-def unproven(stored: StoredKeys, proofs: t.Mapping[str, t.Any]) -> list[str]:
-    """Return each kind of stored key that could not be tried, and a snapshot that was not read, with the reason."""
-    descriptions = []
+def unproven(stored: StoredKeys, proofs: t.Mapping[str, t.Any]) -> list[Check]:
+    """Return each kind of stored key that could not be tried, and a snapshot that was not read."""
+    checks = []
     if proofs["snapshot_skipped"]:
-        descriptions.append(f"saving a snapshot: {proofs['snapshot_skipped']}")
-    for name, place, proof in _key_proofs(stored, proofs):
-        if place and proof["status"] == "unproven":
-            descriptions.append(f"the {name}: {proof['reason']}")
-    return descriptions
+        checks.append(Check("saving a snapshot", proofs["snapshot_skipped"]))
+    for key in _key_proofs(stored, proofs):
+        if key.place and key.status == "unproven":
+            checks.append(Check(f"the {key.name}", key.reason))
+    return checks
 
 
 def verdict(stored: StoredKeys, proofs: t.Mapping[str, t.Any], held_by_others: bool) -> tuple[list[str], str]:
@@ -130,15 +139,16 @@ def verdict(stored: StoredKeys, proofs: t.Mapping[str, t.Any], held_by_others: b
         return [f"WARNING: the stored keys are not proven: {proofs['msg']}"], ""
     lines = []
     wrong = wrong_keys(stored, proofs, held_by_others)
-    for name, place, proof in _key_proofs(stored, proofs):
-        is_handed_out = held_by_others and name != "seal key"
-        if proof["status"] == "proven":
-            lines.append(f"{name}: proven against the cluster")
-        elif proof["status"] == "unproven":
-            lines.append(f"{'' if is_handed_out else 'WARNING: '}{name}: not proven ({proof['reason']})")
-        elif is_handed_out:
+    for key in _key_proofs(stored, proofs, held_by_others):
+        if key.status == "proven":
+            lines.append(f"{key.name}: proven against the cluster")
+        elif key.status == "unproven":
+            label = "" if key.is_handed_out else "WARNING: "
+            lines.append(f"{label}{key.name}: not proven ({key.reason})")
+        elif key.is_handed_out:
             lines.append(
-                f"WARNING: the {name} in {place} are not this cluster's. Make sure that the key holders have valid ones"
+                f"WARNING: the {key.name} in {key.place} are not this cluster's. Make sure that the key holders have "
+                "valid ones"
             )
     if not wrong:
         return lines, ""

@@ -2,7 +2,10 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The choice of the hosts that try what a leader needs, and the list of what stays unchecked. No I/O."""
+"""The choice of the hosts that test whether their server could lead, and the tests that were left out. No I/O.
+
+A leader needs working audit devices and plugins. A standby does not use them, so it can hide a fault in them.
+"""
 
 from __future__ import annotations
 
@@ -14,22 +17,21 @@ from ....module_utils._base import hcl
 from ....module_utils._base.products import HOLDFAST
 from ....module_utils._features.status import audit, data_key_probe, namespaces
 from ....module_utils._features.status.evidence import Evidence, ServerFacts
+from ....module_utils._host.probing import Check, Probes, denied
 from ..._plan.inventory.values import RunVariables
 from ..._plan.run_inputs import RunInputs
 
 SUBJECT = "the audit devices and plugins"
 UNTRIED = "it uses UDP, a proxy or an indirect address, or its TLS handshake breaks"
-UNREAD_DEVICES = (
-    "the audit devices that no inventory or configuration names: "
-    "the token may not read sys/audit, which holdfast-members allows"
+UNREAD_DEVICES = Check(
+    "the audit devices that no inventory or configuration names",
+    "the token may not read sys/audit, which holdfast-members allows",
 )
-UNREAD_PLUGINS = (
-    "the plugins that the leader does not run now: the token may not list the mounts, which holdfast-status allows"
+UNREAD_PLUGINS = Check(
+    "the plugins that the leader does not run now", "the token may not list the mounts, which holdfast-status allows"
 )
-# The probes of the root namespace's children and their seals. The playbook status names those of deeper ones.
-SEAL_PROBES = ("the namespaces: ", "the seal of ")
-# The probes of raft_host_info without which nothing is known about those.
-HOST_PROBES = ("the host", "the next start", "the audit devices")
+# If one of these probes of raft_host_info does not pass, the host reports nothing about its audit devices and plugins.
+HOST_PROBES = ("host", "next_start", "audit_devices")
 
 
 def hosts_to_try(inputs: RunInputs, evidence: Evidence) -> list[str]:
@@ -61,14 +63,14 @@ def _may_have_needs(inputs: RunInputs, evidence: Evidence) -> bool:
 
 
 def _plugin_directories(inputs: RunInputs, evidence: Evidence) -> list[bool | None]:
-    """Return for each server whether it has or gets a plugin directory. None means that only a trial can tell."""
+    """Return for each server whether it has or gets a plugin directory. None means that its host must be asked."""
     if evidence.product == HOLDFAST.name:
         return []
     return [_has_plugin_directory(inputs, server) for server in evidence.servers]
 
 
 def _has_plugin_directory(inputs: RunInputs, server: ServerFacts) -> bool | None:
-    """Ask the host's trial or inspection. In a playbook without one, the inventory describes a managed server."""
+    """Return whether a server has a plugin directory, according to its host or else to the inventory."""
     if "plugin_trial" in server.report.next_start:
         return True
     registered = inputs.registered(server.name)
@@ -86,8 +88,8 @@ def _has_plugin_directory(inputs: RunInputs, server: ServerFacts) -> bool | None
     return bool(is_in_settings or hcl.value_of(items, "plugin_directory"))
 
 
-def unread_devices(evidence: Evidence) -> list[str]:
-    """Return the audit devices that were not tried although the hosts were, each as "what: reason"."""
+def unread_devices(evidence: Evidence) -> list[Check]:
+    """Return the audit devices that are unknown, or that a host could not try."""
     observed = evidence.observed
     if not _has_standbys(evidence):
         return []
@@ -96,28 +98,27 @@ def unread_devices(evidence: Evidence) -> list[str]:
         checks.append(UNREAD_DEVICES)
     for server in evidence.servers:
         for path in audit.untried(evidence, server):
-            checks.append(f"the audit device {path} of {server.name}: {UNTRIED}")
+            checks.append(Check(f"the audit device {path}", UNTRIED, of=server.name))
     return checks
 
 
-def unread_seals(evidence: Evidence) -> list[str]:
-    """Return the notes about the namespaces that a change of leader may seal, if the token does not show them."""
+def unread_seals(evidence: Evidence) -> list[Check]:
+    """Return the checks of namespaces' own seals that were not possible, if a change of leader may seal those."""
     if evidence.observed.has_all_seals or not namespaces.has_forwarding_standbys(evidence):
         return []
-    return [check for check in evidence.observed.not_checked if check.startswith(SEAL_PROBES)]
+    return [check for check in evidence.observed.not_checked if check.kind == "namespace_seal"]
 
 
-def unread_returned(inputs: RunInputs) -> list[str]:
-    """Return the notes about the servers that this run has brought back without knowing the number of the data key."""
+def unread_returned(inputs: RunInputs) -> list[Check]:
+    """Return a check for each server that this run has brought back, if the token may not compare its data key."""
     hosts = [host for host in inputs.play_hosts if inputs.registered(host).result("_hf_data_key").get("is_denied")]
-    reason = f"the token may not read {data_key_probe.KEY_STATUS}"
-    return [f"{data_key_probe.SUBJECT} of {host}: {reason}" for host in hosts]
+    return [denied(data_key_probe.SUBJECT, data_key_probe.KEY_STATUS, of=host) for host in hosts]
 
 
-def unchecked(inputs: RunInputs, evidence: Evidence, tried_hosts: t.Collection[str]) -> list[str]:
-    """Return the needs of a leader that a playbook other than status has not checked, each as "what: reason"."""
+def unchecked(inputs: RunInputs, evidence: Evidence, tried_hosts: t.Collection[str]) -> list[Check]:
+    """Return the needs of a leader that a playbook other than status has not checked."""
     observed = evidence.observed
-    unread_keys = [check for check in observed.not_checked if check.startswith(data_key_probe.SUBJECT)]
+    unread_keys = [check for check in observed.not_checked if check.kind == "data_key"]
     checks = [*unread_keys, *unread_devices(evidence)]
     if not _may_have_needs(inputs, evidence):
         return checks
@@ -126,14 +127,14 @@ def unchecked(inputs: RunInputs, evidence: Evidence, tried_hosts: t.Collection[s
     return [*checks, *untried_hosts(inputs, evidence, tried_hosts)]
 
 
-def untried_hosts(inputs: RunInputs, evidence: Evidence, tried_hosts: t.Collection[str]) -> list[str]:
-    """Return the possible successors whose hosts have not tried what a leader needs, each as "what: reason"."""
+def untried_hosts(inputs: RunInputs, evidence: Evidence, tried_hosts: t.Collection[str]) -> list[Check]:
+    """Return a check for each possible successor whose host has not tried its audit devices and plugins."""
     if not _may_have_needs(inputs, evidence):
         return []
     checks = []
     for server in evidence.servers:
         if server.may_lead and not server.node.is_leader and "audit_devices" not in server.report.next_start:
-            checks.append(f"{SUBJECT} of {server.name}: {_reason(inputs, server, tried_hosts)}")
+            checks.append(Check(SUBJECT, _reason(inputs, server, tried_hosts), of=server.name))
     return checks
 
 
@@ -145,9 +146,8 @@ def _reason(inputs: RunInputs, server: ServerFacts, tried_hosts: t.Collection[st
         return "its server does not respond"
     if server.name not in tried_hosts:
         return "not in this run"
-    report = inputs.registered(server.name).successor_info
-    for probe in (*report.get("failed_probes", ()), *report.get("not_checked", ())):
-        subject, _colon, reason = probe.partition(": ")
-        if subject in HOST_PROBES:
-            return str(reason)
+    probes = Probes.from_result(inputs.registered(server.name).successor_info)
+    for check in (*probes.failed, *probes.not_checked):
+        if check.kind in HOST_PROBES:
+            return check.reason
     return "its host has another fault, which the playbook status names"

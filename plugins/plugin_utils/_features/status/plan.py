@@ -6,6 +6,8 @@
 
 from __future__ import annotations
 
+import typing as t
+
 from ..._plan.plan import Plan
 
 
@@ -17,4 +19,4 @@ class StatusPlan(Plan, total=False):
     retired_leaders: list[str]  # the retired or removed hosts that lead a copy of the cluster
     cluster_urls: list[str]  # the addresses that each of those hosts connects to
     wrong_keys: list[str]  # descriptions of the stored keys that the cluster does not accept
-    unproven_keys: list[str]  # those that could not be tried, each with the reason
+    unproven_keys: list[dict[str, t.Any]]  # the fields of a Check for each key that could not be tried

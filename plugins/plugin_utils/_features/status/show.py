@@ -28,6 +28,7 @@ from ....module_utils._features.status.availability import outage
 from ....module_utils._features.status.evidence import Evidence
 from ....module_utils._features.status.finding import Finding, Shell
 from ....module_utils._features.status.rules import diagnose
+from ....module_utils._host.probing import Check
 from ....module_utils._http.proxy.connect import has_routes
 from ..._actions.controller import with_api_defaults
 from ..._plan import changes, command_line, jobs, restore_record, shell_file
@@ -59,9 +60,11 @@ def show_and_record(inputs: RunInputs, run_module: RunModule, plan: StatusPlan) 
 def show(inputs: RunInputs, run_module: RunModule, plan: StatusPlan) -> ModuleResult:
     """Return the summary (`said`), any errors, and the new content of the shell file (`shell`) if it has to change.
 
-    The closing check prints the summary, after the run's changes. With `ends_run`, the run does not get that far.
-    If the logs of the hosts in `log_hosts` may explain a finding, the playbook reads them and repeats this step. It
-    does the same if the hosts in `successor_hosts` have to try what a leader needs, for which `info` keeps the state.
+    The closing check prints the summary after the run's changes, and adds the commands that are not in `next_steps`.
+    With `ends_run`, no closing check follows.
+
+    The playbook repeats this step after it has read the logs of `log_hosts`, or has let `successor_hosts` try their
+    audit devices and plugins. In the second case, `info` saves another reading of the cluster's state.
     """
     info = _known_state(inputs, plan) or _serving(inputs, run_module, plan)
     # After a removal, the shell file may name a host that has left.
@@ -82,21 +85,9 @@ def show(inputs: RunInputs, run_module: RunModule, plan: StatusPlan) -> ModuleRe
     due = reminders.Reminders([], []) if inputs.playbook.diagnoses else due_reminders(inputs, info)
     keys += due.lines
     run = run_facts(inputs, plan, wrote_shell=bool(shell or inputs.result.get("wrote_shell")))
-    checks_successors = _checks_successors(inputs, plan, evidence)
-    unchecked = []
-    if checks_successors:
-        unchecked = [*leader_needs.unchecked(inputs, evidence, tried_hosts), *leader_needs.unread_seals(evidence)]
-    unchecked += leader_needs.unread_returned(inputs)
+    unchecked = _unchecked(inputs, plan, evidence, tried_hosts)
     if inputs.playbook.diagnoses:
-        unchecked = [
-            *info["not_checked"],
-            *unread_snapshots(evidence),
-            *unread_elections(evidence),
-            *plan.get("unproven_keys", ()),
-            *uninspected(inputs, evidence),
-            *leader_needs.unread_devices(evidence),
-        ]
-        keys = []  # It asks for nothing but the remedies of faults.
+        keys = []  # The playbook status gives no advice on backups.
     run_changes = changes.of_run(inputs, plan)
     run = dataclasses.replace(
         run,
@@ -122,6 +113,9 @@ def show(inputs: RunInputs, run_module: RunModule, plan: StatusPlan) -> ModuleRe
         lines = [*changes.describe(inputs, run_changes), *lines]
     if inputs.variables.flag("_hf_shown"):
         lines = [*summary.not_checked_lines(unchecked), *_new_findings(inputs, findings, commands)]
+    successor_hosts = []
+    if _checks_successors(inputs, plan, evidence):
+        successor_hosts = leader_needs.hosts_to_try(inputs, evidence)
     seal = seal_migration.state_of(evidence.nodes)
     result: ModuleResult = {
         "made": time.time(),
@@ -136,14 +130,14 @@ def show(inputs: RunInputs, run_module: RunModule, plan: StatusPlan) -> ModuleRe
         "has_logs": has_logs,
         "log_hosts": hosts_to_inspect(inputs, evidence, findings),
         "tried_hosts": tried_hosts,
-        "successor_hosts": leader_needs.hosts_to_try(inputs, evidence) if checks_successors else [],
+        "successor_hosts": successor_hosts,
         "audit_devices": dict(audit.devices_to_try(evidence)),
         "fault": "",
         "key_fault": key_error,
         "shell": shell,
         "shell_file": inputs.paths.environment,
     }
-    if result["successor_hosts"] and not result["log_hosts"] and not tried_hosts:
+    if successor_hosts and not result["log_hosts"] and not tried_hosts:
         result["info"] = info
     if not plan.get("settled") and outage(evidence):
         result["timed_out_at"] = time.time()  # The closing check does not wait a second time.
@@ -156,8 +150,26 @@ def show(inputs: RunInputs, run_module: RunModule, plan: StatusPlan) -> ModuleRe
     return result
 
 
+def _unchecked(inputs: RunInputs, plan: StatusPlan, evidence: Evidence, tried_hosts: t.Collection[str]) -> list[Check]:
+    """Return the checks that were not possible. Only the playbook status lists all of them."""
+    if inputs.playbook.diagnoses:
+        return [
+            *evidence.observed.not_checked,
+            *unread_snapshots(evidence),
+            *unread_elections(evidence),
+            *(Check(**fields) for fields in plan.get("unproven_keys", ())),
+            *uninspected(inputs, evidence),
+            *leader_needs.unread_devices(evidence),
+        ]
+    checks = []
+    if _checks_successors(inputs, plan, evidence):
+        checks += leader_needs.unchecked(inputs, evidence, tried_hosts)
+        checks += leader_needs.unread_seals(evidence)
+    return [*checks, *leader_needs.unread_returned(inputs)]
+
+
 def _known_state(inputs: RunInputs, plan: StatusPlan) -> ClusterInfo | None:
-    """Return the cluster's state if this run has read it since its last change. A reading asks every mount."""
+    """Return the cluster's state if this run has read it since its last change. Reading it again is slow."""
     if plan.get("settled"):
         return plan["info"]
     if inputs.result.get("tried_hosts"):  # The step is repeated only to add what those hosts have found.
@@ -166,9 +178,9 @@ def _known_state(inputs: RunInputs, plan: StatusPlan) -> ClusterInfo | None:
 
 
 def refreshed(inputs: RunInputs, run_module: RunModule, plan: Plan, shown: Variables) -> Variables:
-    """Return `shown`, a result of `show`, or a new one if it has problems. Those may have passed since.
+    """Repeat `show` if its result `shown` has problems, which may have passed by now. Otherwise return that result.
 
-    Raise RaftError if the stored keys are wrong. Without a leader, the earlier step could not try them.
+    Raise RaftError if the stored keys are wrong. The first `show` could not try them if there was no leader yet.
     """
     if not shown.get("fault"):
         return shown
@@ -189,7 +201,7 @@ def refreshed(inputs: RunInputs, run_module: RunModule, plan: Plan, shown: Varia
 
 
 def _checks_successors(inputs: RunInputs, plan: Plan, evidence: Evidence) -> bool:
-    """Return whether the hosts try what a leader needs for this summary.
+    """Return whether the hosts should try their audit devices and plugins for this summary.
 
     The playbook status has done that already, and a rebuild ends with that playbook.
     """
@@ -226,7 +238,7 @@ def _is_planned(finding: Finding, plan: Plan) -> bool:
 
 
 def _new_findings(inputs: RunInputs, findings: t.Sequence[Finding], commands: Shell) -> list[str]:
-    """Return the lines about the findings that the summary of a rebuild, which has just been printed, lacks."""
+    """Describe the findings of the diagnosis after a rebuild, without those that the rebuild's summary has shown."""
     shown = [finding["cause"] for finding in inputs.registered(inputs.play_hosts[0]).summary.get("findings", ())]
     new_findings = [finding for finding in findings if finding.cause not in shown]
     lines = summary.finding_lines(new_findings)
@@ -236,9 +248,9 @@ def _new_findings(inputs: RunInputs, findings: t.Sequence[Finding], commands: Sh
 
 
 def _serving(inputs: RunInputs, run_module: RunModule, plan: Plan) -> ClusterInfo:
-    """Read the cluster's state once it serves requests, or cannot for lack of unsealed servers.
+    """Wait until the cluster serves requests, and return its state. Do not wait if too few servers are unsealed.
 
-    If it never does, the closing check reports that. Raise RaftError if other work comes first, which needs a leader.
+    Raise RaftError after the timeout, unless the closing check follows and reports it.
     """
     for _round in Waiter(inputs.wait_timeout).rounds(POLL_INTERVAL_S):
         info = read_cluster(inputs, run_module, read_metrics=False)

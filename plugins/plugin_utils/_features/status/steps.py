@@ -17,6 +17,7 @@ from ....module_utils._cluster.seal.key_sources import from_file
 from ....module_utils._features.status import audit
 from ....module_utils._features.status.connections import cluster_url
 from ....module_utils._features.status.evidence import Observation
+from ....module_utils._host.probing import Check
 from ..._plan.inventory.hosts import api_address
 from ..._plan.modules import ANONYMOUS, RunModule
 from ..._plan.plan import Plan
@@ -53,10 +54,10 @@ def status(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> StatusPlan:
         entries["wrong_keys"] = key_summary.wrong_keys(stored, proofs, inputs.leave_sealed)
         unproven = key_summary.unproven(stored, proofs)
     if not stored.shares:
-        unproven.append(f"the stored keys: {_why_keys_are_unread(inputs)}")
+        unproven.append(Check("the stored keys", _why_keys_are_unread(inputs)))
     if inputs.seal_key and not stored.seal_key:
-        unproven.append(f"the seal key: {inputs.seal_key} is not on this controller")
-    entries["unproven_keys"] = unproven
+        unproven.append(Check("the seal key", f"{inputs.seal_key} is not on this controller"))
+    entries["unproven_keys"] = [dataclasses.asdict(check) for check in unproven]
     plan: StatusPlan = {**inputs.described(), **entries}
     evidence = gather(inputs, info, plan)
     exists = summary.is_built(info, run_facts(inputs, inputs.described()))

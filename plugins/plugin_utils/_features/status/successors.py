@@ -19,6 +19,7 @@ from ....module_utils._features.status import audit, mounts, namespaces
 from ....module_utils._features.status.evidence import Evidence, ServerFacts
 from ....module_utils._features.status.finding import Finding
 from ....module_utils._features.status.rules import CANNOT_TAKE_OVER, diagnose
+from ....module_utils._host.probing import Check
 from ..._plan.inventory.values import flag
 from ..._plan.modules import RunModule
 from ..._plan.plan import ModuleResult, Plan
@@ -40,12 +41,12 @@ def plan_check(inputs: RunInputs, run_module: RunModule, plan: Plan) -> Plan:
 
 
 def prepare_move(inputs: RunInputs, run_module: RunModule, plan: Plan) -> Plan:
-    """Warn of what the API shows about a change of leader, and choose the hosts that have to show the rest."""
+    """Warn of the namespaces that a change of leader seals, and choose the hosts that test whether they could lead."""
     evidence = _read(inputs, run_module, plan, (), "tables")
     is_denied = evidence.observed.membership_status == http.HTTPStatus.FORBIDDEN
     if evidence.observed.view is None and evidence.observed.leader and not is_denied:
-        error = evidence.observed.membership_error
-        _warn_unchecked(inputs, [f"whether the standbys can take over: the membership cannot be read ({error})"])
+        reason = f"the membership cannot be read ({evidence.observed.membership_error})"
+        _warn_unchecked(inputs, [Check("whether the standbys can take over", reason)])
     if evidence.observed.view is None:  # No leader serves, so a change of leader can only help.
         return {}
 
@@ -107,7 +108,8 @@ def _will_forward(inputs: RunInputs, plan: Plan, server: ServerFacts) -> bool:
 def check_successors(inputs: RunInputs, run_module: RunModule, plan: Plan) -> ModuleResult:
     """Raise RaftError if a possible successor would fail its clients, and the playbook refuses that. Otherwise warn.
 
-    Until `result` has `is_last`, a fault that the run may still repair is only a warning.
+    It runs before the first change, when a fault that the run may repair is only a warning. It runs again with
+    `is_last` just before the leadership moves.
     """
     is_last = flag(inputs.result.get("is_last"), False)
     tried_hosts = [*plan["successor_hosts"], *(plan["retried_successors"] if is_last else ())]
@@ -121,7 +123,7 @@ def check_successors(inputs: RunInputs, run_module: RunModule, plan: Plan) -> Mo
             if is_blocking and (is_last or not _may_repair(inputs, plan, server, finding)):
                 refused.append(finding)
     if refused and _refuses(inputs) and not inputs.use_override(overrides.TAKEOVER):
-        raise RaftError(_refusal(refused, plan["departing_leader"] if is_last else ""))
+        raise RaftError(_refusal(refused, plan["departing_leader"] if is_last else ""), overrides.TAKEOVER.symptom)
 
     for finding in refused if is_last else findings:
         inputs.warn(f"{finding.cause}. {finding.remedy}")
@@ -131,7 +133,7 @@ def check_successors(inputs: RunInputs, run_module: RunModule, plan: Plan) -> Mo
 
 
 def _with_planned_mounts(evidence: Evidence, plan: Plan) -> Evidence:
-    """Add what `prepare_move` has found in the namespaces, because reading each of them again takes many requests."""
+    """Add the plugins that `prepare_move` has found in the namespaces. Reading them again would take many requests."""
     plugins = {**plan.get("leader_plugins", {}), **evidence.observed.plugins}
     return dataclasses.replace(evidence, observed=dataclasses.replace(evidence.observed, plugins=plugins))
 
@@ -168,7 +170,7 @@ def _may_repair(inputs: RunInputs, plan: Plan, server: ServerFacts, finding: Fin
 
 
 def _refuses(inputs: RunInputs) -> bool:
-    """Return whether the run is planned maintenance. A remedy for an emergency or an expiry must not wait."""
+    """Return whether the run is planned maintenance. Runs that repair an outage or an expiry only warn."""
     is_rebuild = inputs.variables.flag("_hf_rebuilt") or inputs.variables.has("_hf_replaced")
     return overrides.TAKEOVER in inputs.playbook.overrides and not is_rebuild
 
@@ -183,7 +185,7 @@ def _refusal(findings: t.Sequence[Finding], waiting_leader: str) -> str:
     return "\n".join(lines)
 
 
-def _warn_unchecked(inputs: RunInputs, checks: t.Sequence[str]) -> None:
+def _warn_unchecked(inputs: RunInputs, checks: t.Sequence[Check]) -> None:
     for line in summary.not_checked_lines(checks):
         inputs.warn(f"Before the leadership moves, {line}")
 
@@ -191,7 +193,7 @@ def _warn_unchecked(inputs: RunInputs, checks: t.Sequence[str]) -> None:
 def _read(
     inputs: RunInputs, run_module: RunModule, plan: Plan, tried_hosts: t.Collection[str], mount_scope: mounts.Scope
 ) -> Evidence:
-    """Return the evidence, also about the hosts that leave. The leader's host shows what its successor needs."""
+    """Return the evidence about the servers that stay, and about the leader, whose plugins its successor needs."""
     members = dict(plan["members"])
     for host, member in inputs.servers(plan.get("leaving_hosts", ())).items():
         members[host] = inputs.entry(member, member.node_id)

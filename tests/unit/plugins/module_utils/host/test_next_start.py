@@ -170,6 +170,7 @@ def test_a_harmful_change_is_named(host: Host, change: str, cause: str) -> None:
     host.shell(change)
     (obstacle,) = host.trial().obstacles
     assert cause in obstacle["cause"]
+    assert obstacle.get("is_seal_key", False) == ("seal.key" in change)
     assert "planted" not in str(obstacle)
 
 
@@ -305,7 +306,7 @@ def test_hidden_files_have_another_reason_after_an_edit(
     monkeypatch.setattr(data.Launch, "open_files", {})
     monkeypatch.setattr(data.Launch, "is_edited", is_edited)
     not_checked = host.trial(not_checked=2)._probes.not_checked
-    assert (f"{data.SUBJECT}: {data.HIDDEN_FILES}" in not_checked) != is_edited
+    assert any(check.kind == "hidden_files" for check in not_checked) != is_edited
 
 
 def test_a_log_that_is_read_only_inside_the_unit_is_found(host: Host, monkeypatch: pytest.MonkeyPatch) -> None:

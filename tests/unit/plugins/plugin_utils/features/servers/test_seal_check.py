@@ -19,6 +19,10 @@ NEW_SEAL = {"_holdfast_node_seen": {"seal": {"changes": True}}}
 WORKS_ON_HOST = {"_hf_host": {"seal_error": ""}}
 
 
+def failed_probe(kind):
+    return {"probes": {"failed": [{"subject": "a probe", "reason": "403", "kind": kind}]}}
+
+
 @pytest.mark.parametrize(
     ("api", "host", "variables", "refused"),
     [
@@ -26,9 +30,11 @@ WORKS_ON_HOST = {"_hf_host": {"seal_error": ""}}
         (FAILS, {}, {}, True),
         ({**FAILS, "seal_type": "gcpckms"}, {}, {}, True),
         ({}, {"_hf_host": {"seal_error": "403"}}, {}, True),
-        ({}, {"_hf_host": {"failed_probes": ["the key service: 403"]}}, {}, True),
-        ({"seal_type": "static"}, {"_hf_host": {"failed_probes": ["the log: 403"]}}, {}, False),
-        ({"seal_type": "static"}, {"_hf_host": {"obstacles": [{"cause": "its seal key /403 is missing"}]}}, {}, True),
+        ({}, {"_hf_host": failed_probe("key_service")}, {}, True),
+        ({"seal_type": "static"}, {"_hf_host": failed_probe("")}, {}, False),
+        ({"seal_type": "static"}, {"_hf_host": failed_probe("host")}, {}, True),
+        ({"seal_type": "static"}, {"_hf_host": {"obstacles": [{"cause": "403", "is_seal_key": True}]}}, {}, True),
+        ({"seal_type": "static"}, {"_hf_host": {"obstacles": [{"cause": "403"}]}}, {}, False),
         (FAILS, WORKS_ON_HOST, {}, False),
         ({**FAILS, "product": "holdfast"}, WORKS_ON_HOST, {}, True),
         (FAILS, NEW_SEAL, {}, False),

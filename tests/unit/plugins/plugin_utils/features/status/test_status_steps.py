@@ -15,6 +15,7 @@ import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._features.status.finding import Command, Finding
+from ansible_collections.holdfast.raft.plugins.module_utils._host.probing import Check
 from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.controller import with_api_defaults
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status import closing, evidence, show
 from ansible_collections.holdfast.raft.tests.unit.plugins import clusters
@@ -156,15 +157,15 @@ def test_a_run_reports_a_problem_only_while_it_lasts(lab, cluster, tmp_path):
 
 
 def test_files_that_a_server_has_verified_count_as_checked():
-    hidden = "the data files: this account may not see which files the server has open"
+    hidden = Check("the data files", "they are hidden", kind="hidden_files")
     verified = {"files_verified": True}
     facts = clusters.evidence(
         n1={"probe": verified, "report": {"not_checked": [hidden]}},
         n2={"report": {"not_checked": [hidden]}},
-        n3={"probe": verified, "report": {"not_checked": ["the data files: Permission denied"]}},
+        n3={"probe": verified, "report": {"not_checked": [Check("the data files", "Permission denied")]}},
     )
     checks = evidence.uninspected(run_inputs("status"), facts)
-    assert [check.partition(":")[0] for check in checks] == ["the data files of n2", "the data files of n3"]
+    assert [check.of for check in checks] == ["n2", "n3"]
 
 
 def test_only_a_run_that_writes_the_shell_file_names_it(lab, cluster, tmp_path):

@@ -9,8 +9,14 @@ from unittest import mock
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import Forbidden, RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._features.status import namespace_probe
+from ansible_collections.holdfast.raft.plugins.module_utils._features.status.mounts import MountProbe
+from ansible_collections.holdfast.raft.plugins.module_utils._host.probing import Check, Probes, denied
+from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client, Settings
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status import show, successors
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status.host_info import without_failure
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status.summary import not_checked_lines
 from ansible_collections.holdfast.raft.tests.unit.plugins.clusters import (
     CONNECTED,
     NO_LEADER,
@@ -161,8 +167,8 @@ def test_devices_that_the_token_may_not_list_cause_no_refusal():
 @pytest.mark.parametrize(
     ("n3", "variables", "reason"),
     [
-        ({"_hf_successor": {"not_checked": ["the host: no login"]}}, {}, "n3: no login"),
-        ({"_hf_successor": {"failed_probes": ["the host: it crashed"]}}, {}, "n3: it crashed"),
+        ({"_hf_successor": without_failure({"failed": True, "msg": "no login"})}, {}, "n3: no login"),
+        ({"_hf_successor": without_failure({"failed": True, "msg": "it crashed", "rc": 137})}, {}, "n3: it crashed"),
         (tried(REFUSED), {"limit": ["n1", "n2"]}, "n3: not in this run"),
         (tried(REFUSED), {"limit": ["n1"]}, "n2, n3: not in this run"),
         (tried(REFUSED), {"holdfast_status_hosts": False}, "n2, n3: holdfast_status_hosts is false"),
@@ -275,30 +281,58 @@ def test_a_successor_without_the_data_key_must_restart_first(playbook, restartin
 
 
 def test_a_data_key_that_the_token_cannot_read_is_not_checked():
-    observed = {"audit_devices": {}, "not_checked": [f"the data key of {URL['n3']}: denied", "the metrics: denied"]}
+    checks = [Check("the data key", "denied", URL["n3"], "data_key"), Check("the metrics", "denied")]
+    observed = {"audit_devices": {}, "not_checked": checks}
     run = Run("rolling_restart", observed, {}).prepare()
     assert not run.warnings
     assert f"not checked: the data key of {URL['n3']}: denied" in run.show()["said"]
 
 
+def probe_namespaces(denied_path):
+    """Probe a cluster with the namespaces team/ and team/web/, and return the checks that were not possible."""
+    children = {"sys/namespaces": ["team/"], "team/sys/namespaces": ["web/"]}
+
+    def get(client, path):
+        full_path = (client.settings.namespace or "") + path.partition("?")[0]
+        if full_path == denied_path:
+            raise Forbidden("denied", 403, f"{client.url}/v1/{path}", [])
+        return mock.Mock(data={"keys": children.get(full_path), "sealed": False, "sys/": {"type": "system"}})
+
+    state = evidence("OpenBao", n1={"node": {"version": "2.6.0"}})
+    client = Client(URL["n1"], Settings())
+    probes = Probes()
+    mount_probe = MountProbe(probes, "tables")
+    with mock.patch.object(Client, "get", get):
+        mount_probe.try_namespaces(client)
+        namespace_probe.examine(state.observed, state.nodes[0], client, mount_probe, probes)
+    return probes.not_checked
+
+
 @pytest.mark.parametrize(
-    ("subject", "path", "is_reported"),
+    ("denied_path", "subject", "is_reported", "names_policies"),
     [
-        ("the namespaces", "sys/namespaces", True),
-        ("the seal of team/", "sys/namespaces/team/seal-status", True),
-        ("the secrets engines of team/", "sys/mounts", False),  # No shipped policy allows it. Only status names it.
+        ("sys/namespaces", "the namespaces", True, True),
+        ("sys/namespaces/team/seal-status", "the seal of team/", True, True),
+        # No shipped policy reaches into a namespace. Only status names its mounts.
+        ("team/sys/namespaces/web/seal-status", "the seal of team/web/", True, False),
+        ("team/sys/mounts", "the secrets engines of team/", False, False),
+        ("team/sys/namespaces", "the namespaces in team/", False, False),
     ],
 )
-def test_namespaces_that_the_token_cannot_see_cause_no_warning(subject, path, is_reported):
-    check = f"{subject}: the token may not read {path}"
+def test_namespaces_that_the_token_cannot_see_cause_no_warning(denied_path, subject, is_reported, names_policies):
+    (check,) = probe_namespaces(denied_path)
+    assert str(check).startswith(f"{subject}: the token may not read")
     run = Run("rolling_restart", {"audit_devices": {}, "has_all_seals": False, "not_checked": [check]}, {}).prepare()
     assert not run.warnings
     report = "\n".join(run.show()["said"])
     assert (f"not checked: {check}" in report) == is_reported
-    assert report.count("playbook policies") == is_reported
+    assert report.count("playbook policies") == names_policies
+    assert len(not_checked_lines([check])) == 1 + names_policies
 
 
-@pytest.mark.parametrize("checks", [[], ["the namespaces: the token may not read sys/namespaces"]])
+@pytest.mark.parametrize(
+    "checks", [[], [dataclasses.replace(denied("the namespaces", "sys/namespaces"), kind="namespace_seal")]]
+)
 def test_a_released_policy_gets_one_line_that_names_policies(checks):
     observed = {"audit_devices": {}, "has_all_seals": not checks, "not_checked": checks}
     run = Run("rolling_restart", observed, {"_hf_data_key": {"restarts": True, "is_denied": True}})

@@ -12,6 +12,7 @@ import pytest
 from ansible_collections.holdfast.raft.plugins.module_utils._base.products import KINDS
 from ansible_collections.holdfast.raft.plugins.module_utils._features.status.finding import Shell
 from ansible_collections.holdfast.raft.plugins.module_utils._features.status.rules import diagnose
+from ansible_collections.holdfast.raft.plugins.module_utils._host.probing import Check, denied
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status import show
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status.summary import Run, lines, next_steps
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import shell_file
@@ -105,18 +106,29 @@ ROWS: dict[str, tuple[dict[str, t.Any], dict[str, t.Any], list[str], list[str]]]
     ),
     "several checks were left out": (
         {},
-        {"not_checked": ["a: no login", "b: the token may not read sys/auth", "c: no login"]},
+        {"not_checked": [Check("a", "no login"), denied("b", "sys/auth"), Check("c", "no login")]},
         ["not checked: a, c: no login\nnot checked: b: the token may not read sys/auth\n  The playbook policies"],
         [],
     ),
     "servers have the same reason": (
         {},
-        {"not_checked": ["the log of n1: a", "the ports of n1: b", "the log of n2: a", "the disk of n2: a"]},
-        ["not checked: the log of n1, n2; the disk of n2: a\nnot checked: the ports of n1: b"],
+        {"not_checked": [Check("log", "a", "n1"), Check("ports", "b", "n1"), Check("log", "a", "n2")]},
+        ["not checked: log of n1, n2: a\nnot checked: ports of n1: b"],
+        [],
+    ),
+    "subjects have the same reason": (
+        {},
+        {"not_checked": [Check("log", "a", "n1"), Check("disk", "a", "n2")]},
+        ["not checked: log of n1; disk of n2: a"],
         [],
     ),
     "a restore left stale standbys": ({}, {"has_stale_standbys": True}, ["cluster prod, failure tolerance"], []),
-    "a check was left out": ({}, {"not_checked": ["disks: denied"]}, ["is healthy", "not checked: disks: denied"], []),
+    "a check was left out": (
+        {},
+        {"not_checked": [Check("disks", "denied")]},
+        ["is healthy", "not checked: disks: denied"],
+        [],
+    ),
     "after an upgrade": (
         {},
         {"before": OLDER},
