@@ -37,7 +37,7 @@ def api_ca_expired(evidence: Evidence) -> t.Iterator[Diagnosis]:
 
 
 def api_ca_expiring(evidence: Evidence) -> t.Iterator[Diagnosis]:
-    """Find a CA that expires soon. A valid certificate does not help its server after that."""
+    """Find a CA that expires soon. Clients then reject its servers, even with valid certificates."""
     for ca, servers in _authorities(evidence.servers):
         time_left = ca["end"] - evidence.observed.time
         if time_left > min(WARNING_S, WARNING_SHARE * (ca["end"] - ca["start"])):

@@ -36,7 +36,7 @@ def audit_unusable(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
 
 
 def audit_device_failing(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
-    """Find a device that a server would not log to, beside a working one or where it cannot take over."""
+    """Find a failing audit device that does not endanger an election: another works, or the server is no candidate."""
     consequence, trials = _failure_as_leader(evidence, server)
     if trials:
         return _diagnosis(evidence, server, f"{consequence} after an election", trials)
@@ -68,7 +68,7 @@ def untried(evidence: Evidence, server: ServerFacts) -> list[str]:
 
 
 def _failure_as_leader(evidence: Evidence, server: ServerFacts) -> tuple[str, Trials]:
-    """Return how the server would fail after an election, and the devices that cause it. They are empty otherwise."""
+    """Return how the server would fail as the leader, and the devices that cause it. Return none if it would work."""
     if evidence.product == OPENBAO.name and (rejected := _rejected_blocks(evidence, server)):
         return NOT_ACTIVE, rejected
     enabled = evidence.observed.audit_devices or {}
@@ -85,7 +85,7 @@ def _failure_as_leader(evidence: Evidence, server: ServerFacts) -> tuple[str, Tr
 
 
 def _rejected_blocks(evidence: Evidence, server: ServerFacts) -> Trials:
-    """Return the blocks with which OpenBao does not become active, even if another device works."""
+    """Return the audit blocks in a server's configuration that keep OpenBao from becoming active."""
     enabled = evidence.observed.audit_devices
     if enabled is None:
         return {}
@@ -106,7 +106,7 @@ def _rejected_blocks(evidence: Evidence, server: ServerFacts) -> Trials:
 
 
 def _differs(evidence: Evidence, device: Device, listing: t.Mapping[str, t.Any]) -> bool:
-    """Return whether a block differs from the enabled device, which the leader's host declares exactly."""
+    """Return whether a server's audit block differs from the enabled device, while the leader's block matches it."""
     path = f"{device.path}/"
     if device.is_same(listing):
         return False
@@ -117,7 +117,7 @@ def _differs(evidence: Evidence, device: Device, listing: t.Mapping[str, t.Any])
 
 
 def _used_as_leader(evidence: Evidence, server: ServerFacts) -> Trials:
-    """Return the devices that the server would log to. A new leader removes those that only others declare."""
+    """Return the devices that the server would log to. It would disable those that only other hosts declare."""
     declared = {path for other in evidence.servers for path, trial in _trials(other).items() if trial["block"]}
     used = {}
     for path, trial in _trials(server).items():
@@ -127,13 +127,13 @@ def _used_as_leader(evidence: Evidence, server: ServerFacts) -> Trials:
 
 
 def _is_not_enabled_yet(evidence: Evidence, path: str) -> bool:
-    """Return whether a device comes from the inventory, and not even the serving leader could set it up."""
+    """Return whether a device of the inventory cannot be enabled yet, because even the leader cannot set it up."""
     leader_trial = _leader_trials(evidence).get(path)
     return evidence.observed.audit_devices is None and leader_trial is not None and not leader_trial["can_be_set_up"]
 
 
 def _trials(server: ServerFacts) -> Trials:
-    """Return the results of a running server. One that is down has findings of its own."""
+    """Return the audit devices that a server's host has tried, or none if the server is down."""
     return server.report.next_start.get("audit_devices", {}) if server.node.reachable else {}
 
 

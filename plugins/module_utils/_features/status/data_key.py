@@ -4,7 +4,7 @@
 
 """The rule for a server of OpenBao or Vault that has missed a new data key. No I/O.
 
-A standby that forwards shows that only when it reads an entry with the new key, such as a later leader's address.
+A standby that forwards requests hides this fault until it must decrypt a new entry, such as the next leader's address.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ def data_key_missing(evidence: Evidence, server: ServerFacts) -> Diagnosis | Non
     if sealed := availability.sealed(evidence, server):
         remedy = "Unseal it, which loads the key. With auto-unseal, that needs a restart"
         return Diagnosis(server.name, f"{cause}, and has sealed itself", remedy, sealed.commands)
-    # The restart check lets one of them go first, even if the others are not healthy.
+    # One run must restart all of them. The restart check allows the first restart although the others are unhealthy.
     servers = [other for other in evidence.servers if other.unsealed and _lacks_key(other)]
     return Diagnosis(
         server.name, cause, "Restart it, which loads the key", [remedies.rolling_restart(evidence, servers)]

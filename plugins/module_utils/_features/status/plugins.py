@@ -18,7 +18,7 @@ USERS_OF = "the mounts that use the plugin {}"
 
 
 def plugin_missing(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
-    """Find a host that lacks a needed plugin which another host has, or that could not start it."""
+    """Find a host that could not run a plugin in use: it lacks a file that other hosts have, or could not start it."""
     next_start = server.report.next_start
     if "plugins" not in next_start:
         return None

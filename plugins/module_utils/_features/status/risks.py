@@ -102,7 +102,7 @@ def certificate_not_installed(_evidence: Evidence, server: ServerFacts) -> Diagn
 
 
 def _ending(evidence: Evidence, kind: str, seconds: float, share: float) -> t.Iterator[tuple[Validity, str]]:
-    """Yield the CAs or CRLs with neither `seconds` nor that `share` of their lifetime left, each with a message."""
+    """Yield each CA or CRL with less than both `seconds` and that `share` of its lifetime left, with a message."""
     now = evidence.observed.time
     for validity in evidence.observed.validities:
         lifetime = validity.end - validity.start
@@ -296,7 +296,7 @@ def _snapshot_remedy(evidence: Evidence) -> tuple[str, list[Command]]:
 def snapshot_overdue(evidence: Evidence) -> t.Iterator[Diagnosis]:
     """Find scheduled snapshots that have stopped or never began.
 
-    The leader's clock counts, since it gave them their times.
+    Their age is measured by the leader's clock, which has dated them.
     """
     job = evidence.observed.snapshots
     if job is None:
@@ -342,7 +342,7 @@ def snapshot_failing(evidence: Evidence) -> t.Iterator[Diagnosis]:
 
 
 def snapshot_job_missing(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
-    """Find a voter whose host would store no snapshot. If no job has ever run, snapshot_overdue says that once."""
+    """Find a voter whose host would store no snapshot. Leave a job that has never run to snapshot_overdue."""
     job = evidence.observed.snapshots
     fault = server.report.snapshot_job_fault
     if not fault or not server.may_lead or (job and not job.every):
@@ -376,7 +376,7 @@ def standby_reads(evidence: Evidence) -> t.Iterator[Diagnosis]:
     """Find standbys of OpenBao that answer reads themselves, unless the user has chosen that."""
     settings_by_url = {server.node.url: server.expected.standby_setting for server in evidence.servers}
     reading_urls = [url for url, probe in evidence.observed.probes.items() if probe.serves_reads]
-    # A member that the inventory lacks follows the choice for the others.
+    # A member that is not in the inventory is assumed to have the same setting as the others.
     default = "false" if "false" in settings_by_url.values() else ""
     values = {settings_by_url.get(url, default) for url in reading_urls} - {"false"}
     if not values:

@@ -200,7 +200,7 @@ def _changed_listeners(server: ServerFacts) -> t.Iterator[str]:
 
 
 def _accepts(listeners: t.Iterable[str], address: str) -> bool:
-    """Return whether a connection to `address` may arrive at one of the listeners. Names and NAT hide the host."""
+    """Return whether a connection to `address` may arrive at a listener. With DNS or NAT, their hosts may differ."""
     host, port = endpoint(address)
     for own_host, own_port in map(endpoint, listeners):
         is_loopback = own_host.startswith("127.") or own_host == "::1"
@@ -221,7 +221,7 @@ def _proven_keys(evidence: Evidence) -> set[str]:
 
 
 def _has_other_seal_key(evidence: Evidence, server: ServerFacts) -> bool:
-    """Return whether a server lacks the proven static keys or, without any, those of most servers."""
+    """Return whether a server lacks the static keys that have unsealed others, or else those that most servers have."""
     own_keys = set(server.report.next_start.get("seal_keys", ()))
     if not own_keys:
         return False

@@ -35,7 +35,7 @@ def warn_of_new_leader(inputs: RunInputs, run_module: RunModule, _plan: Plan) ->
 
 
 def without_lost_site(inputs: RunInputs, _run_module: RunModule, _plan: Plan) -> Plan:
-    """Keep the playbook unseal from the hosts in holdfast_remove, if there is an active zone."""
+    """Leave the hosts in holdfast_remove sealed if there is an active zone, because they belong to the lost site."""
     if not inputs.active_zone:
         return {}
     return {"play_urls": [member.url for host, member in inputs.members.items() if host in inputs.play_hosts]}
@@ -78,7 +78,7 @@ def _read_returned(inputs: RunInputs, run_module: RunModule, plan: Plan) -> data
 
 
 def _command(inputs: RunInputs, words: str) -> str:
-    """Return the command for a playbook. It must not repeat the file with one key holder's key, or with old keys."""
+    """Return the command for a playbook, with this run's options unless they name one key holder's key or old keys."""
     has_old_keys = os.path.basename(inputs.paths.keys.shares_file).startswith(BEFORE)
     if has_old_keys or inputs.variables.flag("holdfast_partial"):
         login = "" if command_line.is_awx_job(inputs.variables) else login_options.of_this_run()

@@ -129,7 +129,7 @@ def _wait(
 
 
 def _state_lines(cluster: str, state: verdict.State) -> list[str]:
-    """Return the state for a playbook that has no summary. Its token may not be allowed to read the members' health."""
+    """Describe the cluster for a playbook that has no summary. Health is left out, as the token may not read it."""
     if state.leader_error:
         heading = f"cluster {cluster} is not in service"
     else:

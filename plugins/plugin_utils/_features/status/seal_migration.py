@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Whether a run has migrated the seal. After that, no earlier snapshot fits the cluster. No I/O."""
+"""The detection of a seal migration during a run. Earlier snapshots then need the old seal. No I/O."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ class SealState(t.NamedTuple):
 
 
 def state_of(nodes: t.Iterable[Node]) -> SealState:
-    """Return the state that the leader reports, or else all servers. A standby may be ahead of the cluster."""
+    """Return the leader's seal, or else that of all servers. During a migration, standbys get the new seal first."""
     members = [node for node in nodes if node.initialized]
     witnesses = [node for node in members if node.is_leader] or members
     seal_types = {node.seal_type for node in witnesses}
@@ -30,7 +30,7 @@ def state_of(nodes: t.Iterable[Node]) -> SealState:
 
 
 def old_seal(inputs: RunInputs, plan: Plan) -> str:
-    """Return the seal before the run, or "". If no server has told it, the hosts' configuration does."""
+    """Return the type of the seal before the run, from the servers or else from their configuration, or ""."""
     return plan["before"].get("seal_type") or _common_seal(inputs, "configured")
 
 
@@ -57,7 +57,7 @@ def _common_seal(inputs: RunInputs, version: t.Literal["configured", "wanted"]) 
         inspection = inputs.registered(host).inspection
         seal = inspection.get("seal", {})
         is_installed = inspection.get("has_data") and inspection.get("storage")
-        # Without `wanted`, something else than the seal blocks chooses the seal.
+        # `wanted` is None if a setting or an environment variable chooses the seal.
         if is_installed and seal.get("wanted") is not None and blocks.UNKNOWN not in seal[version]:
             seal_types.add(blocks.enabled(seal[version]))
     return seal_types.pop() if len(seal_types) == 1 else ""
