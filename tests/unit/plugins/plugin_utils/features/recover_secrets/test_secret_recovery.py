@@ -8,12 +8,14 @@ from unittest import mock
 
 import pytest
 
+from ansible_collections.holdfast.raft.plugins.action.secret_recovery import ActionModule
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import (
     ApiError,
     Forbidden,
     RaftError,
     Unreachable,
 )
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster import module_base
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.recover_secrets import action as secret_recovery
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.recover_secrets.snapshot_search import Snapshot
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.values import RunVariables
@@ -274,3 +276,22 @@ def test_metadata_in_a_folder_does_not_hide_the_value_from_an_older_snapshot(clu
     assert "only its metadata" in str(cluster.recover("kv/")["lines"])
     cluster.recover("kv/,kv/app")
     assert cluster.written_paths == [METADATA, DATA, DATA]
+
+
+def test_the_action_reaches_the_cluster_without_a_module(lab, tmp_path, monkeypatch):
+    """The helpers for modules may use any attribute of AnsibleModule."""
+    monkeypatch.setattr(module_base, "mask", lambda module, _secrets: module.log("masked"))
+    monkeypatch.setattr(module_base, "register_secrets", (registered := []).extend)
+    monkeypatch.setattr("resource.setrlimit", mock.Mock())
+    monkeypatch.setattr(secret_recovery.RecoveryTask, "recover", lambda _task, live: live.leader.get("sys/mounts"))
+    token_file = tmp_path / "token"
+    token_file.write_text("revoked-token")
+    api = lab.params(lab.cluster("n1"), token_file=str(token_file))
+    task = mock.Mock(async_val=0, check_mode=False, args={})
+    templar = mock.Mock(template=lambda value: value)
+    action = ActionModule(task, mock.Mock(), mock.Mock(), mock.Mock(), templar, mock.Mock())
+    monkeypatch.setattr("ansible_collections.holdfast.raft.plugins.action.secret_recovery.vault_files", mock.Mock())
+    result = action.run(task_vars={"holdfast_plan": {"home": str(tmp_path)}, "holdfast_api": api})
+    assert result["failed"]
+    assert f"in {token_file}" in result["msg"]
+    assert registered == ["revoked-token"]
