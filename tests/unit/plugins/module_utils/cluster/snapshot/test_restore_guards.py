@@ -296,3 +296,17 @@ def test_only_check_mode_accepts_a_missing_snapshot(secrets):
     assert not run_module(raft_snapshot.main, options, check=True)["changed"]
     with pytest.raises(ModuleFailed, match=r"missing\.snap"):
         run_module(raft_snapshot.main, options)
+
+
+@pytest.mark.parametrize("is_holdfast", [True, False])
+def test_a_snapshot_that_cannot_be_searched_for_losses_only_causes_a_warning(secrets, tmp_path, is_holdfast):
+    backup = tmp_path / "backup.snap"
+    backup.write_bytes(archive(state(secrets) + record("logical/1234/revoked/0a-01", b"x"), "ours"))
+    _overrides, job = next(restores(secrets, contents(secrets), []))  # Its file is empty.
+    job.backup_file = str(backup)
+    job.holdfast = is_holdfast
+    mounts = {"sys/mounts": {"db/": {"type": "database", "uuid": "5678"}}}
+    losses = job.find_losses(mock.Mock(get=lambda path: mock.Mock(data=mounts.get(path, {}))))
+    (warning,) = losses.warnings
+    assert f"{job.path} cannot be read" in warning
+    assert ("db/" in losses.external) is not is_holdfast
