@@ -320,6 +320,24 @@ def test_a_renewed_ca_for_client_certificates_asks_for_a_restart(aged: AgeingClu
         aged.follow(report)
 
 
+def expire_the_ca_for_client_certificates(aged: AgeingCluster) -> None:
+    require_client_certificates(aged)
+    aged.age(("ca",), days=-2)
+    aged.reboot(*HOSTS)
+
+
+def test_a_renewal_fails_while_the_servers_have_the_expired_ca_for_clients(aged: AgeingCluster) -> None:
+    expire_the_ca_for_client_certificates(aged)
+    aged.hand_out("ca.pem", aged.play("renew_certificates", fails=aged.program != HOLDFAST))
+    aged.reboot(*HOSTS)
+    aged.play("build")
+
+
+def test_the_advice_of_status_replaces_an_expired_ca_for_clients(aged: AgeingCluster) -> None:
+    expire_the_ca_for_client_certificates(aged)
+    aged.hand_out("ca.pem", "".join(map(aged.run, aged.operator.status().commands)))
+
+
 def test_own_certificates_are_announced_and_replaced(aged: AgeingCluster) -> None:
     directory = aged.pki / "own"
     directory.mkdir()

@@ -171,10 +171,13 @@ def _move_data_aside(evidence: Evidence, server: ServerFacts) -> Command:
 def renew_expired(evidence: Evidence, restarted: t.Sequence[ServerFacts] = ()) -> list[Command]:
     """Return the commands that bring the API back after the playbooks' own certificates have expired.
 
-    The renewal comes first, because build needs the API for a pending restart or join.
+    The renewal precedes build, which needs the API for a pending restart or join. The servers in `restarted` stop even
+    earlier, because the renewal fails while they reject their clients.
     """
     renewal = playbook("renew_certificates", limit=_limit(evidence))
-    return [renewal, *(restart_together(evidence, restarted) or [build(evidence)])]
+    stops = [systemctl(server, "stop") for server in restarted]
+    starts = [command for server in restarted for command in start(evidence, server)]
+    return [*stops, renewal, *(starts or [build(evidence)])]
 
 
 def restart_together(evidence: Evidence, servers: t.Sequence[ServerFacts]) -> list[Command]:

@@ -17,7 +17,11 @@ RENEW_CERTIFICATES = Playbook[RunInputs](
     "renew_certificates",
     includes=(BUILD,),
     overrides=(overrides.CONTROLLER_CLOCK,),
-    steps={"read": Step(steps.hosts, Stage.READ), "plan": Step(steps.renew, Stage.PLAN)},
+    steps={
+        "read": Step(steps.hosts, Stage.READ),
+        "plan": Step(steps.renew, Stage.PLAN),
+        "check_result": Step(steps.check_result),
+    },
     sends_secrets=False,
     needs_one_leader=False,
     changes=changes.of_renewal,

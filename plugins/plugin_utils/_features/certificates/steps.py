@@ -11,14 +11,21 @@ import time
 import typing as t
 
 from ....module_utils._base.errors import RaftError
+from ....module_utils._base.next_steps import printed
+from ....module_utils._base.waiter import Waiter
+from ....module_utils._cluster.models import Node
 from ....module_utils._host.pki import ca_checks, certificate, chain, store
 from ..._plan import addresses
+from ..._plan.changes import describe, left_to_do, of_run
 from ..._plan.modules import RunModule
-from ..._plan.plan import Plan
+from ..._plan.plan import ModuleResult, Plan
 from ..._plan.run_inputs import RunInputs
 from ..servers.certificates import plan_installation
 from ..servers.options import ca_name, pki_options
 from ..servers.plan import BuildPlan
+from ..status import closing, leaders
+
+RELOAD_TIMEOUT_S = 5
 
 
 def hosts(inputs: RunInputs, _run_module: RunModule, _plan: Plan) -> BuildPlan:
@@ -59,6 +66,43 @@ def renew(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> Plan:
         _check_only_renewals(inputs, due)
     ca_checks.check_newest(certificates.ca, installed, [name for name in names if f"{name}.pem" in due], new_keys=False)
     return {"installing": names, **plan_installation(inputs, run_module, pki, bool(due))}
+
+
+def check_result(inputs: RunInputs, run_module: RunModule, plan: BuildPlan) -> ModuleResult:
+    """Run the closing check. Raise RaftError if the servers reject their clients after the renewal of the CA.
+
+    The shared check misses that: an expired CA hides the leader from the start, so the run seems to need none.
+    """
+    has_new_ca = plan["ca"] in plan.get("client_files", {}) and not inputs.check_mode
+    if has_new_ca and inputs.listener_setting("tls_client_ca_file") and not plan["before"]["leaders"]:
+        _check_accepts_clients(inputs, run_module, plan)
+    return closing.check_result(inputs, run_module, plan)
+
+
+def _check_accepts_clients(inputs: RunInputs, run_module: RunModule, plan: BuildPlan) -> None:
+    """Raise RaftError if no leader responds, and the TLS handshake fails with a server that has the new files."""
+    changes = of_run(inputs, plan)
+    updated_hosts = [host for change in changes for host in change.updated]
+    waiter = Waiter(min(inputs.wait_timeout, RELOAD_TIMEOUT_S))
+    while True:
+        nodes = leaders.read_nodes(inputs, run_module, inputs.wanted)
+        rejecting_hosts = [host for host, node in nodes.items() if host in updated_hosts and _may_reject(node)]
+        if not rejecting_hosts or any(node.is_leader for node in nodes.values()):
+            return
+        if not waiter.left():
+            break
+        time.sleep(1)
+
+    cause = (
+        f"cluster {inputs.name} is not in service: the TLS handshake still fails with {', '.join(rejecting_hosts)}. "
+        "OpenBao and Vault verify their clients with the old CA until they restart. The renewal was not undone"
+    )
+    raise RaftError("\n".join([cause, *describe(inputs, changes), *printed(left_to_do(inputs, changes))]))
+
+
+def _may_reject(node: Node) -> bool:
+    """Return whether a server ends each connection. With TLS 1.3, its alert about the certificate is often lost."""
+    return node.untrusted or (node.silent and node.port_state == "open")
 
 
 def _has_expired(installed: ca_checks.HostCertificates) -> bool:

@@ -37,6 +37,7 @@ NEEDS_REAL_RUN = (
     "because the snapshot was not saved",
     "still responds there, though the servers",
     "could be elected. Stop these servers now",
+    "The renewal was not undone",
 )
 
 

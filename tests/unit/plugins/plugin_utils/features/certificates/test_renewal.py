@@ -6,11 +6,14 @@ from __future__ import annotations
 import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import Node
 from ansible_collections.holdfast.raft.plugins.modules import holdfast_pki
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.certificates import steps as renew_certificates
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers.options import pki_options
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status import closing
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import run_module
-from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import Servers, run_inputs
+from ansible_collections.holdfast.raft.tests.unit.plugins.guards import expecting
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import Servers, run_inputs, run_step
 
 EXPIRING = {"holdfast_pki_valid_days": 800, "holdfast_pki_renew_before_days": 400}
 
@@ -50,3 +53,30 @@ def test_no_new_ca_is_made(renew, tmp_path):
 @pytest.mark.parametrize("given", [{"holdfast_pki": False}, {"holdfast_service": "vault"}])
 def test_certificates_from_elsewhere_are_left_alone(renew, given):
     assert renew(**given)["installing"] == []
+
+
+URL = "https://n1:8200"
+REJECTS = Node(URL, error="handshake", untrusted=True)
+SEALED = Node(URL, initialized=True)
+
+
+@pytest.mark.parametrize(
+    ("nodes", "has_new_ca", "error"),
+    [
+        ([REJECTS] * 9, True, r"(?s)not in service.*ca\.pem has changed.*status"),
+        ([Node(URL, error="EOF", silent=True)] * 9, True, "not in service"),
+        ([REJECTS] * 9, False, ""),
+        ([REJECTS, SEALED], True, ""),
+        ([Node(URL, error="refused", silent=True, port_state="closed")], True, ""),
+    ],
+    ids=["old CA in memory", "lost alert", "another cause", "slow reload", "stopped"],
+)
+def test_a_new_ca_fails_the_run_while_the_servers_reject_their_clients(clock, monkeypatch, nodes, has_new_ca, error):
+    monkeypatch.setattr(closing, "check_result", lambda *_arguments: {})
+    host = {"holdfast_node_api_addr": URL, "_holdfast_node_seen": {"changed": True}}
+    settings = {"tls_client_ca_file": "/etc/ca.pem"}
+    inputs = run_inputs("renew_certificates", hosts={"n1": host}, holdfast_node_listener_settings=settings)
+    plan = {**inputs.described(), **closing.plan_check(inputs, {"n1": REJECTS}), "installing": ["n1"]}
+    plan["client_files"] = {plan["ca"]: "now"} if has_new_ca else {}
+    with expecting(error):
+        run_step(inputs, "check_result", plan, Servers(statuses=[{"nodes": [node.as_dict()]} for node in nodes]))
