@@ -199,5 +199,5 @@ def test_a_failed_unseal_also_has_the_command(monkeypatch):
     inputs = run_inputs("unseal")
     servers = unsealed_servers("Vault", MISSING)
     monkeypatch.setattr(closing, "check_result", mock.Mock(side_effect=RaftError("timed out")))
-    with pytest.raises(RaftError, match=f"timed out.*{COMMAND}"):
+    with pytest.raises(RaftError, match=f"timed out\\n.*{COMMAND}"):
         step("unseal", "check_result")(inputs, servers, plan_of(inputs))
