@@ -7,6 +7,9 @@ building the server's archive, so pip needs its index; pip's own cache stays in 
 With --base, that commit and this checkout take turns at each step. Each side has its own playbooks and ansible.cfg, and
 both use the same Ansible and inventory.
 
+With --release, the servers are OpenBao or Vault. With --fast-timers, the checkout's side gets the settings for test
+clusters, and is compared with itself without them.
+
 Over SSH, every host has its own connection to one sshd on loopback. A proxy adds 50 ms per round trip to SSH and to the
 servers' API, also when a joining server calls it. Raft traffic is not delayed.
 
@@ -29,6 +32,7 @@ import tempfile
 import time
 from collections.abc import Callable, Generator, Iterator, Sequence
 from pathlib import Path
+from typing import Any, NamedTuple
 
 from bench import playbooks_ssh
 from bench.delay import delayed
@@ -41,6 +45,14 @@ PLACE = ROOT / ".state" / "bench"
 ROUND_TRIP_S = 0.05
 TRANSPORTS = ("local", "ssh")
 ADDED_SERVERS = 2
+FAST_TIMERS = {"performance_multiplier": 1, "autopilot_reconcile_interval": "1s", "autopilot_update_interval": "200ms"}
+
+
+class Side(NamedTuple):
+    """The playbooks of one side of a comparison, and its additional inventory variables."""
+
+    checkout: Path
+    variables: dict[str, Any]
 
 
 def base_checkout(base: str) -> Path:
@@ -68,14 +80,17 @@ def loopback(side: str) -> str:
 
 
 @contextlib.contextmanager
-def clusters(checkouts: dict[str, Path], transport: str, servers: int) -> Iterator[dict[str, Cluster]]:
+def clusters(sides: dict[str, Side], transport: str, servers: int) -> Iterator[dict[str, Cluster]]:
     """Yield an unbuilt cluster of up to `servers` servers for each side. Then remove all their processes and files."""
     with contextlib.ExitStack() as stack:
         folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="bench-"))).resolve()
         stack.enter_context(killing_descendants())
         sshd = (loopback("checkout"), port(0, SSHD))
         login = playbooks_ssh.start(folder / "ssh", sshd) if transport == "ssh" else None
-        found = {side: Cluster(path, folder / side, loopback(side), login) for side, path in checkouts.items()}
+        found = {
+            name: Cluster(side.checkout, folder / name, loopback(name), login, side.variables)
+            for name, side in sides.items()
+        }
         for cluster in found.values():
             cluster.prepare(servers)
             if login:
@@ -84,13 +99,13 @@ def clusters(checkouts: dict[str, Path], transport: str, servers: int) -> Iterat
 
 
 def measure(
-    checkouts: dict[str, Path], transport: str, size: int, number: int, steps: Sequence[str], logs: Path
+    sides: dict[str, Side], transport: str, size: int, number: int, steps: Sequence[str], logs: Path
 ) -> Generator[Result, None, None]:
     """Yield the results of round `number` on new clusters. The first build always runs, since the others need it."""
     # The checkout starts the first round, so that cold caches never count in its favour.
-    order = sorted(checkouts, reverse=number % 2 == 1)
+    order = sorted(sides, reverse=number % 2 == 1)
     servers = size
-    with clusters(checkouts, transport, size + ADDED_SERVERS) as found:
+    with clusters(sides, transport, size + ADDED_SERVERS) as found:
         for step in (step for step in STEPS if step == "build" or step in steps):
             servers += ADDED_SERVERS if step == "grow" else 0
             for side in order:
@@ -102,9 +117,19 @@ def measure(
                 yield Result(side, transport, size, number, step, servers, **figures)
 
 
+def sides_of(options: argparse.Namespace) -> dict[str, Side]:
+    """Return the checkout's side, and the side `base` if the options ask for a comparison."""
+    variables = {"holdfast_release": os.path.abspath(options.release)} if options.release else {}
+    timers = {"holdfast_node_storage_settings": FAST_TIMERS} if options.fast_timers else {}
+    sides = {"checkout": Side(ROOT, {**variables, **timers})}
+    if options.base or options.fast_timers:
+        sides["base"] = Side(base_checkout(options.base) if options.base else ROOT, variables)
+    return sides
+
+
 def run(options: argparse.Namespace, results: list[Result], file: Path) -> bool:
     """Measure, and print and save each result at once. Return whether all steps succeeded."""
-    checkouts = {"checkout": ROOT, **({"base": base_checkout(options.base)} if options.base else {})}
+    sides = sides_of(options)
     logs, succeeded, skipped = file.with_suffix(""), True, set()
     logs.mkdir()
     for number, transport, size in itertools.product(range(1, options.rounds + 1), options.transports, options.sizes):
@@ -112,7 +137,7 @@ def run(options: argparse.Namespace, results: list[Result], file: Path) -> bool:
             continue
         label = f"round {number} of {options.rounds}, {transport}, from {size} servers"
         try:
-            with contextlib.closing(measure(checkouts, transport, size, number, options.steps, logs)) as measured:
+            with contextlib.closing(measure(sides, transport, size, number, options.steps, logs)) as measured:
                 for result in measured:
                     results.append(result)
                     saved = {"base": options.base, "results": [dataclasses.asdict(each) for each in results]}
@@ -159,6 +184,8 @@ def main() -> int:
         "python -m bench.playbooks", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
     parser.add_argument("--base", help="a commit, or the directory of a checkout, to compare with")
+    parser.add_argument("--release", help="a release file of OpenBao or Vault, to install instead of holdfast")
+    parser.add_argument("--fast-timers", action="store_true", help="compare short timers with the default ones")
     parser.add_argument("--sizes", type=_sizes, default="3,9", help="servers at the first build (default: %(default)s)")
     for name, known in (("transports", TRANSPORTS), ("steps", tuple(STEPS))):
         parser.add_argument(f"--{name}", type=_some_of(known), default=",".join(known), help="some of %(default)s")

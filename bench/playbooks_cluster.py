@@ -49,6 +49,7 @@ class Cluster:
     folder: Path
     address: str
     login: dict[str, str] | None = None
+    variables: dict[str, Any] = dataclasses.field(default_factory=dict)  # These are added to the inventory.
     pids: list[int] = dataclasses.field(default_factory=list)  # The servers' processes after the last step.
 
     @property
@@ -75,6 +76,7 @@ class Cluster:
             "holdfast_node_service_manager": "process",
             "ansible_connection": "ssh" if self.login else "local",
             **(self.login or {}),
+            **self.variables,
         }
         hosts = {f"n{number}": self._host(number) for number in range(1, servers + 1)}
         return {"all": {"vars": shared, "children": {"holdfast": {"hosts": hosts}}}}

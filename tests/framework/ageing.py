@@ -17,6 +17,7 @@ from cryptography.hazmat.primitives import hashes, serialization
 
 from framework.broken_clusters import HOSTS, Victim
 from framework.oracle import Oracle
+from framework.processes import FAST
 from framework.single_server import Api, leader_of
 from framework.waiting import until
 from tools.local_cluster import LocalCluster
@@ -78,9 +79,7 @@ class AgeingCluster(Victim):
         self.program = program
         self._variables: dict[str, object] = {}
         cluster.use_hosts(*HOSTS)
-        self.set_variables(
-            holdfast_pki_client_names=["app"], holdfast_node_storage_settings={"performance_multiplier": 2}
-        )
+        self.set_variables(holdfast_pki_client_names=["app"], holdfast_node_storage_settings=FAST)
         cluster.play("build")
         cluster.play("policies")
         self.pki = cluster.ca_cert.parent

@@ -12,6 +12,7 @@ import textwrap
 import typing as t
 
 from framework import ROOT
+from framework.processes import FAST
 from framework.single_server import HOLDFAST
 from tools.live_server import release
 from tools.local_cluster import LocalCluster
@@ -36,7 +37,7 @@ def production(program: str, archive: str, place: pathlib.Path) -> t.Iterator[Lo
     inventory = (ROOT / "inventories" / "local.yml").read_text().replace("_name: local", "_name: production")
     cluster.inventory = place / "production.yml"
     cluster.inventory.write_text(re.sub(r"(?m)^( +)n(\d):", r"\1vault\2:", inventory))
-    set_variables(cluster, "holdfast_node_storage_settings: {performance_multiplier: 2}")
+    set_variables(cluster, f"holdfast_node_storage_settings: {FAST}")
     try:
         yield cluster
     finally:

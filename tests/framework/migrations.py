@@ -17,6 +17,7 @@ import typing as t
 import requests
 
 from framework import ROOT
+from framework.processes import FAST
 from tools import live_server
 from tools.local_cluster import LocalCluster
 
@@ -39,11 +40,10 @@ class Side:
         self.local = LocalCluster(place / group)
         self.home = place / group / "cluster"
         self.hosts = {f"{group}{n}": {"holdfast_node_api_addr": self.local.url(f"n{n}")} for n in range(1, servers + 1)}
-        package = (
-            {"holdfast_release": str(live_server.release(program, place.parent))}
-            if program
-            else {"holdfast_node_archive": archive}
-        )
+        package: dict[str, t.Any] = {"holdfast_node_archive": archive}
+        if program:
+            release = live_server.release(program, place.parent)
+            package = {"holdfast_release": str(release), "holdfast_node_storage_settings": FAST}
         self.variables = {
             "holdfast_cluster_name": NAMES[group],
             "holdfast_local_dir": str(self.home),

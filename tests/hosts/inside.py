@@ -28,6 +28,7 @@ def main(scenario: Scenario, packages: Packages, place: pathlib.Path, report: pa
     for directory in (str(place), "/run"):
         call("mount", "-t", "tmpfs", "-o", "mode=755", "tmpfs", directory)
     lab = Lab(place, packages, scenario.service, scenario.layout)
+    lab.has_default_timers = scenario.default_timers
     if scenario.language:
         lab.use_language(scenario.language)
     if scenario.bastion or scenario.dual_stack_names:

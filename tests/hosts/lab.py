@@ -20,6 +20,7 @@ import requests
 import urllib3.util.connection
 import yaml
 from framework import layouts
+from framework.processes import FAST
 
 from . import jobs
 from .bastion import Bastion
@@ -83,6 +84,7 @@ class Lab:
         self.bastion: Bastion | None = None
         self.direct = False  # Plays run in the servers' network, although there is a bastion.
         self.verbosity = 0
+        self.has_default_timers = False  # OpenBao and Vault keep their slow elections and autopilot.
         self.cluster_addresses: dict[str, str] = {}  # Only for the hosts whose API has another address.
         self.own_keys: pathlib.Path | None = None  # The tests' key file, once the administrator's has no valid token.
         self.temporary: pathlib.Path | None = None  # The controller's TMPDIR, instead of this machine's.
@@ -366,7 +368,7 @@ class Lab:
                 hosts[name]["holdfast_node_cluster_addr"] = self.cluster_addresses[name]
             return {"hosts": hosts}
 
-        common = {
+        common: dict[str, t.Any] = {
             "ansible_user": ADMIN,
             "ansible_become": True,
             "ansible_ssh_private_key_file": str(self._key),
@@ -381,6 +383,8 @@ class Lab:
             common["holdfast_release" if self.release in THEIRS else "holdfast_node_archive"] = str(
                 self.packages.archives[self.release]
             )
+            if self.release in THEIRS and not self.has_default_timers:
+                common["holdfast_node_storage_settings"] = FAST
             children["holdfast_retired"] = group(self.retired)
         for zone, names in self.zones.items():
             children[zone] = {**group(names), "vars": {"holdfast_zone": zone}}

@@ -50,6 +50,7 @@ class Scenario:
     bastion: str = ""  # The Debian suite of a bastion, through which alone the plays reach the hosts.
     language: str = ""  # The locale of the plays, such as fr_FR.UTF-8. The scenario fails without its translations.
     dual_stack_names: bool = False  # The inventory has names, with an IPv4 address and an unroutable IPv6 address.
+    default_timers: bool = False  # The servers of OpenBao or Vault that the plays install get no faster timers.
     ci: bool = False  # CI runs the scenario. The others are parts of the gate `hosts`.
 
     @property

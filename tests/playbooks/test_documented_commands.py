@@ -19,6 +19,7 @@ import typing as t
 import pytest
 import yaml
 from framework import ROOT
+from framework.processes import FAST
 from framework.products import HOLDFAST, PRODUCTS, STANDBY_READS
 
 from tools import live_server
@@ -89,7 +90,7 @@ class Reader:
         self.variables: dict[str, t.Any] = {}
         if program != HOLDFAST:
             self.variables["holdfast_release"] = str(live_server.release(program, place))
-            self.variables["holdfast_node_storage_settings"] = {"performance_multiplier": 2}
+            self.variables["holdfast_node_storage_settings"] = FAST
         programs = place / ".venv" / "bin"
         programs.mkdir(parents=True)
         (programs / "holdfast").symlink_to(cluster.programs / "holdfast")

@@ -7,6 +7,7 @@ import json
 
 import pytest
 from framework import ROOT
+from framework.processes import FAST
 from framework.products import IS_VAULT, LIVE, LIVE_GATE
 from framework.single_server import HOLDFAST, Api, SingleServer, kms_seal, transit_seal
 
@@ -99,7 +100,7 @@ def test_a_dead_seal_allows_only_the_restart_that_repairs_it(program, tmp_path, 
     with transit_seal(HOLDFAST, tmp_path / "service") as seal:
         service = Api(seal["address"], seal["token"])
         seal["token"] = new_token(service)
-        cluster.variables = {"holdfast_seal": {"transit": seal}}
+        cluster.variables = {"holdfast_seal": {"transit": seal}, "holdfast_node_storage_settings": FAST}
         try:
             cluster.play("build")
             pids = [cluster.pid(host) for host in ("n1", "n2", "n3")]

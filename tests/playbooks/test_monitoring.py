@@ -21,6 +21,7 @@ import pytest
 import requests
 import yaml
 from framework.broken_clusters import Victim
+from framework.processes import FAST
 from framework.products import IS_VAULT
 from framework.waiting import until
 
@@ -137,7 +138,7 @@ def cluster(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFac
         place / "state", str(release(os.environ["BAO_BIN"], place)) if live else request.getfixturevalue("archive")
     )
     found.variables = {"holdfast_audit": [{"type": "file", "options": {"file_path": f"{place}/audit/requests.log"}}]}
-    found.variables["holdfast_node_storage_settings"] = {"performance_multiplier": 2}
+    found.variables["holdfast_node_storage_settings"] = FAST
     found.variables["holdfast_node_settings"] = {}
     if live and not IS_VAULT:
         found.variables["forwarding_hosts"] = FORWARDING_HOSTS[request.param]

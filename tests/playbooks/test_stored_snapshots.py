@@ -15,6 +15,7 @@ import typing as t
 
 import pytest
 from framework import ROOT, quorum_loss, s3_server
+from framework.processes import FAST
 from framework.products import LIVE, PRODUCTS
 from framework.scheduled import ScheduledJob, needs_rclone
 from framework.single_server import HOLDFAST, Api, SingleServer
@@ -154,7 +155,8 @@ def test_a_lost_cluster_is_rebuilt_from_s3(program: str, seal: object, archive: 
     (tmp_path / "s3").mkdir()
     with s3_server.running(weed, tmp_path / "s3", free_base()) as endpoint:
         schedule = {"to": f":s3:{s3_server.BUCKET}/lost", "environment": s3_server.credentials(endpoint)}
-        lost.variables, new.variables = {"holdfast_seal": seal}, {"holdfast_seal": seal}
+        for cluster in (lost, new):
+            cluster.variables = {"holdfast_seal": seal, "holdfast_node_storage_settings": FAST}
         try:
             lost.play("build")
             write(Leader(lost, lost.shares_file), "kept")

@@ -12,6 +12,9 @@ all:
     # Each scenario has its own directory, so that `destroy` cannot remove another cluster.
     holdfast_local_dir: >-
       {{ checkout_state_dir }}/molecule/{{ lookup('ansible.builtin.env', 'MOLECULE_SCENARIO_NAME') }}/cluster
+    # With a release file of OpenBao or Vault as the archive, these shorten the waits.
+    holdfast_node_storage_settings:
+      {performance_multiplier: 1, autopilot_reconcile_interval: 1s, autopilot_update_interval: 200ms}
     holdfast_node_archive: "{{ lookup('ansible.builtin.env', 'HOLDFAST_NODE_ARCHIVE') | default('auto', true) }}"
     holdfast_node_archive_cache: "{{ checkout_state_dir }}/cache"
   children:

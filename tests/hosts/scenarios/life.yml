@@ -3,6 +3,7 @@
 about: the life of a cluster of Vault (or OpenBao) on port 443, which grows, gets a new version and new certificates,
   is restored and removed; then a rollback
 outage: 20
+default_timers: true
 steps:
   - release: older
   - hosts: {vault1: bookworm, vault2: trixie, vault3: bookworm}

@@ -2,6 +2,7 @@
 ---
 about: two sites of OpenBao switch over and fail over, and the old leader cannot harm the new one when it returns
 outage: 15
+default_timers: true
 steps:
   - release: openbao
   - hosts: {e1: &suite bookworm+firewalls, e2: *suite, e3: *suite, w1: *suite, w2: *suite, w3: *suite}
