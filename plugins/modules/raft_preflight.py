@@ -135,7 +135,7 @@ options:
     default: {}
     version_added: 0.4.0
   address_advice:
-    description: The advice for a run that is refused while a certificate is rejected, if API addresses have changed.
+    description: Private. The advice for a run that is refused because certificates lack new API addresses.
     type: str
     default: ""
     version_added: 0.9.0

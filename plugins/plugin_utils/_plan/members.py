@@ -28,12 +28,13 @@ class Members(t.NamedTuple):
     discarded: list[str] | None = None  # the histories whose hosts the old side has taken over
 
     def after(self, earlier: Members | None, with_data: t.Collection[str] = ()) -> Members:
-        """Return this record with the lineage of the one that it replaces, if that is of the same cluster and side.
+        """Return this record, completed with what still holds of the `earlier` one.
 
-        `with_data` has the servers that the run has not joined. If the earlier record has none of them, the old side
-        has taken over the hosts of a recovery, as after a failover test, and continues the history from before it.
+        The wiped addresses and the discarded histories always stay. The lineage stays if the cluster is the same, and
+        has one of its earlier servers.
 
-        It always keeps the wiped addresses that are not in use again, and the discarded histories.
+        `with_data` lists the servers that had data before the run. If none of them is in the earlier record, a failover
+        test has ended: the original servers have taken back the recovered hosts. The test's history is then discarded.
         """
         if earlier is None:
             return self

@@ -25,7 +25,7 @@ RESTORED = "The data is restored, so do not restore again"
 def with_outcome(inputs: RunInputs, plan: RestorePlan, error: str) -> str:
     """Add to the error of a later step that the data is restored, and what to run instead of a second restore.
 
-    A rebuild is repeated after any failure.
+    The errors of a rebuild stay as they are, because it is safe to run that playbook again.
     """
     restored = result_of(inputs, "_hf_loaded" if inputs.in_database else "_hf_restored")
     # The plan has that key once any followers that were left behind are repaired.

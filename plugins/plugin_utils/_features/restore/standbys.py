@@ -40,9 +40,10 @@ class Restarts(t.NamedTuple):
 
 
 def keeps_cluster_keys(nodes: t.Sequence[NodeStatus]) -> bool:
-    """Return whether these servers may keep their keys for the cluster port when they get another cluster's data.
+    """Return whether these servers may keep their old TLS keys for the cluster port after a foreign snapshot.
 
-    A server that restarts or joins then has other keys than the rest, and is locked out until they have restarted too.
+    A server that restarts or joins later loads the snapshot's keys. It cannot connect until the others have restarted
+    too.
     """
     seal_types = {node.get("seal_type", SHAMIR) for node in nodes if node.get("product") in (OPENBAO.name, VAULT.name)}
     return bool(seal_types - {SHAMIR})

@@ -139,12 +139,10 @@ def _dump_options(api: Options, snapshot_keys: str) -> Options:
 
 
 def _source(inputs: RunInputs, run_module: RunModule, info: ClusterInfo, token: Options) -> SnapshotSource:
-    """Return which stored snapshot to fetch, and on which host.
+    """Return which stored snapshot to fetch, and on which host. A standby is preferred, as the file needs disk space.
 
-    A standby is preferred, because the download needs disk space.
-
-    The cluster counts as rebuilt only if it provably rejects the keys that were given for the snapshot. After a restore
-    it accepts them, so a repeated run never turns to the snapshots of the empty cluster.
+    `rebuilt` means that this is a new cluster, so `latest` must be a snapshot of the lost one. The proof is that the
+    cluster rejects the keys that were given for the snapshot.
     """
     snapshot = inputs.variables.text("holdfast_restore_from")
     snapshot_keys = inputs.variables.path("holdfast_restore_shares_file")

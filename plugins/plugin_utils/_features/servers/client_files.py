@@ -41,30 +41,14 @@ def read_pem(path: str) -> str:
 
 
 def _changed_ca(inputs: RunInputs, hosts: t.Iterable[str], issued: t.Collection[str]) -> dict[str, str]:
-    """Return the CA file with the clients' deadline, if it gets a certificate that the hosts' copies lack.
-
-    Those copies stand for the clients' files. They also show a change that the user or an interrupted run has made.
-    """
+    """Return the CA file and the time by which the clients need it, or nothing if their copies are current."""
     certificates = inputs.paths.certificates
-    current_pem = read_pem(certificates.ca)
     is_issued = CA in issued and certificates.own_ca and inputs.rotation != "ca_switch"
     has_had_clients = os.path.isfile(inputs.paths.keys.shares_file) or inputs.variables.has("_hf_replaced")
-    if is_issued and not current_pem and has_had_clients:
+    if is_issued and has_had_clients and not read_pem(certificates.ca):  # A lost CA is replaced.
         return {certificates.ca: _deadline(AT_ONCE)}
 
-    ends = []
-    if is_issued and current_pem:
-        ends.append(_end_of_own_ca(inputs, current_pem, current_pem))
-    for host in hosts:
-        old_pem = inputs.registered(host).inspection.get("ca", "")
-        old_cas = readable_certificates(old_pem)
-        if not old_cas or (not is_issued and set(readable_certificates(current_pem)) <= set(old_cas)):
-            continue
-        if certificates.own_ca:
-            ends.append(_end_of_own_ca(inputs, old_pem, current_pem))
-        else:
-            ends.append(_end_of_trust(old_pem, read_pem(addresses.certificate_file(inputs, host))))
-
+    ends = _ends_of_old_copies(inputs, hosts, is_issued)
     stage = rotation.next_stage(certificates.directory)
     if not ends:
         drops_old_ca = inputs.rotation == "ca_finish" and stage == rotation.FINISH
@@ -73,6 +57,28 @@ def _changed_ca(inputs: RunInputs, hosts: t.Iterable[str], issued: t.Collection[
         return {certificates.ca: _deadline(AT_ONCE)}
     has_next_ca = inputs.rotation == "ca_begin" or stage == rotation.SWITCH
     return {certificates.ca: _deadline(min(ends), "ca_switch" if has_next_ca else "")}
+
+
+def _ends_of_old_copies(inputs: RunInputs, hosts: t.Iterable[str], is_issued: bool) -> list[float]:
+    """Return when each outdated copy of the CA file stops working. `is_issued` means that this run changes the CA.
+
+    The clients' copies are unknown, so they are assumed to equal the hosts'.
+    """
+    current_pem = read_pem(inputs.paths.certificates.ca)
+    ends = []
+    if is_issued and current_pem:
+        ends.append(_end_of_own_ca(inputs, current_pem, current_pem))
+    for host in hosts:
+        old_pem = inputs.registered(host).inspection.get("ca", "")
+        old_cas = readable_certificates(old_pem)
+        is_current = not is_issued and set(readable_certificates(current_pem)) <= set(old_cas)
+        if not old_cas or is_current:
+            continue
+        if inputs.paths.certificates.own_ca:
+            ends.append(_end_of_own_ca(inputs, old_pem, current_pem))
+        else:
+            ends.append(_end_of_trust(old_pem, read_pem(addresses.certificate_file(inputs, host))))
+    return ends
 
 
 def _end_of_own_ca(inputs: RunInputs, old_pem: str, current_pem: str) -> float:

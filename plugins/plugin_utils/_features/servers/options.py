@@ -101,6 +101,6 @@ def pki_options(inputs: RunInputs) -> Options:
 def rotated_after(inputs: RunInputs) -> int:
     """Return the age in days from which rotate_certificates replaces a certificate.
 
-    With one day, a second run right after the first changes nothing.
+    It is normally one day, so that repeating an interrupted run does not replace the new certificates again.
     """
     return 0 if inputs.use_override(overrides.YOUNG_CERTIFICATES) else 1

@@ -22,9 +22,10 @@ from .plan import BuildPlan
 
 
 def hand_over(inputs: RunInputs, restarting: t.Sequence[str]) -> BuildPlan:
-    """Plan that a server with the new configuration leads before the last one restarts, and the rollback if none can.
+    """Plan a test of the new configuration: a restarted server must lead before the last one restarts.
 
-    A change of the version or the seal cannot be undone that way, and holdfast_node reports no `change` for it.
+    If none can lead, the `undoable` hosts are rolled back. A new version or seal cannot be rolled back, and gets no
+    test.
     """
     undoable = _undoable(inputs, restarting)
     can_lead = any(not inputs.members[host].non_voter for host in undoable)

@@ -135,10 +135,10 @@ def find(inputs: RunInputs, nodes: t.Sequence[NodeStatus], in_cluster: Recorded 
 def _record_or_memory(
     inputs: RunInputs, nodes: t.Sequence[NodeStatus], in_cluster: Recorded, remembered: Lineage
 ) -> Current:
-    """Return the history of a cluster whose record lacks the one that the controller remembers.
+    """Choose the current history, if the controller remembers one that the cluster's record does not have.
 
-    Either a restore has rewound the record, or that history was discarded and the old side runs. The record is right
-    if there is no sign of a restore. One sign proves nothing, because the old side can show each of them.
+    After a restore, the record is out of date, and the controller is right. After a discarded failover test, the record
+    is right. Two signs of a restore decide for the controller, none for the record, and one leaves a doubt.
     """
     cluster_id = cluster_id_of(nodes)
     history_id = history.id_of(remembered)
@@ -162,9 +162,10 @@ def _record_or_memory(
 def _from_files(
     inputs: RunInputs, nodes: t.Sequence[NodeStatus], memory: members.Members | None, is_other_side: bool
 ) -> Current | None:
-    """Return the history of a cluster that has no record, or None if the cluster may be an old side.
+    """Derive the history of a cluster that has no record from the files on the controller.
 
-    cluster.json may have missed a recovery or a rebuild, so a later history on the same servers overrides it.
+    The search begins with the history in cluster.json. That file may be older than a recovery or a rebuild, so a later
+    history of the same servers replaces it. Return None if the servers may be those that a failover has left behind.
     """
     directory, cluster = location(inputs)
     cluster_id = cluster_id_of(nodes)
@@ -310,9 +311,10 @@ def _remember(inputs: RunInputs, memory: members.Members) -> None:
 
 
 def record_ancestors(inputs: RunInputs, cluster_id: str, lineage: Lineage, with_servers: bool = False) -> None:
-    """Write the missing or outdated records of a history's ancestors beside the controller's snapshots.
+    """Write the files that list a history's ancestors, beside the controller's snapshots. Raise OSError on failure.
 
-    Other controllers trust the servers in them, so `with_servers` is not for a guessed history. Raises OSError.
+    With `with_servers`, they also name the history's servers. Other controllers rely on that, so use it only if the
+    history is certain.
     """
     directory, cluster = location(inputs)
     if not cluster_id or not lineage or inputs.check_mode or ephemeral.loss_error(directory):
@@ -328,9 +330,9 @@ def record_ancestors(inputs: RunInputs, cluster_id: str, lineage: Lineage, with_
 def stored_descendants(
     inputs: RunInputs, nodes: t.Sequence[NodeStatus], job_record: record.Record | None
 ) -> tuple[dict[str, str], str]:
-    """Return the histories that descend from the running cluster's, each with its files' place, and any doubt.
+    """Return where snapshots of later histories are stored, by history, and any doubt about the current one.
 
-    The snapshot job reports those at its target, which the controller may be unable to read.
+    The controller may be unable to read the schedule's target. So `job_record` lists the histories there.
     """
     job_record = job_record or record.Record()
     in_cluster = Recorded(history.parse(job_record.lineage), job_record.stored) if job_record.is_ours else None
