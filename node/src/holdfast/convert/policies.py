@@ -225,8 +225,9 @@ def _check_written_rules(move: Move, texts: Mapping[str, str]) -> None:
     for path, mount in move.mounts.items():
         is_versioned = (mount.options or {}).get("version") == "2"
         types[path] = "kv2" if is_versioned else mount.type
-    for row, name in (*acl.list_conflicts(policies, types), *acl.name_conflicts(policies)):
-        differences.check(move, _API + name, {row: True})
+    for row, name, applies_to_policy in (*acl.list_conflicts(policies, types), *acl.name_conflicts(policies)):
+        remark = acl.UNCHECKED if applies_to_policy == acl.UNCHECKED else ""
+        differences.check(move, _API + name + remark, {row: True})
 
 
 def _report_differences(move: Move, paths: Paths) -> None:

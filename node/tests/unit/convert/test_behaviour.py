@@ -74,7 +74,7 @@ def test_the_rows_of_a_policy(rules: dict[str, str], row: Difference | None) -> 
 )
 def test_rules_that_disagree_about_a_list(rules: dict[str, str], other_rules: dict[str, str], row: object) -> None:
     policies = {"p": blocks(rules), "other": blocks(other_rules)}
-    assert set(acl.list_conflicts(policies, {"secret/": "kv2"})) == ({(row, "p")} if row else set())
+    assert set(acl.list_conflicts(policies, {"secret/": "kv2"})) == ({(row, "p", True)} if row else set())
 
 
 @pytest.mark.parametrize(
@@ -116,7 +116,7 @@ def test_only_folders_with_a_list_count(wide: str, denied: str, differs: bool) -
 )
 def test_a_name_that_another_policy_grants(path: str, body: dict[str, object], row: Difference | None) -> None:
     policies = {"p": [acl.Block(path, body)], "wide": blocks({"identity/*": "update", "auth/*": "update"})}
-    assert list(acl.name_conflicts(policies)) == ([(row, "p")] if row else [])
+    assert list(acl.name_conflicts(policies)) == ([(row, "p", True)] if row else [])
 
 
 def test_each_limit_of_a_request() -> None:

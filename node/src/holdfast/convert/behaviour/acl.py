@@ -171,10 +171,10 @@ def _narrows(rule: _NamedRule, path: str, search: Search, wildcards: Index, othe
     return any(rule.is_avoided(*pair) for pair in pairs)
 
 
-def name_conflicts(policies: Mapping[str, Sequence[Block]]) -> Iterator[tuple[Difference, str]]:
+def name_conflicts(policies: Mapping[str, Sequence[Block]]) -> Iterator[tuple[Difference, str, object]]:
     """Yield a row and a policy's name if a rule for a name narrows the wildcard rule of another policy.
 
-    The name ends in UNCHECKED if the row may apply.
+    The third value is True, or UNCHECKED if the row only may apply.
     """
     wildcards = _wildcards(policies)
     for name, blocks in policies.items():
@@ -193,9 +193,9 @@ def name_conflicts(policies: Mapping[str, Sequence[Block]]) -> Iterator[tuple[Di
                 rule = rules[block]
                 if rule.combined_row in undecided and _narrows(rule, path, search, wildcards, overlaps[block]):
                     undecided.remove(rule.combined_row)
-                    yield rule.combined_row, name
+                    yield rule.combined_row, name, True
         except TooManyPaths:
-            yield from ((row, name + UNCHECKED) for row in undecided)
+            yield from ((row, name, UNCHECKED) for row in undecided)
 
 
 class _Folders:
@@ -281,11 +281,11 @@ class _ListRules:
 
 def list_conflicts(
     policies: Mapping[str, Sequence[Block]], mounts: Mapping[str, str]
-) -> Iterator[tuple[Difference, str]]:
+) -> Iterator[tuple[Difference, str, object]]:
     """Yield a row and a policy's name if the final slash of a folder decides whether it may be listed.
 
-    `mounts` has the type of each mount by its path, with `kv2` for a versioned one. The name ends in UNCHECKED if the
-    row may apply.
+    `mounts` has the type of each mount by its path, with `kv2` for a versioned one. The third value is True, or
+    UNCHECKED if the row only may apply.
     """
     list_rules = _ListRules(policies, mounts)
     for name, blocks in policies.items():
@@ -293,7 +293,7 @@ def list_conflicts(
         try:
             for row in list_rules.rows_of(blocks):
                 applying.add(row)
-                yield row, name
+                yield row, name, True
         except TooManyPaths:
             if rows.LIST_RULES not in applying:
-                yield rows.LIST_RULES, name + UNCHECKED
+                yield rows.LIST_RULES, name, UNCHECKED
