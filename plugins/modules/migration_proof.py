@@ -149,6 +149,7 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
+from ..module_utils._base import server_texts
 from ..module_utils._base.errors import ApiError, RaftError, Refused
 from ..module_utils._base.text import counted, shortened
 from ..module_utils._cluster import module_base
@@ -159,7 +160,7 @@ from ..module_utils._features.migrate.canaries import Canaries, derive
 from ..module_utils._features.migrate.check import token_refusal
 from ..module_utils._features.migrate.comparison import Comparison, Expected, difference
 from ..module_utils._features.migrate.findings import UNUSABLE
-from ..module_utils._features.migrate.inventory import GONE, Survey
+from ..module_utils._features.migrate.inventory import Survey
 
 MAX_RETURNED = 1000
 MAX_IN_MESSAGE = 10
@@ -185,7 +186,7 @@ def revoke(reader: Reader, accessor: str) -> None:
     try:
         reader.leader.put("auth/token/revoke-accessor", {"accessor": accessor})
     except ApiError as exc:
-        if not any(map(exc.says, GONE)):
+        if not exc.says(*server_texts.UNKNOWN_ACCESSOR):
             raise
 
 

@@ -82,7 +82,7 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ..module_utils._base import progress
+from ..module_utils._base import progress, server_texts
 from ..module_utils._base.errors import ApiError, Forbidden, OutcomeUnknown, RaftError, Unreachable
 from ..module_utils._base.products import KINDS, OPENBAO
 from ..module_utils._base.waiter import Waiter
@@ -90,7 +90,7 @@ from ..module_utils._cluster import capabilities, module_base
 from ..module_utils._cluster.models import Node, parse_view
 from ..module_utils._cluster.seal import exposure
 from ..module_utils._cluster.seal.unseal import OPENS_BY_RESTART, opens_by_restart
-from ..module_utils._cluster.session import NO_ACTIVE, POLL_INTERVAL_S, RAFT, Cluster, read_nodes
+from ..module_utils._cluster.session import POLL_INTERVAL_S, RAFT, Cluster, read_nodes
 from ..module_utils._cluster.workers import for_each
 from ..module_utils._http.client import Client, Settings
 
@@ -293,7 +293,7 @@ def _seals_only_as_leader(standby: Node, settings: Settings) -> bool:
             return True
         client.get("sys/internal/ui/mounts")  # Without a leader, a standby that forwards has nowhere to redirect to.
     except RaftError as exc:
-        return NO_ACTIVE in str(exc)
+        return server_texts.NO_ACTIVE_NODE in str(exc)
     return False
 
 
@@ -342,7 +342,7 @@ def _may_seal(client: Client) -> RaftError | None:
 
 def _is_standby(error: RaftError) -> bool:
     """Return whether the error means that the server can only be sealed while it is the leader."""
-    return isinstance(error, ApiError) and error.says("standby")
+    return isinstance(error, ApiError) and error.says(server_texts.IS_STANDBY)
 
 
 def _serves(node: Node) -> bool:

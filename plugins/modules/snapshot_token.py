@@ -81,7 +81,7 @@ from http import HTTPStatus
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ..module_utils._base import kv
+from ..module_utils._base import kv, server_texts
 from ..module_utils._base.errors import ApiError, Forbidden, NotFound, RaftError, Refused
 from ..module_utils._base.waiter import Waiter
 from ..module_utils._cluster import capabilities, module_base
@@ -173,7 +173,7 @@ def create_as_administrator(module: AnsibleModule, leader: Client, display_name:
     try:
         diff = prepare(leader, policy, module.check_mode)
     except ApiError as exc:
-        if not exc.says("already in use"):
+        if not exc.says(server_texts.PATH_IN_USE):
             raise
         # Another host's task has enabled the mount meanwhile.
         diff = prepare(leader, policy, module.check_mode)

@@ -9,6 +9,7 @@ from __future__ import annotations
 import typing as t
 from urllib.parse import quote
 
+from . import server_texts
 from .duration import unix_time
 from .errors import ApiError
 from .waiter import Waiter
@@ -17,8 +18,6 @@ T = t.TypeVar("T")
 
 ENGINES = ("kv", "generic")
 TYPES = (*ENGINES, "cubbyhole")  # A cubbyhole works like version 1, but each token has its own.
-# In the error of a mount that is upgrading, or that waits for its primary to do so.
-UPGRADING = "from non-versioned to versioned data"
 UPGRADE_WAIT_S = 60.0
 PAUSE_S = 0.1
 CLOCK_TOLERANCE_S = 2  # A server reports its time in whole seconds.
@@ -42,7 +41,7 @@ def is_upgrading(error: ApiError) -> bool:
 
     A new version 2 mount also does that for a moment.
     """
-    return error.says(UPGRADING)
+    return error.says(server_texts.KV_UPGRADING)
 
 
 def retry(send: t.Callable[[], T], timeout: float = UPGRADE_WAIT_S) -> T:

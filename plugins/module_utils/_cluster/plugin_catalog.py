@@ -12,7 +12,6 @@ PATH = "sys/plugins/catalog"
 # The types that belong to a server's core. Its catalog need not list them.
 CORE_TYPES = ("system", "identity", "cubbyhole", "token", "kv", "agent_registry")
 ALIASES = {"generic": "kv", "aws-ec2": "aws"}
-NO_BACKEND = "backend is nil"  # In the error of a mount whose plugin is missing.
 HELP = "holdfast-check?help=1"  # The help of a whole mount would cost the server fifty times as much.
 Json = t.Mapping[str, t.Any]
 

@@ -11,26 +11,14 @@ import json
 import re
 import typing as t
 
+from .._base import server_texts
 from .._base.duration import unix_time
 
 RECENT_S = 900  # longer than the longest default wait
 EXIT_LINES = 8  # the last lines of a server that has exited, including those that systemd adds
 MAX_ERRORS = 2
 MAX_QUOTE = 600  # characters
-SETUP_FAILED = "post-unseal setup failed"  # OpenBao and Vault log this when an elected server cannot become active.
-UNKNOWN_KEY = "unrecognized name"  # Their TLS error if the other member lacks this key of the cluster port.
-CAUSES = (SETUP_FAILED, "failed to unseal", "seal does not work", "panic")  # These count even as a warning.
-# A healthy server logs these while another one is down.
-SYMPTOMS = (
-    "failed to heartbeat",
-    "failed to make requestvote",
-    "failed to appendentries",
-    "failed to pipeline",
-    "forward",
-    "peer",
-)
-# OpenBao and Vault log these whenever they seal, stop or step down.
-ROUTINE = ("transport shutdown", "raft rpc layer closed", "unlocking ha lock failed")
+CAUSES = (server_texts.SETUP_FAILED, *server_texts.UNSEAL_FAILED, "panic")  # These count even as a warning.
 # The loggers of mounts, leases and tokens. Their errors concern one client's request or credential.
 CLIENT_ERROR = re.compile(r"(secrets|auth)\.\S+: |(expiration|token): ")
 STANDARD = re.compile(r"(\d{4}-\S+?)(?:([+-]\d\d):?(\d\d))? +\[(\w+)\] +(.*)", re.DOTALL)
@@ -77,11 +65,12 @@ def errors_in(lines: t.Sequence[str], now: float, has_clients: bool = False) -> 
         is_error = entry.level in ("error", "fatal") or (entry.level == "warn" and is_cause)
         if not is_recent or not is_error:
             continue
+        is_routine = any(phrase in lower for phrase in server_texts.ROUTINE_ERRORS)
         if is_cause:
             rank = 2
-        elif any(phrase in lower for phrase in ROUTINE) or (has_clients and CLIENT_ERROR.match(lower)):
+        elif is_routine or (has_clients and CLIENT_ERROR.match(lower)):
             continue
-        elif any(phrase in lower for phrase in SYMPTOMS):
+        elif any(phrase in lower for phrase in server_texts.PEER_IS_DOWN):
             rank = 0
         else:
             rank = 1

@@ -10,6 +10,7 @@ import contextlib
 import dataclasses
 import typing as t
 
+from .._base import server_texts
 from .._base.errors import ApiError, Forbidden, MissingLibrary, NotPossible, RaftError
 from .._base.results import HostInfo
 
@@ -95,7 +96,7 @@ class Probes:
 
 def is_rate_limit(error: Exception) -> bool:
     """Return whether a quota has denied this client access, which says nothing about the cluster's health."""
-    return isinstance(error, ApiError) and error.says("rate limit quota exceeded")
+    return isinstance(error, ApiError) and error.says(server_texts.RATE_LIMITED)
 
 
 def _reason(error: Exception) -> str:

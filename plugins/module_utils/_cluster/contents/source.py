@@ -43,10 +43,6 @@ class Unreadable(ApiError):
         super().__init__(f"{path} {self.reason}. {advice}", status, path, errors)
         self.details = {}
 
-    def says(self, text: str, *others: str) -> bool:
-        """Return whether one of the server's messages contains one of the texts."""
-        return any(map(super().says, (text, *others)))
-
 
 class Source(BulkReader):
     """A server at `url` that is read. `product` is `holdfast`, `openbao` or `vault`."""

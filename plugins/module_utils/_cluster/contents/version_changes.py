@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import typing as t
 
+from ..._base import server_texts
 from ..._http.bulk.connection import Connection
 from ..._http.bulk.reader import is_transient
 from ..behaviour import rows
@@ -163,7 +164,7 @@ class _Search:
         try:
             mounts = mounts_of(reader)
         except Unreadable as exc:
-            if prefix and exc.says("sealed"):
+            if prefix and exc.says(server_texts.IS_SEALED):
                 self._reader.keys(NAMESPACES)  # This fails if more than the namespace is sealed.
                 self.unreadable.add(f"{prefix} is sealed")
                 return

@@ -17,11 +17,12 @@ import typing as t
 
 from ansible.module_utils.common.warnings import warn
 
+from ..._base import server_texts
 from ..._base.errors import ApiError, Forbidden, Unreachable
 from ..._base.waiter import Waiter
 from ..._http.client import Client
 from ..models import ClusterView
-from ..session import NO_DATA_KEY, Cluster
+from ..session import Cluster
 from ..workers import for_each
 
 ENTRY = "cubbyhole/holdfast-check"  # private to the token, and allowed by the default policy
@@ -92,7 +93,7 @@ def _applied(client: Client) -> int | None:
     try:
         return int(client.get("sys/leader").body.get("raft_applied_index") or 0)
     except ApiError as exc:
-        if exc.says(NO_DATA_KEY):  # It receives the log. Autopilot reports it as not healthy.
+        if exc.says(server_texts.NO_DATA_KEY):  # It receives the log. Autopilot reports it as not healthy.
             return None
         return NOTHING_APPLIED if exc.status == http.HTTPStatus.INTERNAL_SERVER_ERROR else None
     except Unreachable:

@@ -10,7 +10,7 @@ import base64
 import dataclasses
 import typing as t
 
-from ..._base import progress
+from ..._base import progress, server_texts
 from ..._base.errors import ApiError, NoConnection, OutcomeUnknown, RaftError, Refused, Unreachable
 from ..._base.waiter import Waiter
 from ..._http.client import Client
@@ -23,8 +23,6 @@ from .key_store import CHECK_MOUNTS, KeyStore
 from .unseal import unseal
 
 SHAMIR = ("secret_shares", "secret_threshold", "pgp_keys")
-HAS_STATE = "cluster already has state"
-OTHERS = "form a cluster; join it"
 ROOT_KEY = "root_token_pgp_key"
 PUBLIC_KEY = 6  # the tag of the first packet in a public PGP key
 AUTOMATIC = ("recovery_shares", "recovery_threshold", "recovery_pgp_keys")
@@ -223,9 +221,9 @@ class Bootstrap:
             client.put(f"{RAFT}/bootstrap", {})
             progress.record(f"activated Raft on {client.url}")
         except ApiError as exc:
-            if exc.says(OTHERS):
+            if exc.says(server_texts.MUST_JOIN):
                 return False
-            if not exc.says(HAS_STATE):
+            if not exc.says(server_texts.ALREADY_BOOTSTRAPPED):
                 raise
             self._wait_for_earlier_cluster()
         if not self.lacks_leader:

@@ -8,21 +8,16 @@ from __future__ import annotations
 
 import typing as t
 
-from ..._base import progress
+from ..._base import progress, server_texts
 from ..._base.errors import ApiError, KeyStoreError, RaftError, SharesRefused, Unreachable
 from ..._base.products import HOLDFAST
 from ..._base.symptoms import SERVER_FAULT
 from ..._base.waiter import Waiter
 from ..._http.client import Client
 from ..models import Node
-from ..session import SEAL_MIGRATION_ERROR, check_not_removed, read_node
+from ..session import check_not_removed, read_node
 from ..workers import within
 from .key_parser import share_bytes
-
-# The errors with which Vault, OpenBao and holdfast reject a wrong key. Other errors are not caused by the keys.
-WRONG = ("message authentication failed", "invalid key", "combined key", "decrypting challenge")
-
-NOT_MIGRATING = "no seal migration is in progress"  # holdfast's error for a key that is submitted with `migrate`.
 
 SHAMIR = "shamir"
 OPENS_BY_RESTART = "uses auto-unseal. After it was sealed over the API, it unseals only when it is restarted"
@@ -112,9 +107,9 @@ def add(client: Client, node: Node, shares: t.Sequence[str], afresh: bool = Fals
         try:
             response = client.put("sys/unseal", request)
         except ApiError as exc:
-            if exc.says(SEAL_MIGRATION_ERROR):
+            if exc.says(server_texts.SEAL_MIGRATION_PENDING):
                 return
-            if node.migrates and exc.says(NOT_MIGRATING):
+            if node.migrates and exc.says(server_texts.NO_SEAL_MIGRATION):
                 # A sealed holdfast server receives the leader's changes, so the migration can end at any moment.
                 current = read_node(client)
                 if not current.migrates:
@@ -134,7 +129,7 @@ def add(client: Client, node: Node, shares: t.Sequence[str], afresh: bool = Fals
 def _unseal_error(url: str, error: ApiError) -> RaftError:
     """Return an error that says whether the keys or the server caused an unseal request to fail."""
     reason = "; ".join(error.errors) or error.status
-    if any(error.says(text) for text in WRONG):
+    if error.says(*server_texts.WRONG_UNSEAL_KEY):
         message = f"{url} refused the unseal keys: {reason}; check that they are the unseal keys of this cluster"
         return SharesRefused(message, status=error.status, url=error.url)
     message = (

@@ -11,7 +11,7 @@ import functools
 import re
 import typing as t
 
-from ..._base import kv
+from ..._base import kv, server_texts
 from ..._base.errors import ApiError, NotFound, RaftError, TimedOut
 from ..._base.waiter import Waiter
 from ..._http.client import Client, Response
@@ -20,11 +20,6 @@ from .change import Change
 from .entries import SECRET_FIELDS, Entry, Fields, suggestion
 
 METHOD_NOT_ALLOWED = 405
-NO_SUCH_PATH = re.compile(r"unsupported path|no handler for route")
-# Some engines report a missing object with the status 400 or 500.
-NO_SUCH_OBJECT = re.compile(
-    r"not found|not find|not exist|no such|unable to find|(not|n't)( been| yet)? (configured|set)|no .* configured"
-)
 TYPO_SIMILARITY = 0.85
 KV2_SECTIONS = ("config", "data", "metadata")
 HEADERS = "sys/config/auditing/request-headers/"
@@ -60,9 +55,9 @@ def read(client: Client, waiter: Waiter, path: str, query: str = "") -> Fields |
         if exc.status == METHOD_NOT_ALLOWED:
             what = "listed" if query else "read, so it is an action and not an object; run it once yourself"
             raise Unreadable(f"{path} cannot be {what}") from exc
-        if NO_SUCH_PATH.search(text):
+        if exc.says(*server_texts.NO_SUCH_PATH):
             raise RaftError(f"the server has no path {path} ({'; '.join(exc.errors)}); check its spelling") from exc
-        if isinstance(exc, NotFound) or (exc.status in (400, 500) and NO_SUCH_OBJECT.search(text)):
+        if isinstance(exc, NotFound) or (exc.status in (400, 500) and server_texts.NO_SUCH_OBJECT.search(text)):
             return None
         raise
     return response.data if response.body else None

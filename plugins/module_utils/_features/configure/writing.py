@@ -9,7 +9,7 @@ from __future__ import annotations
 import dataclasses
 import re
 
-from ..._base import kv
+from ..._base import kv, server_texts
 from ..._base.errors import ApiError, Refused
 from ..._base.waiter import Waiter
 from ..._http.client import Client
@@ -18,7 +18,6 @@ from .change import HIDDEN, Change
 from .client import ConfigClient
 from .entries import SECRET_FIELDS, Entry, Fields, texts_in
 
-CAS_REQUIRED = "check-and-set parameter required"
 # A policy may forbid a field, and some engines report an invalid one with the status 500.
 REFUSALS = (400, 403, 500)
 OIDC_SECRET = "oidc_client_secret"  # Every write without it erases it, and no read shows that.
@@ -188,7 +187,7 @@ class Write:
         try:
             objects.request(self._waiter, lambda: self._client.put(path, body))
         except ApiError as exc:
-            if not (exc.says(CAS_REQUIRED) or (exc.says("check-and-set") and "options" in body)):
+            if not (exc.says(server_texts.CAS_REQUIRED) or (exc.says(server_texts.CAS_ERROR) and "options" in body)):
                 raise
             self._client.put(path, {**body, **_check_and_set(self._client, self._state)})
         self._sent = fields

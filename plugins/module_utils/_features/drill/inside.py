@@ -14,7 +14,6 @@ import contextlib
 import json
 import os
 import pathlib
-import re
 import socket
 import subprocess
 import sys
@@ -23,6 +22,7 @@ import threading
 import time
 import typing as t
 
+from ..._base import server_texts
 from ..._base.errors import NotFound, RaftError, Refused
 from ..._base.products import HOLDFAST
 from ..._cluster.backup import record
@@ -37,8 +37,6 @@ from ..._host.sandbox.server import LOG, Server
 from ..._http.bulk import meter
 from .contents import Contents, Reader
 
-# Vault logs only a stack trace if it cannot audit the request for a root token.
-AUDIT_FAILURE = re.compile("failed to audit|handleAuditNonLogical")
 GRACE_S = 10  # The program outside normally enforces the time limit, and reports it.
 
 
@@ -52,7 +50,8 @@ def restored(order: Order, findings: dict[str, t.Any]) -> t.Iterator[Server]:
         findings.update(restore_seconds=time.monotonic() - began, version=server.status["version"])
         yield server
     except RaftError:
-        if AUDIT_FAILURE.search(pathlib.Path(LOG).read_text(encoding="utf-8", errors="replace")):
+        log_text = pathlib.Path(LOG).read_text(encoding="utf-8", errors="replace")
+        if any(text in log_text for text in server_texts.AUDIT_FAILED):
             raise Refused(
                 "the restored server answers no request, because none of its audit devices works without a network. "
                 "Enable a file audit device beside the socket device, and save a new snapshot"

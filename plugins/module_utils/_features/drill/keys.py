@@ -13,7 +13,7 @@ import json
 import typing as t
 import uuid
 
-from ..._base import kv
+from ..._base import kv, server_texts
 from ..._base.errors import ApiError, NotFound, RaftError
 from ..._host.sandbox.browser import Browser
 from ..._http.host_client import Api, Body
@@ -21,7 +21,6 @@ from ..._http.host_client import Api, Body
 SAMPLE = base64.b64encode(b"drill sample").decode()  # It has the size of a nonce.
 # The curve's base point.
 SSH_KEY = "ssh-ed25519 " + base64.b64encode(b"\0\0\0\x0bssh-ed25519\0\0\0\x20\x58" + b"\x66" * 31).decode()
-PUBLIC_ONLY = "private part"  # In the error of a transit key that was imported without its private half.
 
 
 class Proof(t.NamedTuple):
@@ -68,7 +67,7 @@ class KeyTrial:
         try:
             return self._browser.keys(f"{mount}issuers/")
         except NotFound as exc:
-            if exc.says("unsupported path"):
+            if exc.says(server_texts.UNSUPPORTED_PATH):
                 return []
             raise
 
@@ -95,7 +94,7 @@ class KeyTrial:
         try:
             public = self._browser.get(path)["public_key"]
         except ApiError as exc:
-            if not issuer and (exc.says("configured") or exc.says("no default issuer")):
+            if not issuer and exc.says(*server_texts.NO_SSH_CA):
                 return
             raise
         settings = {"key_type": "ca", "allow_user_certificates": True, "allowed_users": "*"}
@@ -131,7 +130,7 @@ class KeyTrial:
                 proof = Proof(name, f"{mount}{action}/{key}", body)
                 proof.check(self._api)
             except RaftError as exc:
-                if key_info.get("imported_key") and PUBLIC_ONLY in str(exc):
+                if key_info.get("imported_key") and server_texts.NO_PRIVATE_KEY in str(exc):
                     continue
                 raise
             self.proofs.append(proof)

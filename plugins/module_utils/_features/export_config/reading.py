@@ -12,13 +12,13 @@ import functools
 import json
 import typing as t
 
-from ..._base import kv
+from ..._base import kv, server_texts
 from ..._cluster.backup import record as snapshots
 from ..._cluster.contents.reader import Reader
 from ..._cluster.contents.source import Unreadable, mounts_of, policy_names
 from ..configure import accessors, mounts, objects, passwords, path_help, pruning, record, values
 from ..configure.entries import POLICIES, Entry, Fields, texts_in
-from ..migrate import inventory, schema
+from ..migrate import schema
 from ..migrate import tables as migration
 from ..snapshot import token_role
 from . import principals, references, tables
@@ -184,7 +184,7 @@ class Reading:
         try:
             actual = self._reader.get(path)
         except Unreadable as exc:
-            if exc.status == 404 or (single and exc.says(*inventory.NOT_CONFIGURED)):
+            if exc.status == 404 or (single and exc.says(*server_texts.NOT_CONFIGURED)):
                 return {}
             raise
         return {**(actual.get("connection_details") or {}), **actual}

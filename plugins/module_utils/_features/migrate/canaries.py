@@ -16,7 +16,7 @@ import hashlib
 import hmac
 import typing as t
 
-from ..._base import kv, progress
+from ..._base import kv, progress, server_texts
 from ..._base.errors import ApiError, Forbidden, NotFound, RaftError
 from ..._cluster.contents.source import Json
 from ..._http.client import Client
@@ -240,7 +240,7 @@ class Canaries:
         try:
             return str(self._leader.put("auth/token/lookup", {"token": self._token}).data["accessor"])
         except ApiError as exc:
-            if not exc.says("bad token"):
+            if not exc.says(server_texts.BAD_TOKEN):
                 raise
             return ""
 

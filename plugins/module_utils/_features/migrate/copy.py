@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import typing as t
 
+from ..._base import server_texts
 from ..._cluster.contents.source import Copy, Unreadable
 from ..._host.sandbox.browser import Browser
 from ..._host.sandbox.order import Order
@@ -34,7 +35,7 @@ def survey(order: Order, report: dict[str, t.Any]) -> None:
                 try:
                     copy.ask(f"{folder}/{probe.format(name)}", {})
                 except Unreadable as exc:
-                    if not exc.says(*tables.NO_CONNECTION):
+                    if not exc.says(*server_texts.NO_NETWORK):
                         reading.unreadable[item.name] = f"cannot be used (status {exc.status})"
         for mount in inventory.settings_only:  # No request has reached these, so their plugins may be missing.
             if Browser(server.api).is_broken(mount):

@@ -186,8 +186,6 @@ EFFECTS = {
 }
 # Requests that make the copy in the sandbox use an object, by its route. They may change the copy.
 PROBES = {"database/config/{}": "reset/{}"}
-# Errors that only say that the sandbox has no network.
-NO_CONNECTION = ("dial ", "error verifying connection", "connection refused", "network is unreachable", "no such host")
 
 # The plugins of OpenBao 2.6, for a check that has no new cluster to ask.
 DEFAULT_TYPES: t.Mapping[str, t.Collection[str]] = {

@@ -9,6 +9,7 @@ from __future__ import annotations
 import re
 import typing as t
 
+from ..._base import server_texts
 from ..._base.errors import ApiError, Forbidden, NotFound
 from ..._cluster import plugin_catalog
 from ..._cluster.contents.reader import Reader
@@ -92,7 +93,7 @@ def _schema_of_a_new_mount(reader: Reader, name: str) -> schema.Schema:
     try:
         reader.leader.put(table_entry(path), {"type": kind})
     except ApiError as exc:
-        if exc.says("plugin not found"):
+        if exc.says(server_texts.PLUGIN_NOT_IN_CATALOG):
             return schema.Schema({}, ())
         raise
     try:

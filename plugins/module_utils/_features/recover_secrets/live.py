@@ -10,9 +10,9 @@ import contextlib
 import threading
 import typing as t
 
-from ..._base import kv
+from ..._base import kv, server_texts
 from ..._base.errors import ApiError, Forbidden, NotFound
-from ..._cluster import capabilities, plugin_catalog
+from ..._cluster import capabilities
 from ..._cluster.session import Cluster
 from ..._http.bulk.connection import Connection
 from ..._http.bulk.meter import Meter
@@ -22,7 +22,6 @@ from . import values
 
 OUTAGE_WAIT_S = 60.0
 MIN_NAMES_TO_LIST = 20
-NO_SUCH_PATH = ("no handler for route", "unsupported path")  # The mount does not exist, or the server is too old.
 
 
 class LiveCluster(BulkReader):
@@ -49,7 +48,7 @@ class LiveCluster(BulkReader):
         try:
             return dict(self.get(path, query))
         except NotFound as exc:
-            lacks_path = any(map(exc.says, NO_SUCH_PATH)) and not exc.says(plugin_catalog.NO_BACKEND)
+            lacks_path = exc.says(*server_texts.NO_SUCH_PATH) and not exc.says(server_texts.PLUGIN_NOT_LOADED)
             if exc.errors and not lacks_path:
                 raise
             return None

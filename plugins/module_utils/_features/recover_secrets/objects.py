@@ -10,7 +10,7 @@ import abc
 import contextlib
 import typing as t
 
-from ..._base import kv
+from ..._base import kv, server_texts
 from ..._base.errors import ApiError, Forbidden
 from . import values
 from .extract import SavedMount, SavedSecret
@@ -84,7 +84,7 @@ def checked_write(live: LiveCluster, path: str, body: str | Fields, is_stored: t
     try:
         live.write(path, body)
     except ApiError as exc:
-        if not (exc.says("check-and-set") or exc.says("metadata_cas")):
+        if not exc.says(server_texts.CAS_ERROR, server_texts.METADATA_CAS_ERROR):
             raise
         if not is_stored():
             raise Conflict from None
@@ -232,7 +232,7 @@ class Mount(Recoverable):
             try:
                 live.write(path, body)
             except ApiError as exc:
-                if not (exc.says("already in use") and self._is_mounted(live)):
+                if not (exc.says(server_texts.PATH_IN_USE) and self._is_mounted(live)):
                     raise
 
     def _is_mounted(self, live: LiveCluster) -> bool:

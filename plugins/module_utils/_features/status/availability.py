@@ -9,10 +9,10 @@ from __future__ import annotations
 import time
 import typing as t
 
+from ..._base import server_texts
 from ..._base.products import KINDS
 from ..._base.text import utc_time
-from ..._cluster.session import CANNOT_DECRYPT
-from ..._host.log import EXIT_LINES, MAX_QUOTE, SETUP_FAILED
+from ..._host.log import EXIT_LINES, MAX_QUOTE
 from ..._http.proxy import connect
 from . import certificate_names, remedies
 from .evidence import Evidence, ServerFacts
@@ -237,7 +237,7 @@ def no_active_server(evidence: Evidence) -> t.Iterator[Diagnosis]:
     unsealed = [server for server in evidence.servers if server.unsealed]
     failing = []
     for server in unsealed:
-        if any(SETUP_FAILED in error for error in server.report.errors):
+        if any(server_texts.SETUP_FAILED in error for error in server.report.errors):
             failing.append(server)
     if failing and not evidence.observed.leader:
         restarts = []
@@ -370,7 +370,7 @@ def not_responding(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
     if server.node.reachable:
         return None
     error = server.node.error
-    if CANNOT_DECRYPT in error:
+    if server_texts.CANNOT_DECRYPT in error:
         cause = f"{server.label} cannot read its data, probably because it has its keys from before a restore ({error})"
         return Diagnosis(server.name, cause, RELOAD_DATA, remedies.restart(evidence, server))
     if server.node.port_state != "stalled":
@@ -393,7 +393,7 @@ def sealed(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
     if node.seal_type == "shamir" or node.migrates:
         return Diagnosis(server.name, f"{server.label} is sealed", "Unseal it", remedies.unseal(evidence))
     reason = server.report.seal_error or node.seal_warning
-    reason = reason or server.report.logged("failed to unseal", "seal does not work")[:MAX_QUOTE]
+    reason = reason or server.report.logged(*server_texts.UNSEAL_FAILED)[:MAX_QUOTE]
     failure = f"its seal {node.seal_type} has not unsealed it"
     remedy = "the seal's key and credentials work, and restart the server. Restart only one server at a time"
     restart = remedies.restart(evidence, server)

@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+from ..._base import server_texts
 from ..._host.log import EXIT_LINES, MAX_QUOTE
 from . import remedies
 from .availability import NO_QUORUM, REBUILD
@@ -14,12 +15,6 @@ from .finding import Diagnosis, only_if, playbook
 from .startup import is_dispensable
 
 HA_STORAGE_PAGE = "docs/reference/storage.md"
-SIGNS = (
-    "error_code=damaged_data",
-    "wipe this server",  # holdfast 0.5.0 and earlier have no error code.
-    "was the cluster's only voter",  # They also say this if other voters have joined after the damaged entry.
-    "invalid database",  # OpenBao and Vault
-)
 
 
 def damaged_data(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
@@ -66,4 +61,4 @@ def files_repaired(_evidence: Evidence, server: ServerFacts) -> Diagnosis | None
 
 def _start_error(server: ServerFacts) -> str:
     """Return the log entry with which a stopped server has reported damage, or ""."""
-    return server.report.logged(*SIGNS, last=EXIT_LINES) if server.stopped else ""
+    return server.report.logged(*server_texts.DAMAGED_DATA, last=EXIT_LINES) if server.stopped else ""

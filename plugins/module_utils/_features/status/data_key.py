@@ -9,14 +9,11 @@ A standby that forwards requests hides this fault until it must decrypt a new en
 
 from __future__ import annotations
 
+from ..._base import server_texts
 from ..._base.products import HOLDFAST
-from ..._cluster.session import NO_DATA_KEY
 from . import availability, remedies
 from .evidence import Evidence, ServerFacts
 from .finding import Diagnosis
-
-# The phrases in the log after which the server has read its keys again.
-KEYS_LOADED = ("server started", "vault is unsealed", "upgraded to new key term", "done reloading root key")
 
 
 def data_key_missing(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
@@ -38,6 +35,6 @@ def _lacks_key(server: ServerFacts) -> bool:
     node = server.node
     if not node.reachable or node.is_leader or node.product == HOLDFAST.name:
         return False
-    if node.lacks_data_key or server.probe.has_old_data_key or NO_DATA_KEY in server.fails_clients:
+    if node.lacks_data_key or server.probe.has_old_data_key or server_texts.NO_DATA_KEY in server.fails_clients:
         return True
-    return NO_DATA_KEY in server.report.logged(NO_DATA_KEY, *KEYS_LOADED)
+    return server_texts.NO_DATA_KEY in server.report.logged(server_texts.NO_DATA_KEY, *server_texts.KEYS_LOADED)

@@ -8,11 +8,12 @@ from __future__ import annotations
 
 import typing as t
 
+from ..._base import server_texts
 from ..._base.address import endpoint
 from ..._base.products import HOLDFAST, OPENBAO
 from ..._cluster.models import ClusterView, Server
 from ..._cluster.raft.mixed_versions import follows_without_heartbeats
-from ..._host.log import UNKNOWN_KEY, names_address
+from ..._host.log import names_address
 from . import connections, remedies
 from .evidence import Evidence, ServerFacts
 from .finding import Command, Diagnosis, module, only_if, playbook
@@ -126,10 +127,10 @@ def _lacks_cluster_key(evidence: Evidence, server: ServerFacts, member: Server) 
     """
     for leader in evidence.servers:
         if leader.member and leader.member.leader and (entry := leader.report.logged_about(member.address)):
-            return UNKNOWN_KEY in entry
+            return server_texts.UNKNOWN_CLUSTER_KEY in entry
     view = evidence.observed.view or ClusterView(())
     followers = [other.address for other in view.servers if not other.leader and other.node_id != member.node_id]
-    errors = [line for line in server.report.log if UNKNOWN_KEY in line]
+    errors = [line for line in server.report.log if server_texts.UNKNOWN_CLUSTER_KEY in line]
     return any(not names_address(error, followers) for error in errors)
 
 
@@ -188,8 +189,8 @@ def no_log(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
         )
     elif evidence.product != HOLDFAST.name:
         remedy += (
-            f". If that log says '{UNKNOWN_KEY}', the server has missed a restore: stop it, and let it join again "
-            "without its data (docs/operate/troubleshooting.md)"
+            f". If that log says '{server_texts.UNKNOWN_CLUSTER_KEY}', the server has missed a restore: "
+            "stop it, and let it join again without its data (docs/operate/troubleshooting.md)"
         )
     return Diagnosis(server.name, f"{server.label} responds, but does not receive the Raft log", remedy)
 

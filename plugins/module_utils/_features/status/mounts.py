@@ -15,7 +15,7 @@ import http
 import time
 import typing as t
 
-from ..._base import kv
+from ..._base import kv, server_texts
 from ..._base.errors import ApiError, Forbidden, NotFound, NotPossible, Sealed, Unreachable
 from ..._cluster import plugin_catalog
 from ..._host.probing import RATE_LIMITED, Check, Probes, is_rate_limit
@@ -24,9 +24,6 @@ from .evidence import DeadMount
 
 TABLES = (("the secrets engines", "sys/mounts", ""), ("the auth methods", "sys/auth", "auth/"))
 PART_OF_THE_SERVER = ("system", "identity", "cubbyhole", "token", "agent_registry")  # with `ns_` in a namespace
-UNKNOWN_PATH = "unsupported path"
-PLUGIN_RESPONSES = (UNKNOWN_PATH, "unsupported operation")  # Only a loaded plugin gives these errors.
-JUST_REMOVED = ("route entry not found", "tainted")
 QUOTAS = "sys/quotas/rate-limit"
 MAX_PAUSE_S = 1.0
 RATE_LIMIT_WAIT_S = 2.5  # for each mount, whose own quota may last for hours
@@ -140,7 +137,7 @@ def suspects(server: Client, types: t.Mapping[str, str], pause: float) -> t.Iter
             time.sleep(pause)
             with contextlib.suppress(OSError, Unreachable):  # The caller's request reports it.
                 response = connection.request("GET", help_request(path), None)
-                if response.status == http.HTTPStatus.OK or UNKNOWN_PATH.encode() in response.content:
+                if response.status == http.HTTPStatus.OK or server_texts.UNSUPPORTED_PATH.encode() in response.content:
                     continue
             yield path
 
@@ -165,8 +162,8 @@ def _error(leader: Client, request: str) -> str:
     except ApiError as exc:
         if is_rate_limit(exc):
             return RATE_LIMITED
-        if exc.says(plugin_catalog.NO_BACKEND):
+        if exc.says(server_texts.PLUGIN_NOT_LOADED):
             return "its plugin is not loaded"
-        if not any(exc.says(text) for text in (*PLUGIN_RESPONSES, *JUST_REMOVED)):
+        if not exc.says(*server_texts.FROM_LOADED_PLUGIN, *server_texts.MOUNT_JUST_REMOVED):
             return str(exc)
     return ""

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import dataclasses
 
-from ..._base import kv
+from ..._base import kv, server_texts
 from ..._base.errors import ApiError, Forbidden, Sealed
 from ..._base.products import OPENBAO, version_numbers
 from ..._cluster.models import Node
@@ -54,7 +54,7 @@ def _is_sealed(leader: Client, path: str) -> bool | None:
             return True
         raise
     except ApiError as exc:
-        if exc.says("not sealable") or exc.says("doesn't exist"):
+        if exc.says(*server_texts.NO_NAMESPACE_SEAL):
             return None
         raise
     return bool(status.data["sealed"])
@@ -65,5 +65,5 @@ def _refuses_as_sealed(namespace: Client) -> bool:
     try:
         namespace.get("sys/mounts")
     except (Forbidden, Sealed) as exc:
-        return exc.says("namespace is sealed")
+        return exc.says(server_texts.NAMESPACE_SEALED)
     return False

@@ -6,15 +6,11 @@
 
 from __future__ import annotations
 
+from ..._base import server_texts
 from ..._host.log import MAX_QUOTE
 from . import remedies
 from .evidence import Evidence, ServerFacts
 from .finding import Diagnosis, only_if, playbook
-
-# The phrases in the log of OpenBao and Vault for a failed periodic test, and those after which it no longer counts.
-TEST_FAILED = ("seal health test value", "seal wrapper health check failed")
-TEST_OUTDATED = ("healthy again", "post-unseal setup complete", "pre-seal teardown", "vault is unsealed")
-START_FAILED = ("configuring seal", "parsing seal configuration")
 
 
 def seal_failing(_evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
@@ -40,8 +36,8 @@ def _error(server: ServerFacts) -> str:
         return error
     if server.report.seal_error is not None:
         return ""
-    line = server.report.logged(*TEST_FAILED, *TEST_OUTDATED)
-    if any(phrase in line.lower() for phrase in TEST_FAILED):
+    line = server.report.logged(*server_texts.SEAL_TEST_FAILED, *server_texts.SEAL_TEST_OUTDATED)
+    if any(phrase in line.lower() for phrase in server_texts.SEAL_TEST_FAILED):
         return f"its log says: {line[:MAX_QUOTE]}"
     return "its last periodic test has failed" if server.probe.seal_metric_fails else ""
 
@@ -52,7 +48,8 @@ def prevents_start(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
         return None
     error = server.report.seal_error
     if error is None:
-        logged = [text for text in server.report.errors if any(phrase in text.lower() for phrase in START_FAILED)]
+        phrases = server_texts.SEAL_SETUP_FAILED
+        logged = [text for text in server.report.errors if any(phrase in text.lower() for phrase in phrases)]
         error = logged[0] if logged else ""
     if not error:
         return None

@@ -16,12 +16,11 @@ import json
 import time
 import typing as t
 
-from ..._base import kv
+from ..._base import kv, server_texts
 from ..._base.errors import ApiError, NotPossible, Stalled, Unreachable
 from ..._base.products import HOLDFAST, VAULT
 from ..._base.versions import is_other_edition
 from ..._base.waiter import Waiter
-from ..._cluster import plugin_catalog
 from ..._cluster.backup import record
 from ..._cluster.models import Node
 from ..._cluster.session import RAFT
@@ -39,8 +38,6 @@ MAX_OBJECTS = 200  # of each kind
 # The only responses of the leader with which a standby's are compared.
 REGULAR_STATUSES = (http.HTTPStatus.OK, http.HTTPStatus.FORBIDDEN, http.HTTPStatus.NOT_FOUND)
 NO_RESPONSE = 0
-# OpenBao forwards a client's request after this error, but not a request for help.
-WOULD_FORWARD = "please forward to the active node"
 # The fields that are compared. Others may depend on a server's version or time zone.
 COMPARED_FIELDS = {
     "policy": ("policy",),
@@ -193,7 +190,7 @@ class _Comparison:
         except ApiError as exc:
             if is_rate_limit(exc):
                 return Outcome(exc.status, {}, RATE_LIMITED)
-            if read.kind == "help" and any(map(exc.says, (*mounts.PLUGIN_RESPONSES, WOULD_FORWARD))):
+            if read.kind == "help" and exc.says(*server_texts.FROM_LOADED_PLUGIN, server_texts.WOULD_FORWARD):
                 return Outcome(http.HTTPStatus.OK, {})
             return Outcome(exc.status, {}, "; ".join(exc.errors)[:MAX_QUOTE] or "no reason given")
         except Unreachable as exc:
@@ -212,7 +209,7 @@ def differences(read: Read, expected: Outcome, actual: Outcome) -> dict[tuple[st
             cause = f"unlike the leader, it responds to {read.subject} with status {actual.status:d}"
         if actual.error:
             cause += f" ({actual.error})"
-        is_stale = actual.status in REGULAR_STATUSES and plugin_catalog.NO_BACKEND not in actual.error
+        is_stale = actual.status in REGULAR_STATUSES and server_texts.PLUGIN_NOT_LOADED not in actual.error
         return {(read.subject, str(expected.status)): Fault(cause, is_stale)}
     faults = {}
     for name in sorted({*expected.objects, *actual.objects}):

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import typing as t
 
-from ..._base import kv
+from ..._base import kv, server_texts
 from ..._base.errors import ApiError, Forbidden, NotFound, Sealed
 from ..._cluster import plugin_catalog
 from ..._cluster.plugin_catalog import Json
@@ -83,7 +83,7 @@ class MountSurvey:
         try:
             self._get(kv.quoted(path) + plugin_catalog.HELP)
         except ApiError as exc:
-            return exc.says(plugin_catalog.NO_BACKEND)
+            return exc.says(server_texts.PLUGIN_NOT_LOADED)
         return False
 
     def _keys(self, path: str) -> list[str]:

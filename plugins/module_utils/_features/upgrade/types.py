@@ -15,7 +15,7 @@ import os
 import re
 import typing as t
 
-from ..._base import overrides
+from ..._base import overrides, server_texts
 from ..._base.errors import ApiError, RaftError, Refused
 from ..._base.products import HOLDFAST, VAULT
 from ..._base.reading import file_digest
@@ -139,7 +139,9 @@ def _trial_error(api: Api, mount: Mount) -> str:
     try:
         api.request("POST", f"{table}/{mount.path}", request)
     except ApiError as exc:
-        return NOT_FOUND if exc.says("plugin not found") else f"cannot be mounted ({'; '.join(exc.errors)})"
+        if exc.says(server_texts.PLUGIN_NOT_IN_CATALOG):
+            return NOT_FOUND
+        return f"cannot be mounted ({'; '.join(exc.errors)})"
     # A new mount gets the newest version of a plugin. An existing one does not.
     version = plugin_catalog.pinned_version(api.request("GET", table)["data"][f"{mount.path}/"])
     if version and not mount.version and not _is_listed(api, mount):

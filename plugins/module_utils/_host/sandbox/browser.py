@@ -11,9 +11,8 @@ import http
 import json
 import typing as t
 
-from ..._base import kv
+from ..._base import kv, server_texts
 from ..._base.errors import ApiError, NotFound
-from ..._cluster import plugin_catalog
 from ..._http.bulk.connection import Connection
 from ..._http.bulk.reader import BulkReader
 from ..._http.host_client import Api
@@ -75,7 +74,7 @@ class Browser(BulkReader):
         try:
             self.send("GET", kv.quoted(mount) + "?help=1")
         except ApiError as exc:
-            if exc.says(plugin_catalog.NO_BACKEND) or exc.status == http.HTTPStatus.INTERNAL_SERVER_ERROR:
+            if exc.says(server_texts.PLUGIN_NOT_LOADED) or exc.status == http.HTTPStatus.INTERNAL_SERVER_ERROR:
                 return True
             if exc.status not in (http.HTTPStatus.NOT_FOUND, http.HTTPStatus.METHOD_NOT_ALLOWED):
                 raise self._unreadable(mount, exc) from None

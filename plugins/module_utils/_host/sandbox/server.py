@@ -13,11 +13,11 @@ import http
 import json
 import os
 import pathlib
-import re
 import subprocess
 import time
 import typing as t
 
+from ..._base import server_texts
 from ..._base.errors import ApiError, Forbidden, RaftError, Refused, Sealed, Unreachable
 from ..._base.products import HOLDFAST, VAULT
 from ..._base.waiter import Waiter
@@ -33,7 +33,6 @@ DATA = "data"
 LOG = "server.log"
 WAIT_S = 120  # For a server to start or to become active, plus a second for each MB of the snapshot.
 STOP_WAIT_S = 15
-AUDIT_FILE = re.compile(r'unable to open \\*"(.+?)\\*" for writing.*permission denied')
 KEY_ADVICE = (
     "It is from another cluster or from before a rekey, or the stored keys are wrong. Give its keys in "
     "holdfast_restore_shares_file"
@@ -128,7 +127,7 @@ class Server:
         in the snapshot, so only the server's log tells them.
         """
         log = pathlib.Path(LOG).read_text(encoding="utf-8", errors="replace")
-        return set(AUDIT_FILE.findall(log)) - self._audit_files
+        return set(server_texts.AUDIT_FILE_DENIED.findall(log)) - self._audit_files
 
     def _start(self, program: str) -> None:
         order = self._order
@@ -170,11 +169,11 @@ class Server:
         except Unreachable as exc:
             raise limits.error_for(f"the server did not take the snapshot ({exc}). {self._last_error()}") from None
         except ApiError as exc:
-            if self._order.relay and exc.says("could not verify hash file"):
+            if self._order.relay and exc.says(server_texts.FOREIGN_SNAPSHOT):
                 raise RaftError(
                     "the key service cannot decrypt the snapshot. It is from another cluster, or its key is lost"
                 ) from None
-            if self._order.seal_keys and exc.says("could not verify hash file"):
+            if self._order.seal_keys and exc.says(server_texts.FOREIGN_SNAPSHOT):
                 raise RaftError(
                     "the seal key does not open the snapshot. It is from another cluster or from before a rotation, or "
                     "the stored key is wrong. Copy its key to previous.seal.key in holdfast_secrets_dir"

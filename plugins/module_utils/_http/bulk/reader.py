@@ -18,7 +18,7 @@ import time
 import typing as t
 import weakref
 
-from ..._base import kv
+from ..._base import kv, server_texts
 from ..._base.errors import ApiError, RaftError, Unreachable, Untrusted, api_error
 from ..._base.reading import json_or_none
 from .connection import Connection, Response
@@ -35,8 +35,6 @@ RATE_LIMIT_WAIT_S = 120.0  # for each request
 FIRST_PAUSE_S = 0.1
 LONGEST_PAUSE_S = 1.0
 OUTAGE_STATUSES = (307, 502, 503, 504)
-# With the status 500.
-LOST_LEADERSHIP = ("leader", "active node", "not active", "context canceled", "read-only", "readonly")
 FOREIGN_RESPONSE = "the response is not that of a secret store"
 
 
@@ -44,7 +42,7 @@ def is_outage(error: RaftError) -> bool:
     """Return whether an error may mean that the server is down, or is not the leader."""
     if not isinstance(error, ApiError):
         return not isinstance(error, Untrusted)
-    return error.status in OUTAGE_STATUSES or (error.status == 500 and any(map(error.says, LOST_LEADERSHIP)))
+    return error.status in OUTAGE_STATUSES or (error.status == 500 and error.says(*server_texts.LOST_LEADERSHIP))
 
 
 def is_transient(error: ApiError) -> bool:

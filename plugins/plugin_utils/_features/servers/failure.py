@@ -8,10 +8,9 @@ from __future__ import annotations
 
 import typing as t
 
-from ....module_utils._base import symptoms
+from ....module_utils._base import server_texts, symptoms
 from ....module_utils._base.errors import RaftError
 from ....module_utils._features.status.rules import diagnose
-from ....module_utils._host.log import UNKNOWN_KEY
 from ..._actions import lost_host
 from ..._plan import addresses
 from ..._plan.modules import RunModule
@@ -105,7 +104,7 @@ def _describe_lost_hosts(inputs: RunInputs) -> list[str]:
 def _describe_lockouts(inputs: RunInputs, run_module: RunModule, plan: Plan) -> list[str]:
     """Return the cause and the remedy for each member that the logs show to be locked out."""
     logs = [inputs.registered(host).host_info.get("log") or () for host in inputs.result["inspecting"]]
-    if not any(UNKNOWN_KEY in line for log in logs for line in log):
+    if not any(server_texts.UNKNOWN_CLUSTER_KEY in line for log in logs for line in log):
         return []
     try:
         info = read_cluster(inputs, run_module, read_metrics=False)

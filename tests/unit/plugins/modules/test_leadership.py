@@ -10,9 +10,10 @@ import typing as t
 import pytest
 from framework.waiting import until
 
+from ansible_collections.holdfast.raft.plugins.module_utils._base.server_texts import NO_ACTIVE_NODE
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import Node
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft import membership
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.session import ELECTION_TIMEOUT_S, NO_ACTIVE
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.session import ELECTION_TIMEOUT_S
 from ansible_collections.holdfast.raft.plugins.modules import (
     raft_peer,
     raft_seal,
@@ -70,7 +71,7 @@ def lose_leader(lab, cluster, monkeypatch, error, at_read=1, seconds=2):
     monkeypatch.setattr(lab.nodes["n1"], "answer", step_down)
 
 
-@pytest.mark.parametrize("error", [NO_ACTIVE, "context canceled"])
+@pytest.mark.parametrize("error", [NO_ACTIVE_NODE, "context canceled"])
 @pytest.mark.parametrize("autopilot_lags", [False, True])
 @pytest.mark.parametrize(("module", "options"), [(raft_step_down, {}), (raft_peer, {"state": "absent"})])
 def test_the_leader_may_step_down_before_any_change(lab, cluster, monkeypatch, module, options, autopilot_lags, error):
@@ -86,7 +87,7 @@ def test_the_leader_may_step_down_before_any_change(lab, cluster, monkeypatch, m
 
 @pytest.mark.parametrize(("timeout", "waited"), [(5, 5), (600, ELECTION_TIMEOUT_S)])
 def test_the_wait_for_an_election_ends(lab, cluster, monkeypatch, timeout, waited):
-    lose_leader(lab, cluster, monkeypatch, NO_ACTIVE, seconds=1000)
+    lose_leader(lab, cluster, monkeypatch, NO_ACTIVE_NODE, seconds=1000)
     lab.clock.shortest_pause = 5
     with pytest.raises(ModuleFailed, match=r"^no leader found"):
         run_module(raft_peer.main, lab.params(cluster, node_ids=["n1"], wait_timeout=timeout))
@@ -285,7 +286,7 @@ def test_seal_predicts_no_change_for_a_standby_with_no_leader_to_forward_to(lab,
 
     def without_leader(method, path, *request):
         if path.endswith("/mounts"):
-            return 500, json.dumps({"errors": [NO_ACTIVE]}).encode(), {"Content-Type": "application/json"}
+            return 500, json.dumps({"errors": [NO_ACTIVE_NODE]}).encode(), {"Content-Type": "application/json"}
         return respond(method, path, *request)
 
     monkeypatch.setattr(lab.nodes["n3"], "respond", without_leader)

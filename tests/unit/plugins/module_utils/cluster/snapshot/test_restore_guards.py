@@ -14,6 +14,7 @@ from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import ApiError
 from ansible_collections.holdfast.raft.plugins.module_utils._base.products import HOLDFAST, OPENBAO, VAULT
+from ansible_collections.holdfast.raft.plugins.module_utils._base.server_texts import FOREIGN_SNAPSHOT
 from ansible_collections.holdfast.raft.plugins.module_utils._base.waiter import Waiter
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster import token
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import Node
@@ -170,9 +171,9 @@ def test_other_numbers_of_unseal_keys_need_both_overrides(secrets, cluster, coun
 @pytest.mark.parametrize(
     ("seal", "shares", "response", "error", "remedies"),
     [
-        ("shamir", [SHARE], restore.OTHER_CLUSTER, "also set force", [{"force"}]),
-        ("shamir", [], restore.OTHER_CLUSTER, "with other unseal keys", [BY_HAND]),
-        ("static", [SHARE], restore.OTHER_CLUSTER, "even with force", []),
+        ("shamir", [SHARE], FOREIGN_SNAPSHOT, "also set force", [{"force"}]),
+        ("shamir", [], FOREIGN_SNAPSHOT, "with other unseal keys", [BY_HAND]),
+        ("static", [SHARE], FOREIGN_SNAPSHOT, "even with force", []),
         ("shamir", [SHARE], "the disk is full", "the disk is full", []),
     ],
 )
