@@ -20,7 +20,7 @@ from ..._host.probing import Check, Probes
 from ..._http.client import Client
 from . import metrics
 from .evidence import LoginCrl
-from .mounts import MountProbe, impatient, in_namespace
+from .mounts import MountProbe, in_namespace, with_short_retries
 
 GAUGE = "login_crl.next_update_timestamp_seconds"
 UNKNOWN_TIME = "the server has not stored its next update"
@@ -65,13 +65,13 @@ def _from_metrics(leader: Client, mount: str) -> list[LoginCrl]:
 def _from_api(client: Client, mount: str, pause: float) -> t.Iterator[LoginCrl]:
     namespace = client.settings.namespace or ""
     try:
-        names = impatient(client).get(f"{kv.quoted(mount)}crls/?list=true").data.get("keys") or ()
+        names = with_short_retries(client).get(f"{kv.quoted(mount)}crls/?list=true").data.get("keys") or ()
     except NotFound:
         return
     for name in names:
         time.sleep(pause)
         path = f"{mount}crls/{name}"
-        source = impatient(client).get(kv.quoted(path)).data.get("cdp") or {}
+        source = with_short_retries(client).get(kv.quoted(path)).data.get("cdp") or {}
         next_update = 0
         if source:
             next_update = calendar.timegm(time.strptime(source["valid_until"][:19], "%Y-%m-%dT%H:%M:%S"))

@@ -118,7 +118,7 @@ def in_namespace(client: Client, namespace: str) -> Client:
     return Client(client.url, dataclasses.replace(client.settings, namespace=namespace))
 
 
-def impatient(client: Client) -> Client:
+def with_short_retries(client: Client) -> Client:
     """Return a client that waits only briefly for a rate limit."""
     deadline = min(client.settings.deadline, time.monotonic() + RATE_LIMIT_WAIT_S)
     return Client(client.url, dataclasses.replace(client.settings, deadline=deadline))
@@ -156,7 +156,7 @@ def _read(client: Client, path: str) -> t.Mapping[str, t.Any]:
 def _error(leader: Client, request: str) -> str:
     """Return why a mount does not answer a request for help, or ""."""
     try:
-        impatient(leader).get(request)
+        with_short_retries(leader).get(request)
     except (Forbidden, Sealed):
         raise
     except ApiError as exc:

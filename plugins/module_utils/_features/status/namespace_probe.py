@@ -15,7 +15,7 @@ from ..._cluster.models import Node
 from ..._host.probing import Probes
 from ..._http.client import Client
 from .evidence import Observation
-from .mounts import MountProbe, impatient, in_namespace
+from .mounts import MountProbe, in_namespace, with_short_retries
 
 FIRST_VERSION = (2, 6)
 
@@ -29,7 +29,7 @@ def examine(observed: Observation, leader: Node, client: Client, mounts: MountPr
     for path in mounts.namespaces:
         parent, _name = _split(path)
         with probes.attempt("the seal", of=path, kind="namespace_seal", namespace=parent):
-            is_sealed = _is_sealed(impatient(client), path)
+            is_sealed = _is_sealed(with_short_retries(client), path)
             if is_sealed is not None:
                 own_seals[path] = is_sealed
             unread.remove(path)

@@ -186,7 +186,7 @@ class _Comparison:
         time.sleep(self._pause)
         request = mounts.help_request(read.path) if read.kind == "help" else kv.quoted(read.path)
         try:
-            data = mounts.in_namespace(mounts.impatient(server), read.namespace).get(request).data
+            data = mounts.in_namespace(mounts.with_short_retries(server), read.namespace).get(request).data
         except ApiError as exc:
             if is_rate_limit(exc):
                 return Outcome(exc.status, {}, RATE_LIMITED)
