@@ -712,22 +712,28 @@ def run(module: AnsibleModule) -> Inspection:
             starts=state != "configured",
         )
     if state == "planned":
-        inspection["changed"] = False
-        inspection["planned"] = instance.changes.done
-        inspection["done"] = []
-        inspection["network"] = network
-        inspection["lost_members"] = DataDirectory(instance.paths.data).lost_members()
-        if inspection["has_data"] and instance.kind != HOLDFAST:  # Only holdfast learns a new address.
-            stored_addresses = read_identity(instance.paths.data).addresses
-            inspection["raft_address"] = stored_addresses.get(module.params["node_id"], "")
-        if module.get_bin_path("dnf") and not module.get_bin_path("rclone"):
-            inspection["lacks_rclone"] = True
-        inspection["time"] = time.time()
-        return inspection
+        return _as_plan(inspection, instance, network)
     inspection["changed"] = bool(instance.changes.done)
     inspection["done"] = instance.changes.done
     if module._diff:
         inspection["diff"] = instance.changes.diff
+    return inspection
+
+
+def _as_plan(inspection: Inspection, instance: Instance, network: NetworkFacts) -> Inspection:
+    """Complete the result of the state `planned` with the predicted changes and the facts about the host."""
+    module = instance.module
+    inspection["changed"] = False
+    inspection["planned"] = instance.changes.done
+    inspection["done"] = []
+    inspection["network"] = network
+    inspection["lost_members"] = DataDirectory(instance.paths.data).lost_members()
+    if inspection["has_data"] and instance.kind != HOLDFAST:  # Only holdfast learns a new address.
+        stored_addresses = read_identity(instance.paths.data).addresses
+        inspection["raft_address"] = stored_addresses.get(module.params["node_id"], "")
+    if module.get_bin_path("dnf") and not module.get_bin_path("rclone"):
+        inspection["lacks_rclone"] = True
+    inspection["time"] = time.time()
     return inspection
 
 

@@ -180,28 +180,7 @@ def read_settings(
             "client_key was given without client_cert: give both, or a client_cert that has the key in the same file"
             + describe_origins(origins, "client_key")
         )
-    token = params.get("token")
-    source = ""
-    content = None
-    if params.get("token_command"):  # command and file override the token, which may be from the environment
-        source = params["token_command"][0]
-        content = from_command(params["token_command"])
-    elif params.get("token_file") and (needs_token or os.path.exists(params["token_file"])):
-        source = params["token_file"]
-        try:
-            content = from_file(source)
-        except KeyStoreError as exc:
-            raise KeyStoreError(
-                f"there is no token: {exc}. Name another file with token_file (in the playbooks: holdfast_token_file)",
-                missing="token",
-            ) from exc
-    if source:
-        token = token_in(content)
-        if not token and needs_token:
-            raise KeyStoreError(
-                f"{source} {describe_missing(content, 'token')}: expected a single word, or JSON with root_token",
-                missing="token",
-            )
+    token = _read_token(params, needs_token)
     if token:
         token = word(token, "token")
         hide([token])
@@ -223,6 +202,33 @@ def read_settings(
         deadline=time.monotonic() + params.get("wait_timeout", RATE_LIMIT_TIMEOUT_S),
         check_mode=check_mode,
     )
+
+
+def _read_token(params: t.Mapping[str, t.Any], needs_token: bool) -> str | None:
+    """Return the token from the option that supplies it. Raise KeyStoreError if its file or command has none."""
+    token: str | None = params.get("token")
+    source = ""
+    content = None
+    if params.get("token_command"):  # command and file override the token, which may be from the environment
+        source = params["token_command"][0]
+        content = from_command(params["token_command"])
+    elif params.get("token_file") and (needs_token or os.path.exists(params["token_file"])):
+        source = params["token_file"]
+        try:
+            content = from_file(source)
+        except KeyStoreError as exc:
+            raise KeyStoreError(
+                f"there is no token: {exc}. Name another file with token_file (in the playbooks: holdfast_token_file)",
+                missing="token",
+            ) from exc
+    if source:
+        token = token_in(content)
+        if not token and needs_token:
+            raise KeyStoreError(
+                f"{source} {describe_missing(content, 'token')}: expected a single word, or JSON with root_token",
+                missing="token",
+            )
+    return token
 
 
 def token_source(module: AnsibleModule) -> str:

@@ -4,7 +4,7 @@
 
 """The directories and directives that let a server write to the paths in its settings.
 
-A path that the unit allows already gets no directive, because a changed unit restarts the server.
+A changed unit restarts the server. So no directive is added for a path that the server can write to without one.
 """
 
 from __future__ import annotations
@@ -29,6 +29,7 @@ STREAMS = ("/dev/stdout", "/dev/stderr")
 HOMES = ("/home", "/root", "/run/user")
 TEMPORARY = ("/tmp", "/var/tmp")
 MAX_SOCKET_PATH = 107
+WORD = re.compile(r"""[-+]*(?:"([^"]*)"|'([^']*)'|(\S+))""")  # One word of a directive, with or without quotes.
 # systemd creates these directories at each start, and gives them to the server's account.
 PROVIDING = {
     "RuntimeDirectory": "/run/",
@@ -41,7 +42,7 @@ UNPREDICTABLE = ("DynamicUser", "ExecStart", "ExecStartPre", "Group", "RootDirec
 
 
 class Needs(t.NamedTuple):
-    """The missing directories with their modes, the lines to add to the unit, and why a path cannot work, or ""."""
+    """The directories to create, with their modes, and the lines to add to the unit. `error` names an unusable path."""
 
     directories: dict[str, int]
     directives: list[str]
@@ -53,11 +54,7 @@ def needs_of(options: Options, paths: InstancePaths, unit: bool, drop_ins: t.Cal
     outputs = outputs_of(ConfigFile(rendering.configuration(options, paths, [])), paths.kind)
     if not outputs:
         return Needs({}, [], "")
-    directives = unit_file.unit_settings(options) if unit else {}
-    for file in drop_ins():
-        for _section, name, value in unit_file.assignments(text_of(file)):
-            directives.setdefault(name, []).append(value)
-    view = _View(options, paths, unit, directives)
+    view = _View(options, paths, unit, _added_directives(options, unit, drop_ins()))
     installed = outputs_of(ConfigFile(text_of(paths.configuration)), paths.kind)
     directories: dict[str, int] = {}
     lines = set()
@@ -66,7 +63,7 @@ def needs_of(options: Options, paths: InstancePaths, unit: bool, drop_ins: t.Cal
         directory = view.directory_of(output)
         line = view.directive_for(output, directory)
         if error := view.error(output, directory, line):
-            # A server that has such a setting already does start with it.
+            # A server starts without its scratch directory, so that is an error only in a new setting.
             if output.use != Use.SCRATCH or output not in installed:
                 errors.append(
                     f"holdfast_node_settings or holdfast_node_hcl: the server may not write to {output.path}, its "
@@ -80,6 +77,15 @@ def needs_of(options: Options, paths: InstancePaths, unit: bool, drop_ins: t.Cal
     if any(line.startswith("RuntimeDirectory=") for line in lines):
         lines.add("RuntimeDirectoryPreserve=yes")  # It may hold a log, or the files of another instance.
     return Needs(directories, sorted(filter(None, lines)), errors[0] if errors else "")
+
+
+def _added_directives(options: Options, unit: bool, drop_ins: t.Iterable[str]) -> dict[str, list[str]]:
+    """Return the values of each directive that the administrator has added, in the inventory or in a drop-in."""
+    directives = unit_file.unit_settings(options) if unit else {}
+    for file in drop_ins:
+        for _section, name, value in unit_file.assignments(text_of(file)):
+            directives.setdefault(name, []).append(value)
+    return directives
 
 
 class _View:
@@ -96,7 +102,9 @@ class _View:
         self._group_ids = self._identity.groups if self._identity else access.group_ids(self._group_names)
         self._installed_lines = unit_file.output_directives(text_of(paths.unit_file))
         plugins = rendering.Plugins.of(options, paths.kind)
-        own = [paths.data, *rendering.audit_directories(options), *([plugins.directory] if plugins.downloads else [])]
+        own = [paths.data, *rendering.audit_directories(options)]
+        if plugins.downloads:
+            own.append(plugins.directory)
         self._own = [os.path.realpath(directory) for directory in own]
         self._provided = [
             _resolved(parent + word.partition(":")[0])
@@ -108,7 +116,7 @@ class _View:
 
     def _words(self, *names: str) -> list[str]:
         text = " ".join(value for name in names for value in self._directives.get(name, ()))
-        return ["".join(parts).lstrip("-+") for parts in re.findall(r"""[-+]*(?:"([^"]*)"|'([^']*)'|(\S+))""", text)]
+        return ["".join(parts).lstrip("-+") for parts in WORD.findall(text)]
 
     def _last(self, name: str, default: str) -> str:
         return self._directives.get(name, [default])[-1]
@@ -175,14 +183,12 @@ class _View:
         return "" if self._is_open(os.path.join(directory, os.path.basename(output.path))) else line
 
     def error(self, output: Output, directory: str, line: str) -> str:
-        """Return why the server could not write the output, although its unit has `line`, and the remedy, or ""."""
-        if cause := self._obstacle(output, directory, line):
-            parent = "/var/log" if output.setting == "log_file" else "/var/lib" if output.use == Use.CACHE else RUN
-            return (
-                f"{cause}. Leave the setting out, or use a new directory such as {parent}/{self._paths.unit}-server, "
-                "which the run then creates"
-            )
-        return self._owner_error(output)
+        """Return why the server could not write the output, and the remedy, or "". Assume that its unit has `line`."""
+        cause = self._obstacle(output, directory, line)
+        if not cause:
+            return self._owner_error(output)
+        example = f"{_usual_parent(output)}/{self._paths.unit}-server"
+        return f"{cause}. Leave the setting out, or use a new directory such as {example}, which the run then creates"
 
     def _is_unpredictable(self, capability: str) -> bool:
         return capability in self._words("AmbientCapabilities") or any(map(self._words, UNPREDICTABLE))
@@ -250,17 +256,13 @@ class _View:
 
     def _host_error(self, output: Output, directory: str, line: str) -> str:
         """Return why the host's files or their permissions keep the server from writing the output, or ""."""
-        options = self._options
-        account = self._account.name
-        denied = f"Its account {account} has no permission for"
-        if self._account.uid not in (0, os.getuid()):
-            # The run gives these to root, so they may not exist yet.
-            supervised = () if self._unit else (options["run_dir"], options["log_dir"])
-            if directory in (options["config_dir"], self._paths.config) or _is_in(directory, supervised):
-                return f"{denied} {directory}"
+        denied = f"Its account {self._account.name} has no permission for"
+        if self._is_reserved_for_root(directory):
+            return f"{denied} {directory}"
         existing = [path for path in (*access.above(directory), directory) if os.path.lexists(path)]
-        if not os.path.isdir(existing[-1]):
-            return f"{existing[-1]} is not a directory"
+        nearest = existing[-1]
+        if not os.path.isdir(nearest):
+            return f"{nearest} is not a directory"
         for path in existing:
             if not self._may(path, os.X_OK) and not is_orphaned(path, 0o700):
                 return f"{denied} {path}"
@@ -272,13 +274,20 @@ class _View:
             return f"{denied} that file"
         if is_file and not line:  # A new log needs its directory too, for the rotation.
             return ""
-        if os.statvfs(existing[-1]).f_flag & os.ST_RDONLY:
-            return f"{existing[-1]} is mounted read-only"
+        if os.statvfs(nearest).f_flag & os.ST_RDONLY:
+            return f"{nearest} is mounted read-only"
         if self.must_create(directory) or directory in self._own:
-            return "" if os.access(existing[-1], os.W_OK) else f"This run has no permission for {existing[-1]}"
-        if existing[-1] != directory:
+            return "" if os.access(nearest, os.W_OK) else f"This run has no permission for {nearest}"
+        if nearest != directory:
             return f"{directory} does not exist"
         return "" if self._may(directory, os.W_OK) else f"{denied} {directory}, whose owner and mode stay as they are"
+
+    def _is_reserved_for_root(self, directory: str) -> bool:
+        """Return whether the run keeps the server's account from writing to a directory, which may not exist yet."""
+        if self._account.uid in (0, os.getuid()):
+            return False
+        supervised = () if self._unit else (self._options["run_dir"], self._options["log_dir"])
+        return directory in (self._options["config_dir"], self._paths.config) or _is_in(directory, supervised)
 
     def _may(self, path: str, mode: int) -> bool:
         """Return whether the server's account has a permission. A new account has only the groups that it is given."""
@@ -287,12 +296,21 @@ class _View:
         status = os.stat(path)
         if not self._identity and is_orphaned(path, stat.S_IMODE(status.st_mode)):
             return True  # A new account usually gets the ID of the removed one.
-        shift = 6 if status.st_uid == self._account.uid else 3 if status.st_gid in self._group_ids else 0
-        return bool(status.st_mode >> shift & mode)
+        if status.st_uid == self._account.uid:
+            mode <<= 6
+        elif status.st_gid in self._group_ids:
+            mode <<= 3
+        return bool(status.st_mode & mode)
+
+
+def _usual_parent(output: Output) -> str:
+    if output.setting == "log_file":
+        return "/var/log"
+    return "/var/lib" if output.use == Use.CACHE else RUN
 
 
 def _resolved(path: str) -> str:
-    """Return the real path of a directory in a directive. One with a specifier may be any below its fixed part."""
+    """Return the real path of a directory in a directive. If it has an unknown specifier, return the part above."""
     fixed, specifier, _rest = path.replace("%t", RUN).replace("%L", "/var/log").partition("%")
     return os.path.realpath(os.path.join("/", os.path.dirname(fixed) if specifier else fixed))
 

@@ -17,7 +17,7 @@ DEFAULT_SOCKET = "/run/vault.sock"
 
 
 class Use(enum.Enum):
-    """What a server does with a path."""
+    """The way in which a server uses a path."""
 
     FILE = enum.auto()  # It opens the file at its start.
     SOCKET = enum.auto()  # It replaces the file at its start.
@@ -37,6 +37,11 @@ class Output(t.NamedTuple):
 
 def outputs_of(configuration: ConfigFile, kind: Product) -> list[Output]:
     """Return the paths in a configuration that this product writes to. Leave out the settings that it ignores."""
+    outputs = [*_of_settings(configuration, kind), *_of_listeners(configuration, kind)]
+    return [output for output in outputs if output.path]
+
+
+def _of_settings(configuration: ConfigFile, kind: Product) -> list[Output]:
     items = configuration.items
     settings = {"pid_file": Use.FILE}
     if kind != HOLDFAST:
@@ -45,7 +50,10 @@ def outputs_of(configuration: ConfigFile, kind: Product) -> list[Output]:
         settings["plugin_tmpdir"] = Use.SCRATCH
     if kind == VAULT and hcl.is_true(items, "enable_post_unseal_trace"):
         settings["post_unseal_trace_directory"] = Use.SCRATCH
-    outputs = [Output(name, hcl.value_of(items, name), use) for name, use in settings.items()]
+    return [Output(name, hcl.value_of(items, name), use) for name, use in settings.items()]
+
+
+def _of_listeners(configuration: ConfigFile, kind: Product) -> t.Iterator[Output]:
     for listener in configuration.all_listeners:
         values = listener.values
         address = values.get("address") or DEFAULT_SOCKET
@@ -53,7 +61,6 @@ def outputs_of(configuration: ConfigFile, kind: Product) -> list[Output]:
         if kind != HOLDFAST and listener.kind == "unix" and not is_abstract:
             user, group, mode = (values.get(f"socket_{name}", "") for name in ("user", "group", "mode"))
             owner = (user, group) if user and group and mode else ()
-            outputs.append(Output("unix listener", address, Use.SOCKET, *owner))
+            yield Output("unix listener", address, Use.SOCKET, *owner)
         if kind == OPENBAO and not values.get("tls_cert_file") and not listener.is_true("tls_disable"):
-            outputs.append(Output("tls_acme_cache_path", values.get("tls_acme_cache_path", ""), Use.CACHE))
-    return [output for output in outputs if output.path]
+            yield Output("tls_acme_cache_path", values.get("tls_acme_cache_path", ""), Use.CACHE)
