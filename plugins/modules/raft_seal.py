@@ -95,7 +95,7 @@ from ..module_utils._cluster.workers import for_each
 from ..module_utils._http.client import Client, Settings
 
 NEXT_LEADER_TIMEOUT_S = 20.0  # seconds to wait for the remaining servers to elect a leader
-MEMBERSHIP_TIMEOUT_S = 1.0  # The leader is sealed only after this read.
+MEMBERSHIP_TIMEOUT_S = 1.0  # Reading the members delays the sealing of the leader.
 
 
 class Attempt(t.NamedTuple):
@@ -196,9 +196,9 @@ def _check_out_of_service(
     check_mode: bool,
     result: t.Mapping[str, object],
 ) -> bool:
-    """Raise RaftError if `nodes`, the statuses after the sealing, are of a whole cluster that may still serve.
+    """Raise RaftError if the cluster may still serve after the sealing. `nodes` are the statuses after it.
 
-    Return whether an election decides that. Only a forecast can leave it open.
+    The check is skipped unless they cover the whole cluster. In check mode, return True if an election would decide.
     """
     servers = exposure.with_roles([exposure.Server(node.url, node) for node in nodes], members)
     if len(servers) > len(nodes) or any(server.is_voter is None for server in servers):

@@ -25,9 +25,9 @@ RENEWAL_TIMEOUT_S = 3.0  # A leader that has just lost its quorum answers no wri
 
 
 def renew(client: Client) -> None:
-    """Renew a periodic token, so that nine tenths of its period are left, also in the next snapshot.
+    """Renew a periodic token if that is due, and ignore a failure.
 
-    Ignore a failure.
+    The token then has at least nine tenths of its period left, and so has its copy in the next snapshot.
     """
     token_info = _lookup_self(client)
     if not _is_renewal_due(token_info, client.settings.check_mode):

@@ -88,7 +88,7 @@ def descendants(lineage: Lineage, ancestors: t.Mapping[str, t.Collection[str]]) 
 
 
 def derived_ancestors(files: t.Collection[str], cluster: str, cluster_id: str) -> dict[str, set[str]]:
-    """Return the ancestors of each history among `files`. One that has lost its records descends from all earlier."""
+    """Return the ancestors of each history among `files`. Without a record, all earlier histories count."""
     ancestors = names.recorded_ancestors(files, cluster, cluster_id)
     histories = {*ancestors, *(name.history for name in names.of_cluster(files, cluster, cluster_id))} - {""}
     for history in histories:
@@ -122,9 +122,10 @@ def fork_times(name: names.SnapshotName, files: t.Collection[str]) -> dict[str, 
 def past(
     stored: t.Sequence[names.SnapshotName], name: names.SnapshotName, files: t.Collection[str]
 ) -> list[names.SnapshotName]:
-    """Return the snapshots of the history of `name`, and those of its ancestors from before it left them.
+    """Return the snapshots that lead up to the history of `name`, and those of that history itself.
 
-    `stored` and the result have the oldest first.
+    An ancestor's snapshots count only until the next history branched off. `stored` and the result have the oldest
+    first.
     """
     left_at = fork_times(name, files)
     snapshots = []

@@ -53,9 +53,10 @@ def correct_health(view: ClusterView, nodes: t.Mapping[str, Node]) -> ClusterVie
 
 
 def correct_health_by_count(view: ClusterView, nodes: t.Sequence[Node]) -> ClusterView:
-    """Return `view` with all voters marked healthy, if as many servers lack only heartbeats as there are other voters.
+    """Return `view` with all voters marked healthy, if enough followers lack nothing but heartbeats.
 
-    This is for callers without node IDs. Without heartbeats, the leader does not know a follower's API address.
+    There must be one such follower for each voter but the leader. They can only be counted, because the caller has no
+    node IDs, and the leader learns API addresses from heartbeats.
     """
     view = with_addresses(view, nodes)
     non_voter_urls = [server.api_address for server in view.servers if not server.voter]

@@ -2,7 +2,7 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""What the servers' public status shows about a server's membership. Only a token can read the members themselves."""
+"""The signs of a server's membership in the public status. Only a token can read the members themselves."""
 
 from __future__ import annotations
 

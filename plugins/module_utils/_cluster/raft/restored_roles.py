@@ -35,9 +35,10 @@ DENIED = "the token may not change roles (policy holdfast-members)"
 
 
 def replaced(members: t.Sequence[Server], listed_now: t.Collection[str] | None, listed: t.Collection[str]) -> Wanted:
-    """Return the present role of each member that a snapshot with the non-voters `listed` would give another one.
+    """Return the present role of each member whose role the snapshot would change.
 
-    `listed_now` is the cluster's own list, or None if the token may not read it. The same holds for empty `members`.
+    `listed` has the snapshot's non-voters, and `listed_now` the cluster's. If the token may not read them, `listed_now`
+    is None and `members` is empty.
     """
     if members:
         roles = {member.node_id: _role(member, listed_now) for member in members}
@@ -90,7 +91,7 @@ def put_back(cluster: Cluster, roles: Wanted, waiter: Waiter) -> Obstacles:
 
 
 def _set_role(cluster: Cluster, node_id: str, role: str, waiter: Waiter, is_requested: bool) -> None:
-    """Request a member's role. If that has been done, wait until it has the role."""
+    """Request a member's role. With `is_requested`, an earlier call has done that, so wait for the result."""
     view = waiter.retry(cluster.view, "the membership", membership.NOT_YET)
     if not is_requested:
         view = _as_restored(view, node_id, role)
@@ -99,7 +100,7 @@ def _set_role(cluster: Cluster, node_id: str, role: str, waiter: Waiter, is_requ
 
 
 def _as_restored(view: ClusterView, node_id: str, role: str) -> ClusterView:
-    """Return the view in which a member with `role` has the snapshot's mark. Autopilot reports that only later."""
+    """Return `view` as the restore has left it, with the opposite of `role`. Autopilot reports that only later."""
     member = view.get(node_id)
     if member is None:
         return view

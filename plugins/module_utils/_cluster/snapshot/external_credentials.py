@@ -17,7 +17,7 @@ from ..._http.client import Client
 from .. import plugin_catalog
 from .losses import MAX_NAMES, KeyRecords, MountTable
 
-# Every other type is named, including plugins that this list does not know. "" is a mount of the server's core.
+# The warning names every other type, including unknown plugins. "" is a mount of the server's core.
 SELF_CONTAINED = ("", "generic", "kmip", "kv", "kv-v1", "kv-v2", "pki", "ssh", "totp", "transform", "transit")
 PLUGIN_PREFIX = re.compile(r"^(vault|openbao)-plugin-secrets-")
 UNREADABLE = (
@@ -38,7 +38,7 @@ def warning(restored: KeyRecords, replaced: t.Sequence[KeyRecords], leader: Clie
     `replaced` has the states that the restore replaces, and is empty if they could not be read. `leader` is asked for
     the mounts that those do not show.
     """
-    if restored.product == HOLDFAST:  # It has no such engines.
+    if restored.product == HOLDFAST:  # None of its engines acts on another system.
         return ""
     states = [restored, *replaced]
     mounts: MountTable = {}

@@ -2,10 +2,7 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""The ways in which OpenBao and Vault stall after they have accepted a snapshot, and what repairs them.
-
-This module does no I/O.
-"""
+"""The errors and remedies for OpenBao and Vault servers that stall after accepting a snapshot. No I/O."""
 
 from __future__ import annotations
 
@@ -16,9 +13,9 @@ from ..._base.products import HOLDFAST, OPENBAO, Product
 from ..._base.symptoms import SERVER_FAULT
 from ..models import Node
 
-FOLLOWER_WAIT_S = 30.0  # after the leader has opened, for a follower to seal
-SILENCE_S = 60.0  # after the upload, for a leader that does not respond
-BYTES_PER_S = 2_000_000  # A larger snapshot adds time to both.
+FOLLOWER_WAIT_S = 30.0  # A follower gets this time to seal after the leader is unsealed.
+SILENCE_S = 60.0  # The leader gets this time to respond after the upload.
+BYTES_PER_S = 2_000_000  # Both waits grow with the size of the snapshot, at this rate.
 OUTAGE_S = 5.0  # A restore goes on without a follower that is out of service for this long.
 
 

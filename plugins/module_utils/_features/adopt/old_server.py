@@ -99,7 +99,7 @@ class OldServer:
         return dataclasses.replace(self.setup, unit=directives)
 
     def without_ignored(self, setup: Setup) -> Setup:
-        """Return another setup without what was left out of this one. Inventories from version 0.5.0 can have that."""
+        """Return `setup` without the settings and directives that the old server ignores. 0.5.0 exported them."""
         ignored = self.configuration.ignored_names - set(self.setup.settings)
         settings = {name: value for name, value in setup.settings.items() if name not in ignored}
         ignored = set(self.ignored_directives) - {*self.directives, *self.setup.unit}
@@ -107,9 +107,9 @@ class OldServer:
         return dataclasses.replace(setup, settings=settings, unit=directives)
 
     def notes(self) -> list[str]:
-        """Return a line for all that was left out or moved, and one for the variables that seem to have saved keys.
+        """Return a line for each thing that was left out or moved, and a warning of keys in the environment.
 
-        Those variables are kept, because a command of the unit may use them.
+        Variables that seem to hold keys are kept, because a command of the unit may use them.
         """
         notes = [*self.configuration.notes, *self.join_notes]
         # Many units have lines that systemd ignores, and for which ours has its own.

@@ -20,7 +20,7 @@ SHELLS = ("sh", "bash", "dash")
 SECTIONS = ("Unit", "Service", "Install")
 PERMANENT = (*unit_file.DEPENDENCIES, "BindsTo", "Conflicts", "OnFailure", "OnSuccess", "PartOf", "Requisite")
 NETWORK_TARGETS = ("network.target", "network-online.target")
-# These keep their values. Those in LISTS add up if they are repeated.
+# Our unit takes over the directives in LISTS and KEPT. Those in LISTS add up if they are repeated.
 LISTS = (
     *unit_file.DEPENDENCIES,
     *unit_file.WRITABLE_DIRECTORIES,

@@ -14,7 +14,7 @@ from .findings import NEW_LOGINS, RENEWALS
 from .record import WHOLE, Inventory, Item
 
 CLOCK_TOLERANCE_S = 2  # The server tells its time in whole seconds.
-GENERATED_NAME = re.compile(r"entity_[0-9a-f]{8}(\.\w+)?")  # It may end with the ID of its namespace.
+GENERATED_NAME = re.compile(r"entity_[0-9a-f]{8}(\.\w+)?")  # The suffix is the ID of a namespace.
 
 
 def is_from_login(entity: t.Mapping[str, t.Any]) -> bool:

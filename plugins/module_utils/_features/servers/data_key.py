@@ -27,8 +27,8 @@ from ..._http.client import Client
 from ..status.data_key_probe import KEY_STATUS, read_term
 
 FIRST_TERM = 1  # the number of a data key that has never been replaced
-HEALTH_WAIT_S = 30.0  # Autopilot needs some of this time after all servers were down.
-KEY_WAIT_S = 10.0  # A new leader needs some of this time before it serves.
+HEALTH_WAIT_S = 30.0  # Autopilot reports health only a while after all servers were down.
+KEY_WAIT_S = 10.0  # A new leader serves requests only after a while.
 NO_LEADER = "the cluster has no leader"
 BEHIND = "it has not caught up with the leader"
 NEEDED = "the cluster has no quorum without it"
@@ -156,7 +156,7 @@ def restart_obstacle(cluster: Cluster, members: t.Mapping[str, str], node_id: st
 
 
 def _is_always_needed(view: ClusterView | None, node_id: str) -> bool:
-    """Return whether a server is one of two voters. The restart check accepts the outage of their restart."""
+    """Return whether a server is one of at most two voters. The restart check would accept that outage."""
     voter_ids = [voter.node_id for voter in view.voters] if view else []
     return node_id in voter_ids and len(voter_ids) <= 2
 
@@ -189,7 +189,7 @@ def find_absent(cluster: Cluster, leader: Client, members: t.Mapping[str, str]) 
 
     with contextlib.suppress(ApiError, Unreachable):
         view = cluster.view_at(leader)
-        if len(names) < len(view.servers):  # Otherwise it would name the same server again.
+        if len(names) < len(view.servers):  # If all members have been examined, none must be named twice.
             for member in view.servers:
                 if member.healthy is False and member.api_address.rstrip("/") not in names:
                     absent.setdefault(member.node_id, "is not healthy")

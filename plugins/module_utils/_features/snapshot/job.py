@@ -43,7 +43,7 @@ UNFINISHED = "unfinished"
 ERROR = "error"
 
 REQUEST_LIFETIME_S = 600  # A request that a killed playbook has left behind ends after this time.
-RENEW_AFTER_SHARE = 0.1  # of the token's period. A renewal is a write, which changes the state of an idle cluster.
+RENEW_AFTER_SHARE = 0.1  # The share of the token's period. Each renewal changes the state of an idle cluster.
 REPEAT_STOP_AFTER_S = 0.1
 TOKEN_ATTEMPTS = 5  # A standby of OpenBao may not know a new token yet.
 # The smaller of these stays free, because the server may use the same disk.
@@ -182,7 +182,7 @@ class Job:
     def _lead(self) -> str:
         """Store a snapshot if one is due, delete the surplus ones, and update the record."""
         log_line = ""
-        if self._record.is_ahead(time.time()):  # That time would keep the alert from firing.
+        if self._record.is_ahead(time.time()):  # A time in the future would keep the alert from firing.
             self._note(stored=0, file="")
         try:
             files = self._target.files()

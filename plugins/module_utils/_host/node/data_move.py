@@ -18,10 +18,10 @@ MANUAL = "docs/operate/larger-disk.md"
 
 
 def check(instance: Instance, inspection: Inspection, restarts: bool) -> None:
-    """Raise Refused if the server would get another's data, or if this task would restart it without its own.
+    """Raise Refused if the server would get another server's data, or if this task would restart it without data.
 
-    A server with retry_join gets the data back by itself, and a playbook can join a stopped one again. Only the
-    playbook knows whether a cluster is left for that, so `inspection` gets the error for it.
+    An empty directory is allowed if the server joins again by itself (retry_join), or if a playbook can join it. Only
+    the playbook knows whether a cluster is left to join, so the error is put into `inspection` for it.
     """
     old = instance.installed_configuration().data_dir
     new = instance.paths.data

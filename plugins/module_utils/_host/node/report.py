@@ -54,10 +54,10 @@ def mask_for(instance: Instance, path: str, wanted: str) -> t.Callable[[str], st
 
 
 def change_id(instance: Instance, home: str, wanted: str, pending: bool) -> str:
-    """Return an ID for the change that the `pending` restart applies, or else that the last one has applied.
+    """Return an ID for the change of the next restart if one is `pending`, or else of the last restart.
 
-    Return "" if there is none, or if it cannot be undone after another server has led, because it concerns the
-    version or the seal.
+    Return "" if there is no change. Also return "" for a change of the version or the seal, which cannot be undone
+    after another server has led.
     """
     if pending:
         old_configuration = facts.text_of(instance.paths.configuration)

@@ -91,7 +91,7 @@ def is_new_chain(instance: Instance, installed: str) -> bool:
 
 
 def needs_reload(instance: Instance, inspection: Inspection) -> bool:
-    """Return whether a running server has to load its TLS files. Only an intermediate or the CA may be new."""
+    """Return whether a running server has to load its TLS files again. A new intermediate or CA can be enough."""
     verifies_clients = (instance.options["listener_settings"] or {}).get("tls_client_ca_file")
     if verifies_clients and facts.only_certificates(_ca(instance)).split() != inspection["ca"].split():
         return True

@@ -99,7 +99,7 @@ class Wanted(t.NamedTuple):
 def _describe_server(
     instance: Instance, candidates: t.Mapping[str, Wanted], previous_version: str
 ) -> standby_reads.Server:
-    """Return the facts that decide among the `candidates`, which are the files for each value of the setting."""
+    """Return the facts that decide about disable_standby_reads. `candidates` has the files for each of its values."""
     configuration = instance.installed_configuration()
     installed = standby_reads.configured_value(configuration.items)
     is_intact = configuration.storage and not configuration.error
