@@ -101,6 +101,7 @@ NO_SUCH_OBJECT = re.compile(
 )
 
 # The log: starting and unsealing
+NOT_A_BOOLEAN = re.compile(r"(?i)bool|unknown type")  # O2.6.2 V2.0.1
 # An elected server cannot become active.
 SETUP_FAILED = "post-unseal setup failed"  # O2.6.2 V2.0.1
 UNSEAL_FAILED = (

@@ -6,9 +6,9 @@
 
 from __future__ import annotations
 
-import re
 import typing as t
 
+from ..._base import server_texts
 from ..._cluster.seal.key_parser import ESCAPES
 
 TABLES = ("settings", "listener_settings", "storage_settings", "ha_storage_settings")
@@ -20,7 +20,7 @@ def explain(message: str, options: t.Mapping[str, t.Any]) -> str:
     """Return `message` without colour codes. If it is about a boolean, add the settings that may be meant."""
     message = ESCAPES.sub("", message)
     names = [name for table in TABLES for name in _boolean_words(f"holdfast_node_{table}", options[table])]
-    if not names or not re.search(r"(?i)bool|unknown type", message):
+    if not names or not server_texts.NOT_A_BOOLEAN.search(message):
         return message
     return f"{message.rstrip('.')}. Write {', '.join(names)} as true or false (in an INI inventory: True or False)"
 
