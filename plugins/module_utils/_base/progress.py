@@ -34,7 +34,7 @@ def failure_of(error: RaftError, note: str = "") -> dict[str, t.Any]:
     """Return the arguments of `fail_json` for an error, with its details and symptoms. `note` ends the message."""
     result = failure(str(error), **error.details)
     result["msg"] += note
-    return {**result, **symptoms.as_result([*error.symptoms, *symptoms.of_connections()])}
+    return {**result, **symptoms.as_result([*error.symptoms, *symptoms.of_connections(error)])}
 
 
 def failure(message: str, **details: t.Any) -> dict[str, t.Any]:

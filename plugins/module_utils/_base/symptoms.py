@@ -54,9 +54,12 @@ def note_connection(url: str, outcome: PortState | Rejection) -> None:
     _connections[Symptom(outcome, server)] = None
 
 
-def of_connections() -> list[Symptom]:
-    """Return the outcomes of this task's connections, or nothing if all of them have worked."""
-    symptoms = list(_connections)
+def of_connections(error: Exception) -> list[Symptom]:
+    """Return the outcomes of this task's connections, or nothing if `error` names no URL whose connection failed.
+
+    Many tasks expect stopped servers or old certificates, and then fail for another reason.
+    """
+    symptoms = [symptom for symptom in _connections if symptom.kind == "open" or symptom.subject in str(error)]
     return symptoms if any(symptom.kind != "open" for symptom in symptoms) else []
 
 

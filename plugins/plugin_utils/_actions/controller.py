@@ -75,7 +75,7 @@ class Action(ActionBase):  # type: ignore[misc]
         try:
             return {**result, **self._run(task_vars or {})}
         except RaftError as exc:
-            failed_with = [*exc.symptoms, *symptoms.of_connections()]
+            failed_with = [*exc.symptoms, *symptoms.of_connections(exc)]
             return {**result, "failed": True, "msg": str(exc), **symptoms.as_result(failed_with)}
 
     @abc.abstractmethod

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import typing as t
 
-from ...module_utils._base.errors import RaftError
+from ...module_utils._base.errors import RaftError, TimedOut
 from ...module_utils._base.next_steps import NextStep
 from .inventory.values import Variables
 from .plan import Plan
@@ -56,7 +56,7 @@ def timeout_error(cluster: str, causes: t.Sequence[str], changes: t.Sequence[Cha
     done = "This run changed nothing"
     if descriptions := _descriptions(changes):
         done = f"This run {'; '.join(descriptions)}. That was not undone"
-    return RaftError(
+    return TimedOut(
         f"timed out waiting for {cluster} to serve requests: {'; '.join(causes)}. {done}. Run the playbook status for "
         "the remedy"
     )

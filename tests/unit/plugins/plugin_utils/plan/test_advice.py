@@ -7,11 +7,12 @@ import re
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import overrides, symptoms
+from ansible_collections.holdfast.raft.plugins.module_utils._base import overrides, progress, symptoms
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError, Refused, TimedOut
 from ansible_collections.holdfast.raft.plugins.module_utils._base.symptoms import ADVISED, DENIED, TIMED_OUT, Symptom
 from ansible_collections.holdfast.raft.plugins.modules import raft_peer
 from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.api import add_advice
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.changes import timeout_error
 from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.runner import advised
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import URLS, run_inputs
@@ -81,3 +82,16 @@ def test_a_module_returns_a_denied_token(lab):
 
 def test_a_module_returns_its_failed_connections():
     assert Symptom("closed", "http://127.0.0.1:1") in failure_of({"url": ["http://127.0.0.1:1"], "token": "any"})
+
+
+@pytest.mark.parametrize("outcome", ["closed", "expired"])
+@pytest.mark.parametrize(("error", "is_cause"), [(f"{URLS[1]} has failed", True), ("a confirmation is missing", False)])
+def test_a_failed_connection_is_no_symptom_of_an_unrelated_error(monkeypatch, outcome, error, is_cause):
+    monkeypatch.setattr(symptoms, "_connections", {})
+    symptoms.note_connection(URLS[1], outcome)
+    assert bool(symptoms.of_result(progress.failure_of(Refused(error)))) == is_cause
+    assert (str(advised(Refused(error), run_inputs("unseal"))) != error) == (is_cause and outcome == "expired")
+
+
+def test_a_cluster_that_does_not_serve_after_a_run_has_timed_out():
+    assert TIMED_OUT in timeout_error("east", ["n1 is sealed"], []).symptoms
