@@ -20,7 +20,7 @@ from ....module_utils._base.text import grouped, playbook_arguments
 from ....module_utils._cluster import audit
 from ....module_utils._features.status.rules import diagnose
 from ..._plan import command_line
-from ..._plan.modules import RunModule, raft_info
+from ..._plan.modules import RunModule, membership_symptoms, raft_info
 from ..._plan.plan import ModuleResult, Plan
 from ..._plan.run_inputs import RunInputs
 from ..servers import build, restarts
@@ -85,7 +85,7 @@ def adopt(inputs: RunInputs, run_module: RunModule, plan: AdoptionPlan) -> Adopt
         reasons += cluster_errors(inputs, run_module, info, NewInventory(node_ids, wanted, devices), has_begun)
         problems = [] if has_begun else status_errors(inputs, info)
     if reasons or problems:
-        symptoms = [overrides.STATUS_PROBLEMS.symptom] if problems else []
+        symptoms = [overrides.STATUS_PROBLEMS.symptom] if problems else membership_symptoms(info)
         raise RaftError("\n".join(["Nothing was changed, because of:", *reasons, *problems]), *symptoms)
 
     build_plan = build.grow(inputs, run_module, plan)

@@ -16,6 +16,7 @@ import yaml
 from ansible.parsing.vault import VaultLib, VaultSecret
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._base.symptoms import DENIED
 from ansible_collections.holdfast.raft.plugins.plugin_utils._ansible.as_written import Template, Withheld
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.adopt import adopted
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.adopt import steps as adopt
@@ -466,3 +467,10 @@ def test_a_host_with_its_own_certificate_gets_none(variables, listener, is_own):
     values = {"holdfast_node_listener_settings": listener}
     hosts = {"n1": values, "n2": {**values, "holdfast_tls_cert": "/n2.pem"}}
     assert run_inputs(hosts=hosts, **variables).own_certificates == (["n1"] if is_own else [])
+
+
+def test_a_token_that_may_not_read_the_members_gets_the_advice_about_policies():
+    info = {**serving(), **members(), "observed": {"membership_status": 403}}
+    with pytest.raises(RaftError) as raised:
+        planned(answers={"raft_info": info})
+    assert DENIED in raised.value.symptoms
