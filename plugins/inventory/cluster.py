@@ -186,8 +186,7 @@ def _read(cluster: Cluster) -> tuple[ClusterView, Client]:
         raise RaftError(f"{exc}. {PERMISSION_HINT.format('sys/storage/raft/configuration')}") from exc
     except Unreachable as exc:
         nodes = read_nodes(cluster.urls, cluster.settings)
-        tls_errors = [node.error for node in nodes if node.untrusted]
-        if any("mismatch" in error or "doesn't match" in error for error in tls_errors):
+        if any(node.rejection == "other_name" for node in nodes):
             raise RaftError(f"{exc}. Set tls_server_name to a name in the servers' certificates") from exc
         if not any(node.sealed and node.initialized for node in nodes):
             raise
