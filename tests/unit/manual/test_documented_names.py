@@ -56,8 +56,9 @@ def test_documented_commands_are_found() -> None:
     assert sum(len(list(commands(page))) for page in PAGES) > 20
 
 
-def test_every_playbook_is_in_the_table_of_playbooks() -> None:
-    rows = "".join(re.findall(r"(?m)^\| `.*? \|", (ROOT / "docs/operate/playbooks.md").read_text()))
+@pytest.mark.parametrize("page", ["playbooks.md", "tokens-and-policies.md"])
+def test_every_playbook_is_in_the_table(page: str) -> None:
+    rows = "".join(re.findall(r"(?m)^\| `.*? \|", (ROOT / "docs/operate" / page).read_text()))
     assert [path.stem for path in (ROOT / "playbooks").glob("*.yml") if f"`{path.stem}`" not in rows] == []
 
 
@@ -72,11 +73,6 @@ def test_the_table_of_variables_names_the_playbooks_that_read_them(playbook: str
     listed = {name for name, playbooks in rows if {"all", playbook} & set(playbooks.split(", "))}
     assert "holdfast_seal" in listed
     assert listed == PLAYBOOKS[playbook].all_variables & {name for name, _playbooks in rows}
-
-
-def test_every_playbook_is_in_the_table_of_tokens() -> None:
-    rows = "".join(re.findall(r"(?m)^\| `.*? \|", (ROOT / "docs/operate/tokens-and-policies.md").read_text()))
-    assert [path.stem for path in (ROOT / "playbooks").glob("*.yml") if f"`{path.stem}`" not in rows] == []
 
 
 def test_one_table_has_all_variables() -> None:

@@ -7,6 +7,7 @@ import pathlib
 import tempfile
 
 import pytest
+from ansible.module_utils import basic
 
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft import membership
 from ansible_collections.holdfast.raft.plugins.module_utils._features.servers import preflight
@@ -43,3 +44,11 @@ def command_directories(tmp_path_factory: pytest.TempPathFactory) -> pathlib.Pat
 def no_command_of_this_machine(command_directories: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Link the server's command into a temporary directory instead of /usr/local/bin."""
     monkeypatch.setattr(host_setup, "COMMANDS", tempfile.mkdtemp(dir=command_directories))
+
+
+@pytest.fixture
+def warnings(monkeypatch: pytest.MonkeyPatch) -> list[str]:
+    """Collect the warnings of modules."""
+    texts: list[str] = []
+    monkeypatch.setattr(basic.AnsibleModule, "warn", lambda _module, text: texts.append(text))
+    return texts

@@ -6,7 +6,6 @@ from __future__ import annotations
 import math
 
 import pytest
-from ansible.module_utils.basic import AnsibleModule
 
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft.verification import PATH
 from ansible_collections.holdfast.raft.plugins.modules import raft_gate, raft_info
@@ -35,13 +34,6 @@ def cluster_of(lab: Lab, servers: list[dict]):
 def restart_first(lab: Lab, cluster, **options) -> None:
     members = {name: node.url for name, node in lab.nodes.items()}
     run_module(raft_gate.main, lab.params(cluster, members=members, node_id="n1", state="dispensable", **options))
-
-
-@pytest.fixture
-def warnings(monkeypatch: pytest.MonkeyPatch) -> list[str]:
-    texts: list[str] = []
-    monkeypatch.setattr(AnsibleModule, "warn", lambda _module, text: texts.append(text))
-    return texts
 
 
 # The servers, the module's options, the error and the warning.

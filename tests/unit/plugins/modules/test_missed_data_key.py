@@ -6,7 +6,6 @@ from __future__ import annotations
 import json
 
 import pytest
-from ansible.module_utils import basic
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import Unreachable
 from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client
@@ -25,13 +24,6 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.modules.test_rekey_gua
 NO_KEY = (500, ["no decryption key available for term 2"])  # sys/leader, once a later leader has been elected
 INSTALLED = "2026-03-01T09:30:00Z"
 THREE = ("n1", "n2", "n3")
-
-
-@pytest.fixture
-def warnings(monkeypatch):
-    texts = []
-    monkeypatch.setattr(basic.AnsibleModule, "warn", lambda _module, text: texts.append(text))
-    return texts
 
 
 def urls_of(lab):

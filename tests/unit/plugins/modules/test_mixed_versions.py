@@ -64,19 +64,12 @@ def test_an_upgraded_follower_must_receive_the_log(lab):
     refused(lab, cluster, "dispensable", "n2 responds but does not receive the Raft log", node_id="n3")
 
 
-def test_the_old_leader_steps_down_only_if_all_other_voters_follow(lab):
+@pytest.mark.parametrize("has_non_voter", [False, True])
+def test_the_old_leader_steps_down_only_if_all_other_voters_follow(lab, has_non_voter):
     cluster = upgraded(lab, "n2", "n3")
-    options = lab.params(cluster, url=[node.url for node in lab.nodes.values()], node_ids=["n1"], wait=False)
-    assert run_module(raft_step_down.main, options, True)["changed"]
-    lab.nodes["n3"].sealed = True
-    with pytest.raises(ModuleFailed, match="no other healthy voter"):
-        run_module(raft_step_down.main, options)
-
-
-def test_a_non_voter_does_not_count_for_a_sealed_voter(lab):
-    cluster = upgraded(lab, "n2", "n3")
-    cluster.members["n2"].voter = False
-    cluster.members["n2"].permanent = True
+    if has_non_voter:  # It does not count for the sealed voter.
+        cluster.members["n2"].voter = False
+        cluster.members["n2"].permanent = True
     options = lab.params(cluster, url=[node.url for node in lab.nodes.values()], node_ids=["n1"], wait=False)
     assert run_module(raft_step_down.main, options, True)["changed"]
     lab.nodes["n3"].sealed = True

@@ -11,7 +11,6 @@ import sys
 import typing as t
 
 import pytest
-from ansible.module_utils import basic
 
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import Node
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal import init as seal_init
@@ -73,10 +72,8 @@ def test_a_damaged_key_file_is_refused(node: FakeNode, params: dict[str, t.Any],
 
 
 def test_check_mode_warns_if_the_keys_could_not_be_stored(
-    params: dict[str, t.Any], monkeypatch: pytest.MonkeyPatch
+    params: dict[str, t.Any], monkeypatch: pytest.MonkeyPatch, warnings: list[str]
 ) -> None:
-    warnings: list[str] = []
-    monkeypatch.setattr(basic.AnsibleModule, "warn", lambda _module, text: warnings.append(text))
     run(params, check=True)
     assert warnings == []
     path = pathlib.Path(params["shares_file"])

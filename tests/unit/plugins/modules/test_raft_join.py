@@ -439,10 +439,8 @@ def test_the_module_log_contains_no_secret(
 
 
 def test_a_background_join_is_reported_as_joining(
-    joiner: FakeNode, params: dict[str, t.Any], monkeypatch: pytest.MonkeyPatch
+    joiner: FakeNode, params: dict[str, t.Any], warnings: list[str]
 ) -> None:
-    warnings: list[str] = []
-    monkeypatch.setattr(basic.AnsibleModule, "warn", lambda self, text: warnings.append(text))
     joiner.holdfast = True
     wish = {
         **params,

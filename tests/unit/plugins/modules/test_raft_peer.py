@@ -6,7 +6,6 @@ import pathlib
 import typing as t
 
 import pytest
-from ansible.module_utils import basic
 
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft import replication
 from ansible_collections.holdfast.raft.plugins.modules import raft_peer, raft_step_down
@@ -346,12 +345,10 @@ def test_a_missing_token_is_reported(lab: Lab, cluster: FakeCluster, tmp_path: p
 
 @pytest.mark.parametrize("holdfast", [True, False])
 def test_a_dr_operation_token_is_sent_and_stays_secret(
-    lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch, holdfast: bool
+    lab: Lab, cluster: FakeCluster, warnings: list[str], holdfast: bool
 ) -> None:
     """holdfast responds with a warning, which here repeats the token. OpenBao returns no body."""
     cluster.holdfast = holdfast
-    warnings: list[str] = []
-    monkeypatch.setattr(basic.AnsibleModule, "warn", lambda self, text: warnings.append(text))
     wish = lab.params(cluster, node_ids=["n4", "n5"], state="absent", dr_operation_token="s.planted-secret")
     predicted = run(wish, check=True)
     assert cluster.dr_tokens == []
@@ -416,16 +413,12 @@ def test_a_new_member_with_an_old_mark_is_promoted(lab: Lab, cluster: FakeCluste
 
 
 @pytest.mark.parametrize("check", [True, False])
-def test_members_on_several_lines_stay_with_a_warning(lab, cluster, monkeypatch, check):
-    warnings = []
-    monkeypatch.setattr(basic.AnsibleModule, "warn", lambda self, text: warnings.append(text))
+def test_members_on_several_lines_stay_with_a_warning(lab, cluster, warnings, check):
     assert not run(lab.params(cluster, node_ids="n2\nn3\n", state="absent"), check)["changed"]
     assert cluster.calls == []
     assert "It seems to mean n2, n3." in warnings[0]
 
 
-def test_an_even_number_of_voters_gets_a_warning(lab, cluster, monkeypatch):
-    warnings = []
-    monkeypatch.setattr(basic.AnsibleModule, "warn", lambda self, text: warnings.append(text))
+def test_an_even_number_of_voters_gets_a_warning(lab, cluster, warnings):
     run(lab.params(cluster, node_ids=["n3"], state="absent"))
     assert "has 4 voters, and stops if it loses 2 of them" in warnings[-1]

@@ -12,7 +12,6 @@ import time
 import typing as t
 
 import pytest
-from ansible.module_utils import basic
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import ArchiveError, Unreachable
 from ansible_collections.holdfast.raft.plugins.module_utils._base.products import VAULT
@@ -357,13 +356,11 @@ def test_a_leader_that_seals_itself_during_a_restore_is_named(lab, cluster, path
         run(lab.params(cluster, path=str(path), state="restored", wait_timeout=5))
 
 
-def test_a_restore_does_not_wait_for_a_removed_server_that_still_runs(lab, cluster, path, monkeypatch):
+def test_a_restore_does_not_wait_for_a_removed_server_that_still_runs(lab, cluster, path, monkeypatch, warnings):
     run(lab.params(cluster, path=str(path)))
     lab.nodes["n2"].removed = True
     removed = lab.nodes["n2"].url
     reporting(monkeypatch, lambda node: dataclasses.replace(node, applied_index=1) if node.url == removed else node)
-    warnings = []
-    monkeypatch.setattr(basic.AnsibleModule, "warn", lambda self, text: warnings.append(text))
     assert run(lab.params(cluster, path=str(path), state="restored", wait_timeout=5))["changed"]
     assert f"{removed} was removed from the cluster, and does not get the restored data" in warnings
 
@@ -637,11 +634,9 @@ def test_a_restore_completes_despite_concurrent_writes(
 
 @pytest.mark.parametrize("leave_sealed", [False, True])
 def test_restoring_a_snapshot_from_before_a_rekey_warns_about_the_keys(
-    lab: Lab, cluster: FakeCluster, path: pathlib.Path, monkeypatch: pytest.MonkeyPatch, leave_sealed: bool
+    lab: Lab, cluster: FakeCluster, path: pathlib.Path, warnings: list[str], leave_sealed: bool
 ) -> None:
     """The restore seals no server, so the module must not wait for that. It reports which keys are now valid."""
-    warnings: list[str] = []
-    monkeypatch.setattr(basic.AnsibleModule, "warn", lambda self, text: warnings.append(text))
     run(lab.params(cluster, path=str(path)))
     before, old, cluster.state = cluster.state, cluster.replace_shares(), b"later"
     given = {"leave_sealed": True} if leave_sealed else {"shares": old}

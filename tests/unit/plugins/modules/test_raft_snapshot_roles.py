@@ -6,7 +6,6 @@ from __future__ import annotations
 from unittest import mock
 
 import pytest
-from ansible.module_utils import basic
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import Refused, TimedOut
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster import token
@@ -22,13 +21,6 @@ N3_UNSET = {"voter": [], "non_voter": ["n3"]}
 @pytest.fixture
 def cluster(lab):
     return lab.cluster("n1", "n2", "n3")
-
-
-@pytest.fixture
-def warnings(monkeypatch):
-    texts = []
-    monkeypatch.setattr(basic.AnsibleModule, "warn", lambda _module, text: texts.append(text))
-    return texts
 
 
 @pytest.fixture

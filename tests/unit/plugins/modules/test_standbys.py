@@ -6,7 +6,6 @@ from __future__ import annotations
 import json
 
 import pytest
-from ansible.module_utils import basic
 
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import ClusterView, Node, Server
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft import standbys
@@ -23,13 +22,6 @@ def cluster(lab):
     cluster.members["n3"].voter = False
     cluster.members["n3"].permanent = True
     return cluster
-
-
-@pytest.fixture
-def warnings(monkeypatch):
-    texts = []
-    monkeypatch.setattr(basic.AnsibleModule, "warn", lambda self, text: texts.append(text))
-    return texts
 
 
 @pytest.fixture

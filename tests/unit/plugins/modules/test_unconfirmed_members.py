@@ -6,20 +6,12 @@ from __future__ import annotations
 import json
 
 import pytest
-from ansible.module_utils import basic
 
 from ansible_collections.holdfast.raft.plugins.modules import raft_bootstrap, raft_join
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 
 NO_LEADER = "its cluster has no leader yet"
 NO_ACTIVE = (500, ["local node not active but active cluster node not found"])
-
-
-@pytest.fixture
-def warnings(monkeypatch):
-    texts = []
-    monkeypatch.setattr(basic.AnsibleModule, "warn", lambda _module, text: texts.append(text))
-    return texts
 
 
 def restart_all(lab, count, last_leader=None):
