@@ -124,6 +124,7 @@ NAVIGATION = {
     ],
     "Reference": [
         "docs/variables",
+        "docs/reference/checks",
         "Modules and plugins <reference/index>",
         "Role holdfast_node <roles/holdfast_node/README>",
         "Role holdfast_pki <roles/holdfast_pki/README>",
