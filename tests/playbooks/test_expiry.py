@@ -103,10 +103,10 @@ def test_the_playbooks_token_is_announced_or_renewed(aged: AgeingCluster, tmp_pa
     token_file.write_text(new_token(aged.active, "holdfast-status", ttl="144h"))
     assert "use a periodic token" in aged.play("status", *with_token)
 
-    token = new_token(aged.active, "holdfast-status", period="300s")
+    token = new_token(aged.active, "holdfast-status", period="120s")
     token_file.write_text(token)
     first_expiry = token_info(aged.active, token)["expire_time"]
-    until(lambda: token_info(aged.active, token)["ttl"] < 296)  # A token that is quite new is not renewed.
+    until(lambda: token_info(aged.active, token)["ttl"] < 106)  # It is renewed after a tenth of its period.
     assert "the token of this run expires" not in aged.play("status", *with_token)
     assert token_info(aged.active, token)["expire_time"] > first_expiry
 
