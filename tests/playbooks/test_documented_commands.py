@@ -19,6 +19,7 @@ import typing as t
 import pytest
 import yaml
 from framework import ROOT
+from framework.drills import needs_bwrap
 from framework.processes import FAST
 from framework.products import HOLDFAST, PRODUCTS, STANDBY_READS
 
@@ -57,8 +58,11 @@ PROGRAMS = ("ansible-playbook ", "ansible-doc ", "curl ", "bao ", ".venv/bin/hol
 
 def commands(page: str) -> list[str]:
     """Return a page's commands. For an emergency, they include those within its sentences."""
+    text = (ROOT / page).read_text()
+    if page == "docs/operate/maintenance.md":  # Here, `bao` is the program of each product.
+        text = text.replace("holdfast operator ", "bao operator ")
     lines = []
-    for block, inline in re.findall(r"(?ms)^```console\n(.*?)^```|`(bao [^`]+)`", (ROOT / page).read_text()):
+    for block, inline in re.findall(r"(?ms)^```console\n(.*?)^```|`(bao [^`]+)`", text):
         lines += [line for line in block.splitlines() if line.startswith(PROGRAMS)]
         if inline and page in EMERGENCIES:
             lines.append(inline)
@@ -72,6 +76,8 @@ def cases(pages: list[str]) -> list[t.Any]:
         for number, line in enumerate(commands(page), 1):
             reason = next((why for option, why in LATER.items() if option in line), "")
             marks = [pytest.mark.skip(reason=reason)] if reason else []
+            if line == f"{PLAY}drill":
+                marks.append(needs_bwrap)
             parameters.append(pytest.param(page, line, id=f"{page}:{number}", marks=marks))
     return parameters
 
@@ -219,7 +225,7 @@ def test_the_shipped_policy_and_the_keys_generate_a_root_token(operator: Reader)
 
 
 def test_the_keys_alone_generate_a_root_token(operator: Reader) -> None:
-    section = TOKENS_PAGE.partition("#### If you have no token left")[2]
+    section = TOKENS_PAGE.partition("### If you have no token left")[2]
     blocks = dict(re.findall(r"(?s)```(\w+)\n(.*?)```", section))
     product = re.match(r"holdfast|OpenBao|Vault v\d", operator.run("bao version"))[0].replace(" v", " ")
     urls = {f"vault{number}": operator.cluster.url(f"n{number}") for number in range(1, SERVERS + 1)}

@@ -16,7 +16,7 @@ from ..behaviour.model import Difference, Outcome, Server
 from .affected import SIZE_LIMITS, AffectedObjects, listed
 from .source import POLICIES, Json, Source, Unreadable, mounts_of, policy_names
 
-MANUAL = "docs/operate/restart-and-upgrade.md#the-check-of-differences"
+MANUAL = "docs/reference/checks.md#the-check-of-differences"
 NAMESPACES = "sys/namespaces/"
 # The advice for each difference between two versions of one product, by the name of its row.
 REMEDIES = {

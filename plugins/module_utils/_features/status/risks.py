@@ -368,7 +368,7 @@ def later_history(evidence: Evidence) -> t.Iterator[Diagnosis]:
         )
         if doubt := evidence.controller.history_doubt:
             cause = f"a rebuild would take the snapshots of the history {history_id} in {place}, but {doubt}"
-            remedy = "Keep its files, which may be this cluster's. See Histories in docs/operate/scheduled-snapshots.md"
+            remedy = "Keep its files, which may be this cluster's. See docs/reference/histories.md"
         yield Diagnosis("", cause, remedy)
 
 

@@ -358,7 +358,7 @@ def descendant_warnings(inputs: RunInputs, name: names.SnapshotName) -> list[str
     return [
         f"{directory} has the later history {descendants[-1]}, whose snapshots a rebuild would prefer to this one. If "
         "another controller has recovered or rebuilt these servers, save a snapshot from there, or copy its "
-        f"cluster.json to {inputs.paths.mark}. See Histories in docs/operate/scheduled-snapshots.md"
+        f"cluster.json to {inputs.paths.mark}. See docs/reference/histories.md"
     ]
 
 

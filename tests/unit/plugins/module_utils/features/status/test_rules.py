@@ -921,7 +921,7 @@ def test_each_fault_has_one_cause_and_its_commands(name: str) -> None:
 def test_every_rule_has_a_case_and_a_row_in_the_manual() -> None:
     names = [rule.name for rule in RULES]
     assert {found.split()[0] for _facts, expected, _commands in CASES.values() for found in expected} == set(names)
-    page = (ROOT / "docs/operate/status.md").read_text()
+    page = (ROOT / "docs/reference/findings.md").read_text()
     tables = re.findall(r"(?ms)^\| (Problem|Warning) \|(.*?)\n\n", page)
     rows = [(name, title.lower()) for title, table in tables for name in re.findall(r"(?m)^\| `(\w+)` \|", table)]
     assert sorted(rows) == sorted((rule.name, rule.severity) for rule in RULES)
