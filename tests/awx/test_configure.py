@@ -15,6 +15,7 @@ import pathlib
 import re
 import subprocess
 import sys
+import textwrap
 import typing as t
 
 import pytest
@@ -189,6 +190,18 @@ def test_one_run_creates_all_objects(awx: Awx, tmp_path: pathlib.Path) -> None:
     check_token(awx, "s.planted-2")
     check_placement(awx, "holdfast")
     assert set(awx.named("credentials", build)) == {*OWN_CREDENTIALS, "inventory secrets", "added"}
+
+
+def test_the_documented_settings_are_complete(fake: StandIn, tmp_path: pathlib.Path) -> None:
+    """Use the fake, because the page's repository does not exist."""
+    (block,) = re.findall(r"(?ms)^ +```yaml\n(.*?)^ +```", (PROJECT / "README.md").read_text())
+    settings = yaml.safe_load(textwrap.dedent(block))
+    awx = prepare(Awx(fake.url, "planted-login"))
+    run = configure(awx, tmp_path, **{name.removeprefix("holdfast_awx_"): value for name, value in settings.items()})
+    assert not run.warnings
+    check_placement(awx, "holdfast")
+    (volume,) = read_pod(awx)["spec"]["volumes"]
+    assert volume["persistentVolumeClaim"] == {"claimName": settings["holdfast_awx_volume_claim"]}
 
 
 def test_configures_another_organization_before_the_cluster_exists(awx: Awx, tmp_path: pathlib.Path) -> None:

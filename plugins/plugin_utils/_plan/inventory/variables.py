@@ -109,7 +109,7 @@ SETTINGS = {
         default="false",
     ),
     "holdfast_persistent_paths": Setting(
-        "list", "Directories that [outlast an AWX job](use/awx-home.md), although they are not detected as mounts."
+        "list", "Directories that [outlast an AWX job](reference/checks.md), although they are not detected as mounts."
     ),
     "holdfast_adopt_home": Setting(
         "bool",
