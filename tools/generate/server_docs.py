@@ -37,7 +37,7 @@ from holdfast.telemetry.metrics import Telemetry
 PAGE = ROOT / "docs/generated/server.md"
 BEGIN, END = "<!-- settings: written by tools/generate/server_docs.py -->\n", "<!-- end of settings -->"
 KINDS = {v.string: "string", v.boolean: "boolean", v.duration: "duration", v.integer: "number", v.natural: "number"}
-DISABLED = ("false", "Set to `true` to [migrate away from this seal](../operate/seal.md#migrate-the-seal-by-hand)")
+DISABLED = ("false", "Set to `true` to [migrate away from this seal](../reference/seals.md#migrate-the-seal-by-hand)")
 
 
 class Block(t.NamedTuple):

@@ -40,7 +40,7 @@ steps:
   - play: build
     prints: "is healthy, failure tolerance: 1"
 
-  # docs/operate/rename-cluster.md
+  # docs/operate/several-clusters.md
   - play: snapshot_schedule
     variables: {holdfast_snapshot_schedule: false}
     prints: removed the snapshot job
@@ -55,7 +55,7 @@ steps:
     host: all
     prints: \A\S*payments\S*\n\Z
 
-  # docs/operate/client-certificates.md. The test's own clients have no certificate.
+  # docs/operate/tls-certificates.md. The test's own clients have no certificate.
   - export:
       BAO_CLIENT_CERT: .holdfast/production/pki/client-controller.pem
       BAO_CLIENT_KEY: .holdfast/production/pki/client-controller.key
