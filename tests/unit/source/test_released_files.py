@@ -27,6 +27,6 @@ def test_the_data_come_from_the_commits_of_their_versions() -> None:
 
 
 def test_the_manual_names_the_commit_of_each_version() -> None:
-    page = (ROOT / "docs/operate/restart-and-upgrade.md").read_text(encoding="utf-8")
+    page = (ROOT / "docs/operate/upgrade-notes.md").read_text(encoding="utf-8")
     for version, commit in COMMITS.items():
         assert f"| {version} | `{commit[:12]}` |" in page
