@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The rows that apply to ACL policies, judging by their rules as they are written."""
+"""The differences between the servers (`rows`) that apply to an ACL policy, judging by its text."""
 
 from __future__ import annotations
 
@@ -118,7 +118,7 @@ class _NamedRule:
         return "/".join(segments)
 
     def is_avoided(self, usual: Block | None, wider: Block | None) -> bool:
-        """Return whether a client gains something if `wider` decides about its request instead of `usual`."""
+        """Return whether a client gets more capabilities or other limits from the block `wider` than from `usual`."""
         if usual is None or wider is None or wider.path == self._block.path:
             return False
         granted = wider.granted - {"list"}
@@ -166,7 +166,7 @@ def _wildcards(policies: Mapping[str, Sequence[Block]]) -> Index:
 
 
 def _narrows(rule: _NamedRule, path: str, search: Search, wildcards: Index, others: int) -> bool:
-    """Return whether a client avoids a rule at a path if it also has one of the selected wildcard rules."""
+    """Return whether a client can avoid `rule` at `path` with capitals, if it also has a wildcard rule in `others`."""
     pairs = search.deciding_with_each(wildcards, others, path, rule.respelled(path))
     return any(rule.is_avoided(*pair) for pair in pairs)
 
@@ -229,7 +229,7 @@ class _Folders:
 
 
 def _disagree(without_slash: Block | None, with_slash: Block | None) -> bool:
-    """Return whether the blocks that decide about the two forms of a folder allow listing only one of them."""
+    """Return whether wildcard rules allow listing a folder only with its final slash, or only without it."""
     if not without_slash or not with_slash or without_slash.is_exact or with_slash.is_exact:
         return False
     return ("list" in without_slash.granted) != ("list" in with_slash.granted)
@@ -258,7 +258,7 @@ class _ListRules:
                     yield row
 
     def _disputing(self, block: Block) -> int:
-        """Select the rules for a block's folders, unless they cannot disagree about a list."""
+        """Select the wildcard rules that match a block's folders. Select none if they all agree about listing."""
         # A pattern such as kv/a* matches each folder with and without its slash.
         if block.is_exact or (block.is_glob and not block.path.endswith("/*")):
             return 0
@@ -269,7 +269,10 @@ class _ListRules:
         return 0 if are_alike or self._folders.rules_out(pattern) else selection
 
     def _rows_at(self, folder: str, search: Search, others: int) -> Iterator[Difference]:
-        """Yield the rows for a folder of a policy, alone or together with one of the selected rules."""
+        """Yield the rows that apply if the final slash decides whether `folder` may be listed.
+
+        The policy is tried alone, and then together with each wildcard rule in `others`.
+        """
         if _disagree(search.deciding(folder), search.deciding(folder + "/")):
             yield rows.LIST_RULES
             return

@@ -59,7 +59,7 @@ class Block:
         return "/".join(segments)
 
     def beside(self, other: Block | None) -> Block:
-        """Return the block that applies to a path that both match. Blocks with the same pattern are merged."""
+        """Return this block or `other`, whichever has the higher priority. Merge them if their patterns are equal."""
         if other is None or other.priority < self.priority:
             return self
         if other.priority > self.priority:
@@ -87,10 +87,10 @@ class Index:
         distinct = {_key(block): block for block in blocks}
         self.blocks = sorted(distinct.values(), key=lambda block: block.priority)
         self._ranks = {_key(block): rank for rank, block in enumerate(self.blocks)}
-        # These have ranks, by a position and the segment, or the start of a segment, that a block requires there.
+        # The ranks of the blocks that require a segment, or the start of one. The key is its position and its text.
         self._literals: dict[tuple[int, str], list[int]] = defaultdict(list)
         self._prefixes: dict[tuple[int, str], list[int]] = defaultdict(list)
-        # These have selections, by the position of a +, of a final *, and of any other last segment.
+        # The selections of the blocks that have a +, a final * or any other last segment. The key is its position.
         self._pluses: dict[int, int] = defaultdict(int)
         self._globs: dict[int, int] = defaultdict(int)
         self._ends: dict[int, int] = defaultdict(int)
@@ -172,7 +172,10 @@ class Search:
     def deciding_with_each(
         self, index: Index, others: int, first: str, second: str
     ) -> Iterator[tuple[Block | None, Block | None]]:
-        """Yield the blocks that decide about two paths if one selected block is added, for each that matches one."""
+        """Add each block in `others` to the policy in turn, and yield the blocks that then decide about two paths.
+
+        Skip a block that matches neither path.
+        """
         if not others:
             return
         at_first = set(index.selected(others & index.matching(first)))
@@ -187,7 +190,7 @@ class Search:
             )
 
     def examples(self, blocks: Sequence[Block]) -> Iterator[tuple[Block, str]]:
-        """Yield each block with its shortest path, and then with those that it shares with the policy's others."""
+        """Yield each block with its shortest path. Then yield the paths in which a + has another block's segment."""
         for block in blocks:
             yield block, block.filled()
         open_blocks = [block for block in blocks if block.plus_positions]
