@@ -56,7 +56,7 @@ A run [warns if the hosts disagree](operate/several-clusters.md#variables-of-the
 The playbooks reject a wrong type before they change anything.
 An unknown name that starts with `holdfast_` causes a warning, so give your own variables another prefix.
 **Read those warnings:** a misspelt `holdfast_snapshot_schedule` means that no snapshots are scheduled.
-A name is rejected only if it is one typing error away from a variable that version 0.2.0 had.
+A name is rejected only if it is one typing error away from one of the oldest variables.
 For the order in which token sources apply, see
 [Tokens and policies](operate/tokens-and-policies.md#where-the-playbooks-find-the-token).
 

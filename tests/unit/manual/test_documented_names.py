@@ -56,9 +56,9 @@ def test_documented_commands_are_found() -> None:
     assert sum(len(list(commands(page))) for page in PAGES) > 20
 
 
-@pytest.mark.parametrize("page", ["playbooks.md", "tokens-and-policies.md"])
+@pytest.mark.parametrize("page", ["operate/playbooks.md", "operate/tokens-and-policies.md"])
 def test_every_playbook_is_in_the_table(page: str) -> None:
-    rows = "".join(re.findall(r"(?m)^\| `.*? \|", (ROOT / "docs/operate" / page).read_text()))
+    rows = "".join(re.findall(r"(?m)^\| `.*? \|", (ROOT / "docs" / page).read_text()))
     assert [path.stem for path in (ROOT / "playbooks").glob("*.yml") if f"`{path.stem}`" not in rows] == []
 
 
