@@ -35,7 +35,7 @@ def find_logs(inputs: RunInputs, _run_module: RunModule, plan: Plan) -> ModuleRe
     messages = [str(result["msg"]) for result in results if result.get("msg")]
     error = messages[0] if messages else "The task above has failed"
     # Outside a rescue, the error is that of a restore, a migration or a configuration that the servers did not take.
-    is_unexplained = not any(_failures(inputs)) or symptoms.subjects(_symptoms(inputs), *UNEXPLAINED)
+    is_unexplained = not any(_failures(inputs)) or symptoms.subjects(rescued_symptoms(inputs), *UNEXPLAINED)
     reads_logs = is_unexplained and inputs.variables.flag("holdfast_status_hosts", True)
     return {"fault": error, "inspecting": _suspects(inputs, plan, results) if reads_logs else []}
 
@@ -44,7 +44,8 @@ def _failures(inputs: RunInputs) -> list[t.Mapping[str, t.Any]]:
     return [inputs.registered(host).failure for host in inputs.initial_hosts]
 
 
-def _symptoms(inputs: RunInputs) -> list[symptoms.Symptom]:
+def rescued_symptoms(inputs: RunInputs) -> list[symptoms.Symptom]:
+    """Return the symptoms of the task that is being rescued, on whichever host it has failed."""
     return [symptom for failure in _failures(inputs) for symptom in symptoms.of_result(failure)]
 
 
@@ -65,13 +66,13 @@ def fail(inputs: RunInputs, run_module: RunModule, plan: BuildPlan) -> ModuleRes
     notes += _describe_lockouts(inputs, run_module, plan)
     notes += _describe_key_holders(inputs, run_module, plan)
     notes += _describe_lost_hosts(inputs) or _describe_new_addresses(inputs)  # Each ends with a command.
-    restored = [symptom for symptom in _symptoms(inputs) if symptom == symptoms.RESTORED]
+    restored = [symptom for symptom in rescued_symptoms(inputs) if symptom == symptoms.RESTORED]
     raise RaftError(". ".join([message, *notes]), symptoms.ADVISED, *restored)
 
 
 def _describe_new_addresses(inputs: RunInputs) -> list[str]:
     """Return the remedy if the failed task has rejected a certificate that lacks a new API address."""
-    is_rejection = symptoms.subjects(_symptoms(inputs), "other_name")
+    is_rejection = symptoms.subjects(rescued_symptoms(inputs), "other_name")
     advice = addresses.api_change_advice(inputs) if is_rejection else ""
     return [advice] if advice else []
 

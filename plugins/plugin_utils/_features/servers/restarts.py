@@ -18,6 +18,7 @@ from ....module_utils._base.results import ClusterInfo
 from ..._plan.modules import RunModule, raft_info
 from ..._plan.plan import ModuleResult, kept
 from ..._plan.run_inputs import RunInputs
+from .failure import rescued_symptoms
 from .plan import BuildPlan
 
 
@@ -71,7 +72,7 @@ def plan_rollback(inputs: RunInputs, run_module: RunModule, plan: BuildPlan) -> 
     info = raft_info(run_module, probe=False)
     serves = info["members"] or info["observed"]["membership_status"] == http.HTTPStatus.FORBIDDEN
     # A server that fails as the leader may give leadership back.
-    has_timed_out = symptoms.TIMED_OUT in symptoms.of_result(inputs.registered(inputs.play_hosts[0]).failure)
+    has_timed_out = symptoms.TIMED_OUT in rescued_symptoms(inputs)
     came_back = stepping_down and has_timed_out and not (info["sealed"] or info["not_answering"])
     if serves and not came_back and not inputs.result.get("checking_mounts"):
         raise RaftError(error)

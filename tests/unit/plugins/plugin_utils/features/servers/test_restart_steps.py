@@ -88,7 +88,8 @@ STEP_DOWN = {"msg": "timed out", "stepping_down": True, "denied": False}
 )
 def test_when_the_change_is_undone(playbook, failure, info, undoing):
     symptoms = [["timed_out", ""]] if failure["msg"] == STEP_DOWN["msg"] else []
-    hosts = {"n1": {"ansible_failed_result": {"symptoms": symptoms}}, "n2": {}, "n3": {}}
+    # The leader restarts last, so it is not the first host of the play.
+    hosts = {"n2": {}, "n3": {}, "n1": {"ansible_failed_result": {"symptoms": symptoms}}}
 
     def run():
         inputs = run_inputs(playbook, hosts=hosts, result=failure)
