@@ -27,7 +27,7 @@ OPENS_RUN = ["RuntimeDirectory=absent", "RuntimeDirectoryPreserve=yes"]
 OPENS_SRV = ["ReadWritePaths=/srv/absent"]
 ACME = {"tls_disable": False, "tls_acme_cache_path": "/srv/absent"}
 SOCKET = {"address": "/run/absent/api", "socket_mode": "660", "socket_user": "daemon", "socket_group": "daemon"}
-as_root = pytest.mark.skipif(os.geteuid() != 0, reason="only root can give a directory to another account")
+as_root = pytest.mark.root(reason="only root can give a directory to another account")
 
 
 def needs(kind: Product = VAULT, unit: bool = True, drop_in: str = "", **given: t.Any) -> writable.Needs:

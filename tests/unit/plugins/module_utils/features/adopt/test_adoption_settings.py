@@ -275,7 +275,7 @@ def test_the_error_about_a_repeated_setting_names_the_files(host):
         ("storage", f'cache_size {{ note = "{SECRET}" }}\nstorage'),
         ("storage", f'telemetry {{ note = ["{SECRET}"] }}\nstorage'),
         ("storage", f'user_lockout "all" {{ note = "{SECRET}" }}\nstorage'),
-        ("storage", f'listener "unix" {{\naddress = "/run/a"\nnote = "{SECRET}"\n}}\nstorage'),
+        ("storage", f'listener "unix" {{\naddress = "/run/own/a"\nnote = "{SECRET}"\n}}\nstorage'),
         ("tls_key_file", f'note = "{SECRET}"\ntls_key_file'),
         ("tls_key_file", f'telemetry {{ note = "{SECRET}" }}\ntls_key_file'),
         ("node_id ", f'note = "{SECRET}"\nnode_id '),
