@@ -21,7 +21,6 @@ from .._base.secret_files import plaintext_path
 PARTIAL_CHAIN = getattr(ssl, "VERIFY_X509_PARTIAL_CHAIN", 0x80000)  # OpenSSL's flag, which has a name since Python 3.10
 # the file names from `openssl rehash`; OpenSSL ignores others in a CA directory
 HASHED = re.compile(r"[0-9a-f]{8}\.\d+")
-# OpenSSL's words for a server's certificate or CA, and for the alerts with which a server rejects the client's.
 
 
 class BadFile(RaftError):
