@@ -31,7 +31,7 @@ from .images import Failed, image
 PLATFORMS = (("cp311", "glibc2.36"), ("cp312", "glibc2.36"), ("cp313", "glibc2.41"))
 TARGETS = tuple(f"{python}-{platform.machine()}-{libc}" for python, libc in PLATFORMS)
 THIS = "this"
-PREVIOUS, PREVIOUS_COMMIT = "previous", COMMITS["0.7.0"]
+PREVIOUS, PREVIOUS_COMMIT = "previous", COMMITS["0.8.0"]
 # These releases are installed with their own playbooks. An upgrade from the second skips a data format.
 RELEASE_COMMITS = {PREVIOUS: PREVIOUS_COMMIT, "previous_format": COMMITS["0.4.0"], "0.5.0": COMMITS["0.5.0"]}
 LIVE, OLDER, VAULT = "live", "older", "vault"  # OpenBao or Vault release files.

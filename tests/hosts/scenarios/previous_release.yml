@@ -15,14 +15,14 @@ steps:
     variables: {holdfast_snapshot_file: previous.snap}
   - release: this
   - play: status
-    prints: &previous_version '(True True 0\.7\.0 .*){3}'
+    prints: &previous_version '(True True 0\.8\.0 .*){3}'
   - play: upgrade
     away: 1
   - shell: cat /etc/holdfast/default/turn  # The restart lock was taken over SSH, with sudo.
     host: vault1  # It led, being the first that was built.
     prints: restarts vault\d, since
   - play: status
-    prints: &this_version '(True True (?!0\.7\.0)\d.*){3}'
+    prints: &this_version '(True True (?!0\.8\.0)\d.*){3}'
   - snapshots: 1
     kept: 99
   - release: previous
