@@ -204,33 +204,33 @@ releases:
         and some that got 403 are allowed.
       - node - ``ui = true`` serves the web UI. Remove the setting if you do not want
         that.
-      - node - a static seal key that looks like a file path is rejected on uninitialised
-        storage.
       - node - a secret ID of a deleted AppRole role, or an unknown accessor, gets
         404 instead of 400.
+      - node - a static seal key that looks like a file path is rejected on uninitialised
+        storage.
+      - node - once the upgrade is finished, every login has an ``entity_id``, and
+        policy rules with identity templates grant and deny. Review those rules first.
       - node - once the upgrade is finished, writing to ``auth/token/*`` or below
         ``identity/`` can grant any policy except ``root``. First narrow such rules
         and ``path "*"``, or deny ``auth/token/roles/*`` and ``identity/*``.
-      - node - once the upgrade is finished, every login has an ``entity_id``, and
-        policy rules with identity templates grant and deny. Review those rules first.
       - node - writing a policy with a template, and a restore that changes the valid
         keys, can return 200 with a warning instead of 204.
-      - playbooks - several fail if the cluster rejects the stored keys. After a rekey,
-        update or remove the key file on every other controller.
+      - playbooks - a change to an enabled audit device of OpenBao or Vault, and a
+        mistake in the seal, are refused before any restart.
       - playbooks - a new cluster needs at least OpenBao 2.4 or Vault 1.10, and its
         first ``build`` refuses ``--limit``.
       - playbooks - a variable that is set but cannot be templated fails the run.
-      - playbooks - a change to an enabled audit device of OpenBao or Vault, and a
-        mistake in the seal, are refused before any restart.
+      - playbooks - several fail if the cluster rejects the stored keys. After a rekey,
+        update or remove the key file on every other controller.
       - playbooks - the keys for old snapshots are saved in ``old-keys`` (``holdfast_old_keys_dir``).
         Add that directory to your backup.
       - policies - ``holdfast-status`` may read ``holdfast/snapshot``, and ``holdfast-snapshot``
         may change it. Move any secret there before you run ``policies``.
       - raft_info - a sealed OpenBao or Vault server does not count towards ``failure_tolerance``.
-      - raft_snapshot - with auto-unseal, a snapshot from before a rekey needs its
-        recovery keys.
       - raft_snapshot - a snapshot that the product cannot read, or that cannot be
         identified, is refused.
+      - raft_snapshot - with auto-unseal, a snapshot from before a rekey needs its
+        recovery keys.
       - status - a server that needs more than 1.5 seconds counts as unreachable.
         On a slow network, set ``BAO_CLIENT_TIMEOUT``.
       - status - logs in to the hosts with ``become``. Set ``holdfast_status_hosts=false``
@@ -239,54 +239,54 @@ releases:
         differing versions or clocks, and a certificate that expires within 14 days
         are problems. For short-lived certificates, lower ``holdfast_certificate_days``.
       bugfixes:
-      - playbooks - OpenBao can migrate from one automatic seal to another.
-      - playbooks - a rollback keeps a static seal key that the restart added.
       - modules - OpenBao before 2.6 is not mistaken for Vault.
-      - raft_rekey - the key file keeps its format, owner and other content.
+      - node - a failing audit device does not withhold new key shares.
       - node - a wiped server that joins again cannot elect itself while it catches
         up.
-      - node - a failing audit device does not withhold new key shares.
       - node - on Python 3.11.2, large request bodies are accepted.
       - node - with PostgreSQL, a new or tuned auth method takes effect at once.
+      - playbooks - OpenBao can migrate from one automatic seal to another.
+      - playbooks - a rollback keeps a static seal key that the restart added.
+      - raft_rekey - the key file keeps its format, owner and other content.
       major_changes:
       - configure - the new playbook applies ``holdfast_config``, a list of mounts,
         policies, roles and other API objects.
-      - snapshot_schedule - the new playbook stores snapshots in a directory or at
-        any rclone remote.
       - drill - the new playbook restores the newest snapshot in a sandbox, and rehearses
         a pending upgrade.
-      - recover_quorum - the new playbook recovers a cluster from quorum loss.
       - migrate - the new playbook moves a cluster between Vault, OpenBao and holdfast.
-      - status - names the cause of each fault, and prints the commands that repair
-        it.
       - node - add a web UI, identity, token roles, and the auth methods ``jwt``,
         ``oidc`` and ``kubernetes``.
+      - recover_quorum - the new playbook recovers a cluster from quorum loss.
+      - snapshot_schedule - the new playbook stores snapshots in a directory or at
+        any rclone remote.
+      - status - names the cause of each fault, and prints the commands that repair
+        it.
       minor_changes:
-      - playbooks - the new variables include ``holdfast_local_dir``, ``holdfast_release_checksum``,
-        ``holdfast_tls_server_name``, ``holdfast_rotate_seal_key``, ``holdfast_restore_from``,
-        ``holdfast_convert`` and ``holdfast_node_hcl``.
       - modules - key files and token files can be encrypted with Ansible Vault.
       - monitoring - the alerts and the dashboard work with OpenBao and Vault. For
         Vault, add ``follow_redirects`` to the scrape configuration.
       - node - add ``sys/remount``, the upgrade of a KV mount, ``operator raft recover``
         and a regular test of the seal. Terraform and OpenTofu can manage auth methods.
+      - playbooks - the new variables include ``holdfast_local_dir``, ``holdfast_release_checksum``,
+        ``holdfast_tls_server_name``, ``holdfast_rotate_seal_key``, ``holdfast_restore_from``,
+        ``holdfast_convert`` and ``holdfast_node_hcl``.
       release_summary: '**Read the porting guide first, because stored policies can
         gain rights.** Then upgrade, finish the upgrade to enable data format 4, and
         run the playbooks ``policies`` and ``rekey``. This release adds configuration
         as code, scheduled snapshots, drills, recovery from quorum loss, and moves
         between Vault, OpenBao and holdfast.'
       security_fixes:
+      - holdfast_node - removal does not follow another user's symbolic link.
       - manual - do not test a restore under ``unshare -n``. That server can still
         revoke leases in a local database. Run ``drill`` instead.
-      - holdfast_node - removal does not follow another user's symbolic link.
       - modules - with ansible-core 2.22, secrets in ``auto_join`` appeared in the
         system log and in verbose output.
+      - node - ``create`` cannot overwrite an entry in a race, and ``update`` cannot
+        create one.
       - node - a rekey, a seal migration and a seal key rotation also replace the
         data key. Run one more rekey to lock out keys that 0.2.0 replaced.
       - node - a token stops working as soon as its parent expires or is revoked,
         or its auth method is disabled.
-      - node - ``create`` cannot overwrite an entry in a race, and ``update`` cannot
-        create one.
       - node - the audit log hashes credentials of any JSON type.
     fragments:
     - configure.yml
@@ -391,22 +391,22 @@ releases:
         once.
       - awx - a job refuses a secret that a lookup has generated inside its container.
         Let the lookup write below ``holdfast_home``.
-      - awx - variables of groups and hosts come only from git, except in the group
-        ``all``. Move those that you entered in AWX before you run ``configure.yml``.
       - awx - jobs get the collection only from the image. Move your entry from ``collections/requirements.yml``
         to ``execution-environment.yml``.
       - awx - jobs that change a cluster wait for each other, for up to an hour.
       - awx - surveys have no defaults, so the inventory's values apply. Check yours
         for ``holdfast_force`` and ``holdfast_remove``, and run ``configure.yml``
         again.
+      - awx - variables of groups and hosts come only from git, except in the group
+        ``all``. Move those that you entered in AWX before you run ``configure.yml``.
       - build - a new cluster's ports are opened in an active firewalld or ufw. Set
         ``holdfast_firewall`` to ``false`` to write your own rules. An existing cluster
         gets a warning until you set it.
       - build - while OpenBao has no leader, a new or changed audit device needs ``holdfast_force=true``.
-      - build, restore - audit devices that would keep OpenBao from electing a leader
-        are refused.
       - build, grow, recover_quorum - the run fails before a join if the hosts cannot
         reach each other's ports. ``holdfast_force=true`` makes that a warning.
+      - build, restore - audit devices that would keep OpenBao from electing a leader
+        are refused.
       - build, rolling_restart - a server with a new configuration must lead before
         the last old one restarts. Otherwise the change is rolled back.
       - drill - a limit of the host gives the verdict ``refused``, or ``archive_only``
@@ -416,15 +416,15 @@ releases:
         a missing KV version. If only the rehearsal of an upgrade fails, do not upgrade.
       - holdfast_audit - a file device with the option ``path`` gets its directory
         and log rotation too. Under systemd, such servers restart once.
-      - holdfast_node - the role's task is named after what it does. Update scripts
-        that match its name.
       - holdfast_node - an installation keeps its Python. To move it to the system's,
         set ``holdfast_node_python`` to ``/usr/bin/python3``.
-      - migrate - each user or role that a conversion leaves out must be accepted
-        in ``holdfast_leave_behind``, as ``PATH:missing``.
+      - holdfast_node - the role's task is named after what it does. Update scripts
+        that match its name.
       - migrate - a move stops if the new product drops a setting that is not at its
         default. Change it, or accept it in ``holdfast_leave_behind``. Finish an interrupted
         move before you update the collection.
+      - migrate - each user or role that a conversion leaves out must be accepted
+        in ``holdfast_leave_behind``, as ``PATH:missing``.
       - migrate - with holdfast on either side, the token must be allowed to use each
         transit key.
       - migrate, restore - a conversion needs consent if it would allow or refuse
@@ -434,11 +434,11 @@ releases:
         needs ``canonical_id`` instead of ``entity_id``.
       - node - a Kubernetes login is refused if its review has an error, names another
         account, or does not confirm the audience.
-      - node - an unknown field in settings gets 200 with a warning, and an unknown
-        restriction gets 400. Correct or remove such fields.
       - node - a browser login's ID token must have the discovered issuer. Every key
         in ``jwt_validation_pubkeys`` or ``pem_keys`` counts, so remove those that
         you do not trust.
+      - node - an unknown field in settings gets 200 with a warning, and an unknown
+        restriction gets 400. Correct or remove such fields.
       - playbooks - after a timeout or a server's error, a run logs in to the hosts
         for their logs. Set ``holdfast_status_hosts=false`` to prevent that.
       - playbooks, raft_info - a cluster without an active server is not healthy.
@@ -451,45 +451,45 @@ releases:
       - upgrade, raft_upgrade - the upgrade stays unfinished if a stored policy would
         newly let its holders get other policies. Narrow it, or name it in ``holdfast_accept_policies``.
       bugfixes:
+      - migrate - leaves no follower behind, and reports conflicting audit devices
+        before the old cluster stops.
       - modules - a power failure after a run does not lose a new key, certificate,
         snapshot or configuration.
-      - restore - stores the snapshot's keys as soon as one server has accepted them,
-        and repairs a follower that misses the snapshot.
+      - node - reads at a standby work while identities are written.
+      - playbooks - the snapshot job, the drill and ``recover_quorum`` work on hosts
+        with Python 3.8.
       - restore - Vault servers could mark themselves as removed if they reached the
         snapshot's own cluster. With auto-unseal, stop that cluster first.
+      - restore - stores the snapshot's keys as soon as one server has accepted them,
+        and repairs a follower that misses the snapshot.
       - snapshot - a file with a time in the future does not make ``holdfast_snapshot_keep``
         delete the new snapshot.
       - snapshot_schedule - works with buckets that encrypt with KMS, and after a
         distribution upgrade.
-      - migrate - leaves no follower behind, and reports conflicting audit devices
-        before the old cluster stops.
-      - playbooks - the snapshot job, the drill and ``recover_quorum`` work on hosts
-        with Python 3.8.
-      - node - reads at a standby work while identities are written.
       deprecated_features:
       - filters argv, conflicts, ephemeral, options and survey - these are deprecated.
         They print a warning, and keep working in every later version.
       - raft_certificate - use ``holdfast_pki`` instead. The module prints a warning,
         and keeps working in every later version.
       major_changes:
-      - node - add the secrets engines ``pki``, ``ssh`` and ``transit``, with OpenBao's
-        API.
-      - recover_secrets - the new playbook copies deleted KV secrets, mounts and policies
-        from a snapshot into the running cluster.
       - export_config - the new playbook writes a cluster's configuration as ``holdfast_config``,
         without secrets.
-      - renew_certificates - the new playbook renews certificates that expire soon,
-        and changes nothing else.
       - migrate - PKI, SSH and transit mounts move to and from holdfast. A move is
         first tried on a copy.
+      - node - add the secrets engines ``pki``, ``ssh`` and ``transit``, with OpenBao's
+        API.
       - playbooks - ``holdfast_release`` takes a version or a URL, and the controller
         verifies the download.
+      - recover_secrets - the new playbook copies deleted KV secrets, mounts and policies
+        from a snapshot into the running cluster.
+      - renew_certificates - the new playbook renews certificates that expire soon,
+        and changes nothing else.
       minor_changes:
+      - awx - ``configure.yml`` assigns ``holdfast_awx_image`` and ``holdfast_awx_credentials``,
+        and there are more job templates.
       - configure - entries can declare a PKI root, secrets with ``cas_required``,
         audited headers and objects in namespaces. ``holdfast_config_resend_only``
         sends named entries again.
-      - awx - ``configure.yml`` assigns ``holdfast_awx_image`` and ``holdfast_awx_credentials``,
-        and there are more job templates.
       - 'holdfast_audit - ``declare: false`` keeps a device that was enabled through
         the API.'
       - holdfast_node - restores SELinux labels, and refuses a version that fapolicyd
@@ -511,9 +511,9 @@ releases:
       - migrate, restore - after a move out of holdfast with 0.3.0, a JWT mount with
         ``oidc_discovery_url`` accepts any issuer. Set ``bound_issuer`` there.
       - node - a deny rule could lapse during a change of more than 500 memberships.
+      - node - an undeclared name for a field could avoid ``allowed_parameters``.
       - node - keys that a JWT or OIDC provider has withdrawn are refused at once
         after a write to ``config``.
-      - node - an undeclared name for a field could avoid ``allowed_parameters``.
       - node - revoking the tokens of a userpass user covers every spelling of the
         name.
     fragments:
@@ -579,28 +579,28 @@ releases:
         conditions that read ``changed`` from a failed task.
       - modules, playbooks - writing keys, a CA or snapshots into an installed collection
         is refused. Start such paths from ``inventory_dir`` instead of ``playbook_dir``.
-      - node - removing a healthy voter is refused while another voter's disk is full.
       - node - an empty or ``null`` ``max_path_length`` means 0, as in OpenBao. For
         no limit, leave it out or send ``-1``.
+      - node - removing a healthy voter is refused while another voter's disk is full.
       - playbooks - a value that ``-e NAME=VALUE`` has cut at a space is refused.
         Use the quoting that the error shows.
       - raft_join - check mode with ``replace`` fails if the real run would.
-      - recover_secrets - a deleted secret is left alone if the cluster has a newer
-        version. Use the printed command, or set ``holdfast_items_overwrite=true``.
       - recover_secrets - ``14.30`` in ``holdfast_items_before`` means 14:30, and
         other fractions of an hour are refused.
+      - recover_secrets - a deleted secret is left alone if the cluster has a newer
+        version. Use the printed command, or set ``holdfast_items_overwrite=true``.
       - recover_secrets - recovered versions keep their numbers. Give the token ``update``
         on the mount's ``destroy/`` and ``undelete/``, and ``read`` on its ``config``.
       - status - ``port_blocked`` and ``cannot_start`` replace ``stopped``, ``not_responding``
         or ``certificate_rejected`` for some faults. Add them to anything that matches
         findings.
+      - status, playbooks - two leaders are a problem, and the playbooks refuse changes
+        until one is left. Run ``recover_quorum`` again to stop the old servers.
+      - status, raft_info - the failure tolerance leaves out a server that has just
+        failed, and is never higher than autopilot's. Review alerts that use it.
       - 'status, raft_info - these are problems: a dead seal or mount, members that
         cannot reach each other, a failed probe, ``restart_would_fail`` and ``certificate_lacks_address``.
         Apply the remedy before you restart a server.'
-      - status, raft_info - the failure tolerance leaves out a server that has just
-        failed, and is never higher than autopilot's. Review alerts that use it.
-      - status, playbooks - two leaders are a problem, and the playbooks refuse changes
-        until one is left. Run ``recover_quorum`` again to stop the old servers.
       bugfixes:
       - build - a failed change of address is rolled back with its certificate. A
         failed restart does not undo an earlier run.
@@ -612,45 +612,45 @@ releases:
         run that changes the cluster. Your own playbooks must take several clusters
         in the same order.
       - holdfast_node - repairs work without the release site.
-      - recover_secrets - one failing secret does not stop the others, and ``max_versions``
-        removes no version.
       - modules - read key files with notes or in YAML, and accept the same certificates
         on Python 3.13.
-      - node - a login, token or KV write with an unknown limit succeeds again, with
-        a warning.
       - node - PKI accepts CSRs and CAs that are not in strict DER. Transit restores
         every backup that it makes.
+      - node - a login, token or KV write with an unknown limit succeeds again, with
+        a warning.
+      - recover_secrets - one failing secret does not stop the others, and ``max_versions``
+        removes no version.
       major_changes:
       - adopt - the new playbook takes over an OpenBao or Vault that a package or
         another role has installed.
-      - rebuild - the new playbook brings a lost cluster back on empty hosts.
+      - node - clients can log in with TLS certificates, once the upgrade is finished.
       - playbooks - a cluster can have a standby site, with ``holdfast_zone`` and
         ``holdfast_active_zone``.
       - playbooks, modules - ``holdfast_proxy`` and the option ``proxy`` reach the
         API through SSH, or an HTTP or SOCKS5 proxy.
-      - node - clients can log in with TLS certificates, once the upgrade is finished.
+      - rebuild - the new playbook brings a lost cluster back on empty hosts.
       minor_changes:
+      - awx - there are templates for ``adopt`` and ``rebuild``, and credentials for
+        a private repository and registry.
+      - configure - ``signed_by`` declares an intermediate CA.
+      - holdfast_node - the new options are ``storage_path``, ``unit``, ``unit_settings``
+        and ``backup_id``. The role sets ``holdfast_node_restart_pending``.
+      - migrate - a cluster can move while its clients log in, with ``new-logins``
+        and ``token-renewals`` in ``holdfast_leave_behind``. Certificate auth methods
+        move too.
+      - modules - a play of roles and modules passes check mode on new hosts. The
+        new options are ``nodes_only`` and ``read_snapshot`` of ``raft_info``, ``keep_role``
+        of ``raft_join``, and ``non_voters`` of ``raft_peer``.
+      - monitoring - the new alert is ``HoldfastNoStandby``.
+      - node - PKI mounts have an OCSP responder, ``sign-self-issued`` and ``certs/detailed``.
       - playbooks - a run that changes the servers' version first saves a snapshot.
       - playbooks - the keys of the CA, hosts and clients may be encrypted with Ansible
         Vault.
       - playbooks - with ``holdfast_pki=false``, a host may keep a certificate of
         its own.
-      - configure - ``signed_by`` declares an intermediate CA.
-      - migrate - a cluster can move while its clients log in, with ``new-logins``
-        and ``token-renewals`` in ``holdfast_leave_behind``. Certificate auth methods
-        move too.
       - recover_quorum - a later run takes the lost hosts back.
       - status - logs in to the hosts of every product, unless ``holdfast_status_hosts``
         is false.
-      - holdfast_node - the new options are ``storage_path``, ``unit``, ``unit_settings``
-        and ``backup_id``. The role sets ``holdfast_node_restart_pending``.
-      - modules - a play of roles and modules passes check mode on new hosts. The
-        new options are ``nodes_only`` and ``read_snapshot`` of ``raft_info``, ``keep_role``
-        of ``raft_join``, and ``non_voters`` of ``raft_peer``.
-      - awx - there are templates for ``adopt`` and ``rebuild``, and credentials for
-        a private repository and registry.
-      - monitoring - the new alert is ``HoldfastNoStandby``.
-      - node - PKI mounts have an OCSP responder, ``sign-self-issued`` and ``certs/detailed``.
       release_summary: '**Before you update the collection, move your own files out
         of it.** Earlier versions stored unseal keys and snapshots there if a path
         began with ``playbook_dir``, and an update deletes them. ``docs/operate/upgrade-notes.md``
@@ -752,18 +752,18 @@ releases:
       - status, raft_info - servers that only the controller cannot reach are ``unreachable``
         instead of ``quorum_lost``. Review conditions that read those names.
       bugfixes:
-      - playbooks, holdfast_node, snapshot_schedule - keys, programs and snapshots
-        are synced to disk before anything that they replace is deleted.
-      - playbooks - work on a macOS controller, and with accounts from a directory
-        service.
       - drill, recover_secrets, migrate - work with sudo's ``requiretty``, and do
         not hang in an AWX job.
       - migrate - with auto-unseal, servers can join the new cluster.
       - modules - read an encrypted key file with a byte order mark, or from ``ansible-vault
         encrypt_string``.
-      - raft_join, raft_peer, raft_step_down - wait for an election between two requests.
       - node - works with a Python in FIPS mode. A leader replaces its truncated or
         missing snapshot file.
+      - playbooks - work on a macOS controller, and with accounts from a directory
+        service.
+      - playbooks, holdfast_node, snapshot_schedule - keys, programs and snapshots
+        are synced to disk before anything that they replace is deleted.
+      - raft_join, raft_peer, raft_step_down - wait for an election between two requests.
       known_issues:
       - restore - an OpenBao server that is stopped or sealed during a restore comes
         back with the old state in memory. Once it has caught up, restart it again.
@@ -775,21 +775,21 @@ releases:
       - playbooks - ``holdfast_override`` names single checks to override. ``holdfast_force``
         still overrides all.
       minor_changes:
-      - playbooks - a run ends with its changes and the cluster's state. A reminder
-        to back up a file appears only if that file has changed.
       - adopt - reads a unit's drop-in files, and moves the secrets of ``auto_join``
         into the environment.
       - awx - surveys ask for each setting of one run, and the filter ``holdfast.raft.repository``
         finds your repository's files.
-      - restore, rebuild, drill - ``holdfast_restore_from`` and ``holdfast_drill_from``
-        accept the ID of a history.
-      - monitoring - the new alerts are ``HoldfastFilesRepaired``, ``HoldfastFilesDamaged``
-        and ``HoldfastLoginCrlOutdated``.
-      - status - warns of an outdated CRL for certificate logins. On holdfast, write
-        each CRL without a URL again.
       - modules - the new options are ``verify_files`` and ``allow_damage`` of ``raft_gate``,
         and ``reseal_standbys`` and ``allow_newer_token`` of ``raft_snapshot``. New
         internal ones are marked ``Private``, and may change.
+      - monitoring - the new alerts are ``HoldfastFilesRepaired``, ``HoldfastFilesDamaged``
+        and ``HoldfastLoginCrlOutdated``.
+      - playbooks - a run ends with its changes and the cluster's state. A reminder
+        to back up a file appears only if that file has changed.
+      - restore, rebuild, drill - ``holdfast_restore_from`` and ``holdfast_drill_from``
+        accept the ID of a history.
+      - status - warns of an outdated CRL for certificate logins. On holdfast, write
+        each CRL without a URL again.
       release_summary: '**After the update, make three checks.** OpenBao''s standbys
         may serve the state from before a ``restore`` or ``rebuild``. The input logs
         of sudo may hold your unseal keys. An inventory from ``adopt`` may hold keys
@@ -887,37 +887,37 @@ releases:
       - adopt - the inventory has a group for retired hosts that shares the cluster's
         variables. With an older inventory, leave a host in its group, and name it
         in ``holdfast_remove``.
-      - upgrade, rolling_restart - an upgrade from OpenBao 2.5 or earlier to 2.6 could
-        stop halfway. Repeat the run to finish it.
-      - snapshot - a cluster keeps its own history beside a rehearsal's snapshots,
-        and after a ``.from-`` file was deleted.
       - build - with ``--limit``, starts some servers of a stopped cluster.
-      - restore - works if ``holdfast_snapshot_dir`` is on a share that refuses ``chmod``.
       - clean - names all keys that the remaining snapshots need.
       - drill, recover_secrets, migrate - ``ansible_become_exe=sudo su -`` works with
         a sudo password or ``requiretty``.
       - holdfast_node - a damaged configuration or policy does not make a run hang.
+      - node - the API has the fields and number formats that Spring Vault, vaultrs
+        and Telegraf need.
       - playbooks - outside a container, ansible-runner needs no ``holdfast_persistent_paths``.
       - raft_bootstrap - takes ``url`` and ``peers`` from ``holdfast_api``, and ``return_shares``
         works beside a key store there.
       - raft_snapshot - ``state=checked`` uses the keys of ``holdfast_api``. A backup
         that another task has just saved is not moved aside.
-      - node - the API has the fields and number formats that Spring Vault, vaultrs
-        and Telegraf need.
+      - restore - works if ``holdfast_snapshot_dir`` is on a share that refuses ``chmod``.
+      - snapshot - a cluster keeps its own history beside a rehearsal's snapshots,
+        and after a ``.from-`` file was deleted.
+      - upgrade, rolling_restart - an upgrade from OpenBao 2.5 or earlier to 2.6 could
+        stop halfway. Repeat the run to finish it.
       known_issues:
       - OpenBao 2.6 - with ``disable_standby_reads``, a standby forwards ``sys/generate-root``
         and ``sys/rekey`` without a token, although its listener disables them. They
         still need the unseal keys. Let clients reach only the leader.
       minor_changes:
       - holdfast_node - a server can listen on a port below 1024, such as 443.
-      - restore - prints the lost revocations and key versions before the upload.
-      - status - the new warnings are ``restore_unfinished`` and ``later_history``.
-      - playbooks - warn if the hosts differ in a variable that belongs to the whole
-        cluster.
       - migrate - warns if the old cluster admits TLS 1.2 and the new one does not.
       - modules - warn of unknown keys in ``holdfast_api``.
       - node - password logins from one address, such as a load balancer, use all
         idle cores.
+      - playbooks - warn if the hosts differ in a variable that belongs to the whole
+        cluster.
+      - restore - prints the lost revocations and key versions before the upload.
+      - status - the new warnings are ``restore_unfinished`` and ``later_history``.
       release_summary: '**After the update, make six checks.** On OpenBao, set ``disable_standby_reads``,
         or standbys may serve old secrets. On Vault, run ``policies`` again, or ``holdfast-root-token``
         does not work on Vault 2. Run ``status`` and ``shrink`` for retired hosts,
@@ -974,21 +974,17 @@ releases:
   0.8.0:
     changes:
       breaking_changes:
-      - upgrade, drill, migrate, node - a change to Vault 1.21 or later stops for
-        a policy that assigns a key or lists a parameter twice. Correct the policy.
+      - build - a ``VAULT_TLS_SERVER_NAME`` that the new certificates would lack is
+        refused.
+      - node - the failure tolerance counts only unsealed voters, so ``HoldfastNoFailureTolerance``
+        fires while both standbys are sealed. A script that waits for a tolerance
+        of 1 must first unseal a standby.
       - playbooks - a leader is not restarted, removed or demoted while a possible
         successor lacks its audit devices or a plugin. Repair that host, or set ``holdfast_override=takeover``.
       - playbooks - on OpenBao and Vault, a server that was sealed or stopped may
         be restarted once more, to load the current data key.
       - playbooks, holdfast_node - a certificate that is valid by no server's or host's
         clock is refused. Correct the clock, or set ``holdfast_override=controller_clock``.
-      - build - a ``VAULT_TLS_SERVER_NAME`` that the new certificates would lack is
-        refused.
-      - node - the failure tolerance counts only unsealed voters, so ``HoldfastNoFailureTolerance``
-        fires while both standbys are sealed. A script that waits for a tolerance
-        of 1 must first unseal a standby.
-      - seal, raft_seal - they fail if the servers that were not seen sealed could
-        still serve. Stop those servers.
       - raft_snapshot - saving an idle cluster again can report a change, because
         a periodic token is renewed.
       - raft_step_down - during an upgrade to OpenBao 2.6, a non-voter does not count
@@ -1001,50 +997,54 @@ releases:
       - restore, snapshot - after a discarded failover test, the cluster keeps its
         own history. If that is in doubt, ``latest`` is refused with the command for
         each history.
+      - seal, raft_seal - they fail if the servers that were not seen sealed could
+        still serve. Stop those servers.
       - status, raft_info - ``audit_unusable`` and ``data_key_missing`` are new problems.
         Such a standby, or one that lacks a plugin, does not count towards the failure
         tolerance.
       - status, raft_info - an expired CA is the finding ``api_ca_expired`` instead
         of ``certificate_rejected``.
+      - upgrade, drill, migrate, node - a change to Vault 1.21 or later stops for
+        a policy that assigns a key or lists a parameter twice. Correct the policy.
       bugfixes:
-      - build, renew_certificates - renew an expired CA. ``build`` also accepts a
-        replacement for your own expired CA.
       - build - works in a shell that has another cluster's ``VAULT_CACERT``, and
         keeps the token in a changed ``env``.
+      - build, renew_certificates - renew an expired CA. ``build`` also accepts a
+        replacement for your own expired CA.
       - build, rolling_restart, unseal - unseal a server that has missed a rekey,
         with the old keys.
+      - holdfast_node - the role accepts its variables as role parameters, and reloads
+        a server whose intermediate or client CA has changed.
+      - migrate - a move from Vault 2 works while tokens are being revoked.
+      - node - a server that steps down is not elected again at once. A monotonic
+        clock that jumps back does not make requests fail.
+      - playbooks - with ansible-core 2.22, printed paths and commands are not partly
+        masked.
+      - restore - the upload of a snapshot may pause for 60 seconds.
       - rolling_restart - begins with sealed or stopped servers, and resumes an upgrade
         to OpenBao 2.6 on unmanaged servers.
       - status - during that upgrade, does not advise moving a healthy server's data
         aside.
-      - restore - the upload of a snapshot may pause for 60 seconds.
       - upgrade - the check of differences accepts repeated blocks in a policy.
-      - migrate - a move from Vault 2 works while tokens are being revoked.
-      - holdfast_node - the role accepts its variables as role parameters, and reloads
-        a server whose intermediate or client CA has changed.
-      - playbooks - with ansible-core 2.22, printed paths and commands are not partly
-        masked.
-      - node - a server that steps down is not elected again at once. A monotonic
-        clock that jumps back does not make requests fail.
       minor_changes:
-      - examples, AWX project - they set SSH's keepalive, so that a lost host fails
-        a run within 30 seconds instead of two hours. Add it to your own project.
-      - status - warns of expiring CAs, a wrong clock on the controller, a failing
-        audit device, and OpenBao's namespaces that are sealed or would be.
-      - restore - warns of the mounts whose database users it can drop, and of a periodic
-        token that may have expired in the snapshot.
-      - rekey - warns of members that are sealed or away.
-      - upgrade - from OpenBao 2.5 to 2.6, warns if ``cleanup_dead_servers`` is on,
-        or if the run would add a host.
-      - upgrade - ``holdfast_override=possible_differences`` accepts only the differences
-        that depend on what clients send.
       - build - ``holdfast_ca_cert`` may change from an intermediate CA to its root.
         The report says by when the clients need a changed CA file.
+      - examples, AWX project - they set SSH's keepalive, so that a lost host fails
+        a run within 30 seconds instead of two hours. Add it to your own project.
       - modules - the new options are ``members`` of ``raft_rekey``, ``old_keys_dir``
         of ``raft_unseal`` and ``renew_expired_ca`` of ``holdfast_pki``.
       - modules - the new results are ``lacks_data_key`` of ``raft_info``, ``forwarding``
         and ``may_serve`` of ``raft_seal``, ``absent_members`` of ``raft_rekey`` and
         ``clock_offset`` of ``holdfast_node``.
+      - rekey - warns of members that are sealed or away.
+      - restore - warns of the mounts whose database users it can drop, and of a periodic
+        token that may have expired in the snapshot.
+      - status - warns of expiring CAs, a wrong clock on the controller, a failing
+        audit device, and OpenBao's namespaces that are sealed or would be.
+      - upgrade - ``holdfast_override=possible_differences`` accepts only the differences
+        that depend on what clients send.
+      - upgrade - from OpenBao 2.5 to 2.6, warns if ``cleanup_dead_servers`` is on,
+        or if the run would add a host.
       release_summary: '**After the update, make three checks.** If OpenBao or Vault
         was ever rekeyed while a server was away, run ``rolling_restart`` once. With
         audit devices or plugins, run ``status``, and repair the hosts that it names.
@@ -1053,10 +1053,10 @@ releases:
         has the details. A standby now counts towards the failure tolerance only if
         it could take over. holdfast''s data format is that of 0.7.0.'
       security_fixes:
-      - modules - verbose output does not show the value of an unknown option, such
-        as a misspelt secret one.
       - holdfast_node - the error of a server that fails to start hides the values
         of its seal, audit devices and environment.
+      - modules - verbose output does not show the value of an unknown option, such
+        as a misspelt secret one.
     fragments:
     - 0.8.0.yml
     - certificate-expiry.yml
@@ -1083,3 +1083,104 @@ releases:
       name: data_key_info
       namespace: ''
     release_date: '2027-01-04'
+  0.9.0:
+    changes:
+      breaking_changes:
+      - build, rolling_restart - a seal migration is reported only once the leader
+        has the new seal.
+      - holdfast_node - a Vault that could not write to its ``plugin_tmpdir`` or ``post_unseal_trace_directory``
+        gets a new unit, and restarts once.
+      - holdfast_node - a path in the settings that the server could not write, such
+        as a ``log_file`` directly in ``/var/log``, is refused before the restart.
+      - holdfast_node - for a running server whose unit was only enabled or reloaded,
+        ``done`` has ``enable`` or ``daemon-reload`` instead of ``start``.
+      - holdfast_node and holdfast_pki roles - a role that a play lists twice runs
+        each time. With ``holdfast_node_state=restarted``, each call restarts the
+        server.
+      - holdfast_node role - each call inspects the host, so a second call starts
+        a server that has stopped since the first.
+      - modules - an empty ``BAO_*`` variable does not hide the ``VAULT_*`` one.
+      - modules - any failure of an open connection means that the request may have
+        taken effect.
+      - modules - with ``use_proxy``, a stopped proxy does not make the servers behind
+        it count as stopped.
+      - playbooks - a member of OpenBao or Vault is not started with another cluster
+        address. Keep the old one, or run the printed commands.
+      - playbooks - from OpenBao 2.7 on, each host needs every declared plugin, unless
+        ``plugin_auto_register`` is false.
+      - playbooks - they warn of a missed data key only if a server shows that it
+        lacks the key.
+      - playbooks - with a ``plugin_directory``, a leader does not step down while
+        a host lacks a plugin, even a first or unused one. Such a host does not count
+        towards the failure tolerance.
+      - policies - run it once, so that the shipped policies may read ``sys/key-status``
+        and the namespaces, and new hosts get their snapshot job without the root
+        token. Old tokens keep working.
+      - raft_info, raft_snapshot, raft_dump, snapshot_schedule - a periodic token
+        is renewed only after a tenth of its period. Use it at least once in the other
+        nine tenths.
+      - raft_join - without a token, fails for a server of another cluster, and warns
+        if it cannot confirm the membership.
+      - raft_peer, raft_step_down, shrink - a voter that is sealed, empty or stopped
+        counts as unhealthy at once, so a change that needs it is refused. A sealed
+        holdfast server still counts for the quorum.
+      - raft_snapshot - a restore on OpenBao keeps the members' roles. If it cannot,
+        it warns and returns ``unset_roles``.
+      - raft_snapshot - check mode predicts ``foreign`` and ``retired_keys``, and
+        fails if the real restore would be refused for its keys.
+      - renew_certificates - fails if OpenBao or Vault still reject all client certificates
+        after the CA's renewal. ``status`` prints the commands that restart them.
+      - seal, raft_seal - check mode only warns if an election decides whether the
+        standbys can be sealed.
+      - unseal - reads the number of the data key with the same token as the other
+        playbooks. It still works without one.
+      bugfixes:
+      - build - does not restart a returning server of OpenBao or Vault a second time
+        if the data key was never replaced.
+      - build, grow - work with key holders and a snapshot schedule, and do not warn
+        of keys that the holders have.
+      - build, grow, upgrade - wait until a server that was sealed or stopped knows
+        the leader.
+      - build, status, unseal, renew_certificates - after the API addresses have changed,
+        they print a command that installs new certificates.
+      - holdfast_node - the server's archive is built with tested versions of the
+        build tools, also with ``require-virtualenv`` in ``pip.conf``.
+      - holdfast_node role - your own play takes no settings from a playbook that
+        was imported before it.
+      - modules, playbooks - a stopped server is recognised on a controller in another
+        language, and if its name also has an address without a route.
+      - playbooks - a failed restart is rolled back also if the server's API could
+        not be reached before it.
+      - raft_bootstrap, raft_join - the play that built a cluster of OpenBao or Vault
+        also brings it back after all servers have restarted.
+      - raft_join, raft_peer, raft_snapshot - wait for the election just after the
+        leader has restarted.
+      - raft_snapshot - a restore does not wait for servers in ``url`` that are no
+        members.
+      - rolling_restart, build, shrink - the check of successors sends no request
+        to each mount.
+      - seal - with ``--limit``, seals the leader before it examines anything.
+      - shrink - wipes a removed Vault server that is sealed, and warns of a retired
+        host that is still in the cluster's group.
+      minor_changes:
+      - build, grow - warn before a join if the run's token cannot create the token
+        of the new snapshot job.
+      - build, rolling_restart - store a snapshot after a seal migration, because
+        no earlier one can be restored. Without a schedule, they print the command.
+      - holdfast_node - creates the directories of ``log_file``, ``pid_file``, a ``unix``
+        listener and similar settings, and makes them writable.
+      - holdfast_node - supports Python 3.15.
+      - playbooks - printed commands keep the run's login and vault options, such
+        as ``-K``, and can be pasted into ``zsh``.
+      - restore, rebuild, drill - list the newest stored snapshots if none matches.
+      - status - the new warning ``snapshot_job_missing`` names a voter that would
+        store no snapshot as the leader.
+      release_summary: '**After the update, run** ``policies`` **again.** If you have
+        added hosts without the root token, run ``snapshot_schedule`` too, because
+        they may have no snapshot job. If the seal has changed since your last snapshot,
+        save a ``snapshot``, because no earlier one can be restored. ``docs/operate/upgrade-notes.md``
+        has the details. Routine work then needs no root token. holdfast''s data format
+        is that of 0.8.0.'
+    fragments:
+    - since-0.8.0.yml
+    release_date: '2027-01-05'
