@@ -10,7 +10,9 @@ import pytest
 from ansible.module_utils import basic
 
 from ansible_collections.holdfast.raft.plugins.modules import raft_info, raft_peer, raft_snapshot
-from ansible_collections.holdfast.raft.tests.live.test_module_examples import site  # noqa: F401
+from ansible_collections.holdfast.raft.tests.live.test_module_examples import (  # pylint: disable=unused-import
+    site,  # noqa: F401
+)
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import run_module
 
 pytestmark = pytest.mark.gate

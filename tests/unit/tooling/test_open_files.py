@@ -15,7 +15,7 @@ LEFT_OPEN: weakref.WeakSet[socket.socket] = weakref.WeakSet()
 @pytest.mark.parametrize("turn", [1, 2])
 def test_many_unused_sockets_are_closed_before_the_next_test(turn: int) -> None:
     assert not LEFT_OPEN
-    sockets = [socket.socket() for _ in range(101)]
+    sockets = [socket.socket() for _number in range(101)]
     LEFT_OPEN.update(sockets)
     cycle: list[object] = [sockets]
     cycle.append(cycle)

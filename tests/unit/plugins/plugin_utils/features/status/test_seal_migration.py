@@ -60,10 +60,10 @@ def test_whether_a_migration_has_ended(before, registered, after, has_ended):
     assert seal_migration.has_ended(inputs, plan, state) == has_ended
 
 
-def report(playbook, summary, registered, restarting=NAMES, **variables):
+def report(playbook, summary, registered, restarting=tuple(NAMES), **variables):
     """Return the lines about the seal and the snapshot job, and the next steps."""
     registered = {"_hf_summary": {"made": float("inf"), **summary}, **registered}
-    inputs, plan = begin(playbook, HEALTHY, {"restarting": restarting}, registered, **variables)
+    inputs, plan = begin(playbook, HEALTHY, {"restarting": list(restarting)}, registered, **variables)
     run_changes = changes.of_run(inputs, plan)
     lines = [line for line in changes.describe(inputs, run_changes) if "seal" in line or "job" in line]
     return lines, changes.left_to_do(inputs, run_changes)
