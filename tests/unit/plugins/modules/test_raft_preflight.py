@@ -79,9 +79,10 @@ def test_a_seal_waits_until_the_upgrade_is_finished(build: Build) -> None:
 def test_missing_libraries_on_the_controller_are_reported(build: Build, monkeypatch: pytest.MonkeyPatch) -> None:
     """A first build contacts no server at this stage, so the check must be explicit."""
     monkeypatch.setattr(installation, "LIBRARIES", ("requests", "no_such_library"))
+    monkeypatch.setattr(sys, "executable", "/my venv/bin/python")
     assert build.refused() == (
         "Python libraries are missing; nothing was changed. Install them for the Python that runs ansible-playbook: "
-        f"{sys.executable} -m pip install no_such_library"
+        "'/my venv/bin/python' -m pip install no_such_library"
     )
 
 
